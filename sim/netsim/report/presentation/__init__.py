@@ -17,7 +17,6 @@ from netsim.report.presentation.recommendations import list_recommendations
 from netsim.report.presentation.verdict import (
     describe_threshold_scope,
     describe_verdict,
-    explain_run_quantile,
     format_measured_threshold_value,
     format_threshold,
 )
@@ -55,7 +54,6 @@ def build_run_view(result: ResultData) -> RunView:
                 each.status.upper(),
                 format_threshold(each),
                 format_measured_threshold_value(each),
-                explain_run_quantile(each),
             )
             for each in result.thresholds
         ],

@@ -11,7 +11,6 @@ from netsim.core.formatting import (
     format_duration,
     format_number,
     format_percent,
-    format_rps,
     join_with_conjunction,
 )
 from netsim.core.messages import Message
@@ -21,6 +20,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.phrases import (
     format_max_load,
     format_rps_range,
+    join_range,
     to_sentence,
 )
 from netsim.report.presentation.view import AssumptionRow, KeyFigure
@@ -88,9 +88,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         headroom = f"{format_number(factor, 2)}x the current load"
     uncertainty = ""
     if spread is not None and spread.low != spread.high:
-        guesses = "all assumptions are" if summary.assumptions[1:] else "the assumption is"
         possible = format_rps_range(spread.low, spread.high, 2)
-        uncertainty = f"(could be {possible} if {guesses} wrong)"
+        uncertainty = f"({possible}, depending on the assumed values)"
     elif rps.low is not None and rps.high is not None:
         uncertainty = f"(95% CI {format_rps_range(rps.low, rps.high)})"
     detail = " ".join(filter(None, (headroom, uncertainty)))
@@ -110,7 +109,7 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
         if utilization and utilization < MAX_UTILIZATION_FAR_FROM_LIMIT:
-            detail = f"only {detail}"
+            detail = f"the first to saturate ({format_percent(utilization, 2)} utilized now)"
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
         name = summary.capacity.cause.message
@@ -249,10 +248,11 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     value, low, high = map(_format_scenario_value, (assumed.value, assumed.low, assumed.high))
     if assumed.at_low_per_s is None or assumed.at_high_per_s is None:
         return AssumptionRow(label, value, "", flag, assumed.kind in ("cores", "load"))
-    at_low, at_high = (format_rps(rps, 2) for rps in (assumed.at_low_per_s, assumed.at_high_per_s))
-    unit = " CPUs" if assumed.kind == "cores" else ""
-    effect = f"{at_low} with {low}{unit}, {at_high.removesuffix(' req/s')} with {high}{unit}"
-    return AssumptionRow(label, value, effect, flag, is_prominent=True)
+    lowest, highest = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
+    effect = format_rps_range(lowest, highest, 2)
+    return AssumptionRow(
+        label, value, effect, flag, is_prominent=True, plausible=join_range(low, high)
+    )
 
 
 def _format_scenario_value(text: str) -> str:

@@ -102,7 +102,7 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
     condition = format_failure_condition(row)
     if row.is_ongoing:
         nodes = name_single_points_of_failure(result) if row.kind == "node" else ""
-        return f"if {nodes} crashes" if nodes else condition, "requests keep failing"
+        return f"if {nodes} crashes" if nodes else condition, "the errors do not stop"
     failed = round(round_to_row_precision(row, row.failed_requests.value or 0))
     about = "about " * _has_too_few_runs_for_interval(row)
     effects = {0: "no requests fail", 1: "1 request fails"}
@@ -192,10 +192,10 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         )
     if _has_followers(result) and any(row.target == LEADER_TARGET for row in distinct):
         notes.append(
-            "A crash of the leader does more harm, because a new leader must be elected first."
+            "A crash of the swarm leader does more harm, because a new one must be elected first."
         )
     if any(row.equivalent for row in rows):
-        notes.append("Nodes that run the same services as a listed node are omitted.")
+        notes.append("Each listed node also stands for the other nodes that run the same services.")
     if any(row.errors_for_s.value for row in distinct):
         notes.append("Error duration is the total time with an error rate above 1%.")
     notes += (
@@ -228,7 +228,7 @@ def _label_row(result: ResultData, row: FailureImpact) -> str:
     leaders = [each for each in _list_distinct_rows(result) if each.target == LEADER_TARGET]
     verb = "crashes"
     if _has_followers(result) and any(each.equivalent[0] == node for each in leaders):
-        verb += " as the leader" if row.target == LEADER_TARGET else " as a follower"
+        verb += " as swarm leader" if row.target == LEADER_TARGET else " as a follower"
     if not row.services:
         return f"{node} {verb}"
     named = f"{node} ({', '.join(row.services)})"
@@ -271,7 +271,9 @@ def _describe_cause(row: FailureImpact) -> str:
         return ""
     text = render(row.cause.message)
     if row.kind == "update" and row.outcome == "not_recovered" and not row.is_ongoing:
-        return f"{to_sentence(text)} The old tasks keep running."  # The text names the update.
+        needs_room = row.cause.code in ("no_room", "no_suitable_node")
+        reason = " With start-first, a new task must start before an old one stops." * needs_room
+        return to_sentence(text) + reason  # The text already names the update.
     return to_sentence(f"{format_failure_condition(row, in_past=True)}, {text}")
 
 

@@ -28,10 +28,7 @@ from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
 
 # A workload with at least this error rate is mentioned in the verdict.
 MIN_ERROR_RATE_IN_VERDICT = 0.01
-_LABEL_BY_RUN_QUANTILE = {
-    0.5: ", in the median run",
-    1.0: ", in the worst run",
-}
+_RUNS_BY_QUANTILE = {0.5: "half of the runs", 0.95: "95% of runs", 1.0: "all runs"}
 _ALL_NODES_UP = "all nodes up"
 # Threshold metrics that limit failed requests.
 _ERROR_METRIC_SUFFIXES = (".errors", ".failed", ".outage")
@@ -48,21 +45,11 @@ _MEANING_BY_FAILOVER_METRIC = {
 }
 
 
-def explain_run_quantile(threshold: ThresholdResult) -> str:
-    """Return a sentence if a threshold uses the default percentile of the runs, or else ""."""
-    is_default = threshold.run_quantile and threshold.run_quantile not in _LABEL_BY_RUN_QUANTILE
-    return (
-        "The times in seconds are pessimistic: 95% of the runs were faster." if is_default else ""
-    )
-
-
-def _explain_metric(metric: str) -> str:
-    """Return words that follow a duration and say what it measures, such as ` of errors`."""
-    group, *names = metric.split(".")
-    if names[:1] == ["outage"]:
-        return " of errors"
-    meaning = _MEANING_BY_FAILOVER_METRIC.get(names[0]) if group == "failover" and names else None
-    return f" until {meaning}" if meaning else ""
+def _describe_time_across_runs(metric: str, time: str, quantile: float) -> str:
+    """Return a clause such as `the node is marked Down within 15 s in 95% of runs`."""
+    meaning = _MEANING_BY_FAILOVER_METRIC.get([*metric.split("."), ""][1])
+    clause = f"{meaning} within {time}" if meaning else f"errors last at most {time}"
+    return f"{clause} in {_RUNS_BY_QUANTILE[quantile]}"
 
 
 def find_absolute_threshold_for_metric(result: ResultData, metric: str) -> ThresholdResult | None:
@@ -96,10 +83,12 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
     has_interval = threshold.low is not None and threshold.high is not None
     details = [
         threshold.worst_match,
-        f"95% CI {join_range(low, high)}" if has_interval and low != high else None,
+        f"{'' if threshold.run_quantile else '95% '}CI {join_range(low, high)}"
+        if has_interval and low != high
+        else None,
     ]
-    value += _explain_metric(threshold.metric)
-    value += _LABEL_BY_RUN_QUANTILE.get(threshold.run_quantile or 0.0, "")
+    if threshold.run_quantile:
+        value = _describe_time_across_runs(threshold.metric, value, threshold.run_quantile)
     text = f"{value} ({'; '.join(filter(None, details))})" if any(details) else value
     if threshold.status != "inconclusive":
         return text
@@ -159,7 +148,8 @@ def describe_verdict(result: ResultData) -> Verdict:
         sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
         return Verdict("INCONCLUSIVE", sentence, "warning")
     if result.status == "estimate":
-        sentence = f"{suffix} To get a PASS or FAIL, specify your load.".lstrip()
+        sentence = "No load was given, so there is no PASS or FAIL."
+        sentence += f" Warning: {warning}" if warning else ""
         return Verdict("ESTIMATE", sentence, "warning" if is_alarming else "neutral")
     if result.thresholds:
         scope = describe_threshold_scope(result)

@@ -35,15 +35,11 @@ class KeyFigure(NamedTuple):
 
 
 class ThresholdRow(NamedTuple):
-    """A row of the report's threshold table, with a status such as PASS and the measured value.
-
-    `note` says how the runs were combined. It is empty if the value needs no explanation.
-    """
+    """A row of the report's threshold table, with a status such as PASS and the measured value."""
 
     status: str
     threshold: str
     measured: str
-    note: str = ""
 
 
 class EventRow(NamedTuple):
@@ -170,10 +166,11 @@ class AssumptionRow(NamedTuple):
     Attributes:
         input: The name of the input, such as "CPU per request (web)".
         assumed: The value that was used.
-        effect: The maximum load with the lowest and the highest plausible value. Empty if the
-            input matters little.
+        effect: The range of the maximum load across the plausible values. Empty if the input
+            matters little.
         flag: The command-line option that replaces the value.
         is_prominent: Whether a short report should show the row.
+        plausible: The range of plausible values. Empty if `effect` is.
     """
 
     input: str
@@ -181,6 +178,7 @@ class AssumptionRow(NamedTuple):
     effect: str
     flag: str
     is_prominent: bool
+    plausible: str = ""
 
 
 class FindingRow(NamedTuple):

@@ -23,7 +23,13 @@ from netsim.report.presentation.events import format_event, name_all_events
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
-from netsim.report.presentation.view import EventsView, FailureMatrixView, FindingRow, RunView
+from netsim.report.presentation.view import (
+    AssumptionRow,
+    EventsView,
+    FailureMatrixView,
+    FindingRow,
+    RunView,
+)
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import AutoscalingMetrics, JobMetrics
@@ -111,15 +117,22 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     thresholds = view.thresholds
     if limit and len(thresholds) > limit:
         thresholds = sorted(thresholds, key=lambda row: row.status)  # FAIL comes first.
-    threshold_notes = dict.fromkeys(row.note for row in thresholds[:limit] if row.note)
     sections = [
         TextSection(
             "Assumptions",
             "values that you did not specify",
             [
                 *_truncate_table(
-                    ("Input", "Assumed", "Max load with other values", "Set it with"),
-                    [row[:4] for row in assumptions],
+                    ("Input", "Assumed", "Max load if this is wrong", "Set it with"),
+                    [
+                        (
+                            row.input,
+                            _format_assumed_value(row, verbose=verbose),
+                            row.effect,
+                            row.flag,
+                        )
+                        for row in assumptions
+                    ],
                     hidden=len(view.assumptions) - len(assumptions),
                 ),
                 *view.assumption_notes,
@@ -128,7 +141,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Thresholds",
             view.threshold_scope,
-            [*_truncate_table((), [row[:3] for row in thresholds], limit), *threshold_notes],
+            _truncate_table((), thresholds, limit),
         ),
         TextSection(
             "Capacity",
@@ -170,6 +183,10 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection("Simulation", "", list(_list_run_details(result, verbose=verbose))),
     ]
     return [section for section in sections if section.blocks]
+
+
+def _format_assumed_value(row: AssumptionRow, *, verbose: bool) -> str:
+    return f"{row.assumed} (could be {row.plausible})" if verbose and row.plausible else row.assumed
 
 
 def _can_omit_workload_table(workload: WorkloadMetrics) -> bool:
@@ -489,7 +506,7 @@ def _list_recommendations(
         yield ListEntry(f"{number}.", each.title, details)
     if not shown and summary.capacity is not None and summary.is_load_assumed:
         if not any(row.is_prominent and row.fix for row in view.findings):
-            yield "None. netsim recommends more capacity only if you specify your load (--load)."
+            yield "Specify your load (--load) to get recommendations on capacity."
     elif not shown and summary.capacity is not None:
         is_needed = summary.load_status != "ok"
         yield (
