@@ -190,8 +190,9 @@ class _BoundarySearch:
             return self.space.interpolate(
                 passing, failing, self._choose_split_fraction(passing, failing)
             )
-        for a, b in ((passing, inconclusive[0]), (inconclusive[-1], failing)):
-            if not self.space.is_within_tolerance(a, b, 0.3):
+        # The passing end is refined further, because a plan reports it as the answer.
+        for a, b, gap in ((passing, inconclusive[0], 0.15), (inconclusive[-1], failing, 0.3)):
+            if not self.space.is_within_tolerance(a, b, gap):
                 return self.space.interpolate(a, b, 0.5)
         return None
 
