@@ -132,6 +132,7 @@ def build_error_bars(
 
 def add_threshold_line(figure: Figure, limit: float, label: str) -> None:
     """Add a dashed horizontal line at `limit`, labeled at its left end."""
+    figure.update_yaxes(autorangeoptions_include=1.15 * limit)  # Leave room for the label.
     figure.add_shape(
         type="line",
         xref="paper",

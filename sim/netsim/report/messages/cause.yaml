@@ -16,7 +16,7 @@ tasks_without_address: >-
 rollout_stuck: "the {{ operation }} of {{ services | listed(limit=2) }} cannot complete"
 not_scaled: "{{ services | listed(limit=2) }} cannot reach {{ replicas | plural('replica') }}"
 rolled_back: "the update of {{ service }} was rolled back"
-swarm_frozen: the swarm can no longer replace tasks or apply changes
+swarm_frozen: the swarm lost the ability to replace tasks or apply changes
 drops_requests: "{{ service }} drops requests in flight"
 killed_repeatedly: "tasks of {{ service }} are killed repeatedly"
 not_rejoined: "{{ nodes | listed(limit=2) }} could not rejoin the swarm"

@@ -85,7 +85,7 @@ must_be_idempotent: Do this only if the requests are idempotent.
 move_data_first: Move its data to shared storage first. Otherwise, it starts without data on another node.
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
 next_limit: >-
-  The swarm is then no longer the limit, but the {{ resource }} is. Enlarge that pool only if your
+  After this change, the bottleneck is the {{ resource }}. Enlarge that pool only if your
   real clients open more connections.
 faster_failover: "set {{ settings }} for {{ replica_set }}"
 false_failovers: A shorter timeout also starts an election after a brief stall or network problem.

@@ -46,12 +46,18 @@ def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str
     With `in_past`, the clause is like `when worker-1 crashed`.
     """
     if case.kind == "update":
-        return f"when {case.target} {'was' if in_past else 'is'} updated"
+        return (
+            f"when {case.target} was updated"
+            if in_past
+            else f"in a rolling update of {case.target}"
+        )
     return f"when {_name_target(case)} crashed" if in_past else f"if {_name_target(case)} crashes"
 
 
 def _name_target(case: FailureCase) -> str:
-    return "the swarm leader" if case.target == LEADER_TARGET else case.target
+    if case.target != LEADER_TARGET:
+        return case.target
+    return "the swarm leader" + (f" ({case.equivalent[0]})" if len(case.equivalent) == 1 else "")
 
 
 def _list_distinct_rows(result: ResultData) -> list[FailureImpact]:

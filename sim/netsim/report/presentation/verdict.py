@@ -142,14 +142,13 @@ def describe_verdict(result: ResultData) -> Verdict:
         sentence = f"{counts['fail']} of {total} failed."
         return Verdict("FAIL", f"{sentence} {problem}" if problem else sentence, "bad")
     warning = problem or describe_worst_case(result)
-    suffix = f" {warning}" if warning else ""
     is_alarming = problem or any(row.is_ongoing for row in result.summary.failure_matrix)
+    suffix = f" {'Warning: ' if is_alarming else ''}{warning}" if warning else ""
     if result.status == "inconclusive":
         sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
         return Verdict("INCONCLUSIVE", sentence, "warning")
     if result.status == "estimate":
-        sentence = "No load was given, so there is no PASS or FAIL."
-        sentence += f" Warning: {warning}" if warning else ""
+        sentence = f"No load was given, so there is no PASS or FAIL.{suffix}"
         return Verdict("ESTIMATE", sentence, "warning" if is_alarming else "neutral")
     if result.thresholds:
         scope = describe_threshold_scope(result)
