@@ -13,6 +13,7 @@ from benchmarks.star_benchmark import StarBenchmark
 from netsim.core.jit.compiled import entry_point
 from netsim.simulation.dataplane.events.queue import (
     enqueue_event,
+    move_heap_events_to_wheel,
     peek_next_event,
     pop_event,
     resize_timing_wheel_buckets,
@@ -36,6 +37,8 @@ def _replay_steps(memory: Any, actions: Any, times_ps: Any, orders: Any, popped:
         else:
             event = pop_event(run, peek_next_event(run))
             run.now_ps = event.time_ps
+            if i % 5 == 0:
+                move_heap_events_to_wheel(run, run.now_ps + (1 << i % 40))
             popped[i, 0], popped[i, 1], popped[i, 2] = (
                 event.time_ps,
                 event.tiebreak_order,

@@ -8,7 +8,7 @@ from typing import Any, cast
 import numpy as np
 import numpy.typing as npt
 
-from netsim.core.arrays import Int64Array, allocate_sparse_zeros
+from netsim.core.arrays import Int64Array, allocate_aligned_zeros, allocate_sparse_zeros
 from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner
 from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.core.jit.interpreted import Interpreter
@@ -92,13 +92,6 @@ def _flatten_rows(rows: TableRowsOrInts) -> Int64Array:
     return np.frombuffer(b"".join(cast("Sequence[Int64RowValues]", rows)), np.int64)
 
 
-def _allocate_cache_aligned_zeros(size: int) -> Int64Array:
-    """Allocate an array of zeros that starts at a cache line boundary."""
-    zeros = np.zeros(size + INT64_WORDS_PER_CACHE_LINE, np.int64)
-    first = -(zeros.ctypes.data // zeros.itemsize) % INT64_WORDS_PER_CACHE_LINE
-    return zeros[first : first + size]
-
-
 class DataPlaneMemory:
     """Holds all state of one run in one integer array, and calls the event handlers on it.
 
@@ -148,7 +141,7 @@ class DataPlaneMemory:
         topology.flow_tables.table.reserve_records(self._spare_rows)
         self.used_cells: dict[str, int] = {}  # By table.
         self.capacity_cells: dict[str, int] = {}  # By table.
-        self.cells = _allocate_cache_aligned_zeros(tables.RunState.WIDTH)
+        self.cells = allocate_aligned_zeros(tables.RunState.WIDTH)
         self.run = tables.view_memory_as_run_state(self.cells)
         self.floats = np.array(builder.floats, np.float64)
         self._write_settings_to_run_state()
@@ -304,7 +297,8 @@ class DataPlaneMemory:
             "simultaneous_events_buffer": 4 * tables.MAX_SIMULTANEOUS_EVENTS
             + 3 * tables.SIMD_WIDTH,
             "stage_sum_cache": tables.STAGE_SUM_CACHE_SIZE,
-            "prefetch_queue": tables.MAX_PREFETCHED_ROWS_PER_BATCH,
+            "prefetch_queue": tables.PREFETCH_QUEUE_SIZE,
+            "pending_histogram_cells": tables.MAX_PENDING_HISTOGRAM_CELLS,
             "finished_requests": self.max_finished,
             "operation_stack": 16 * self.reserve_rows,
             "route_cache": self.route_cache_size,
@@ -376,7 +370,7 @@ class DataPlaneMemory:
         self.capacity_cells = {
             name: self._compute_table_capacity_ints(name) for name in INTS_PER_ROW_BY_TABLE
         }
-        self.cells = _allocate_cache_aligned_zeros(
+        self.cells = allocate_aligned_zeros(
             tables.RunState.WIDTH + sum(self.capacity_cells.values())
         )
         self.cells[: tables.RunState.WIDTH] = old[: tables.RunState.WIDTH]

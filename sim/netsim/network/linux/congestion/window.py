@@ -79,25 +79,25 @@ class CongestionState(Row):
     algorithm: int  # One of the ALGORITHM_* constants.
     cwnd: int
     ssthresh: int
-    #: Packets acknowledged toward the next increment (snd_cwnd_cnt).
-    acks_toward_cwnd_increment: int
     recovery_point_ps: int  # Losses of skbs sent up to this time belong to the current recovery.
     loss_recovery_state: int  # One of the CA_STATE_* constants.
-    unrecovered_lost_packet_count: int  # Unrepaired lost packets of the current recovery.
-    lost_packets_for_next_recovery: int  # Lost packets that were sent after the recovery began.
     cwnd_limited_at_ps: int  # When the window last limited the sender.
     srtt_ps: int  # The smoothed RTT, or 0 if unknown.
     last_sent_ps: int  # When the last skb was sent.
     newest_acked_sent_ps: int  # When the newest acknowledged skb was sent.
+    next_send_ps: int  # With pacing, the earliest time for the next skb.
+    cubic: CubicState  # A short message reads no further than its `growth_epoch_start_ps`.
+    #: Packets acknowledged toward the next increment (snd_cwnd_cnt).
+    acks_toward_cwnd_increment: int
+    unrecovered_lost_packet_count: int  # Unrepaired lost packets of the current recovery.
+    lost_packets_for_next_recovery: int  # Lost packets that were sent after the recovery began.
     min_rtt_ps: int  # 0 if there is no sample.
     random_key: int  # The key for this connection's random numbers.
-    next_send_ps: int  # With pacing, the earliest time for the next skb.
     # The delivery snapshot of the skb being acknowledged, or NO_RATE_SAMPLE.
     delivered_packets_at_skb_send: int
     last_delivery_before_skb_sent_ps: int  # `bbr.last_delivery_at_ps` when that skb was sent.
     rate_sample_send_start_ps: int  # `bbr.last_acked_skb_sent_ps` when that skb was sent.
     in_flight_delivery_snapshots: LinkedQueueHeadAndTail  # The snapshots of the skbs in flight.
-    cubic: CubicState
     bbr: BbrState
 
 

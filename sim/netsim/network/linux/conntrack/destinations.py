@@ -51,6 +51,7 @@ def change_destination(
 
     Adding a destination that the virtual service has, or changing one that it lacks, does nothing.
     """
+    tables.has_destination_changes = 1
     balancer = balancer_at(tables, balancer_id)
     service_id = balancer.virtual_service_id
     service = virtual_service_at(tables, service_id)
@@ -89,6 +90,7 @@ def schedule_destination_change(
 
     `number` identifies the backend, and `kind` is the `CHANGE_*` constant that selects the action.
     """
+    tables.has_destination_changes = 1
     change_id = allocate_record(tables)
     tables.free_record_count -= RECORDS_RESERVED_PER_BACKEND_CHANGE
     init_row(destination_change_at(tables, change_id), kind=kind, dest_number=number, weight=weight)

@@ -24,6 +24,8 @@ class ConntrackState(Row, line=False):
 
     next_timeout_or_scan_ps: int  # The earliest time at which a timeout or scan is due.
     now_ps: int  # The time of the operation in progress.
+    #: 0 until a backend change is scheduled or applied. Until then, every destination is available.
+    has_destination_changes: int
     #: The next garbage collector scan that a full table waits for, or NEVER_PS.
     next_gc_scan_ps: int
     next_ipvs_drop_entry_scan_ps: int  # The next pass of IPVS's drop_entry, or NEVER_PS.
@@ -81,6 +83,7 @@ class HashIndexedRecord(RecordWithDueTime, line=False):
 class TrackedFlow(HashIndexedRecord, line=False):
     """A TCP connection or UDP flow with its conntrack entries, IPVS entry and NAT tuple."""
 
+    client_packet_count: int  # The packets from the client that IPVS has counted.
     server: int  # Identifies the server. A port is unique for each client and server.
     #: Identifies the tuples among which `nat_source_port` is unique. 0 without NAT.
     nat_port_pool_id: int
@@ -91,7 +94,6 @@ class TrackedFlow(HashIndexedRecord, line=False):
     namespaces: int  # The offset of the IDs of the namespaces that it passes.
     template_id: int  # Its persistence template.
     source: int  # The client's address, 32 bits in host order.
-    client_packet_count: int  # The packets from the client that IPVS has counted.
     #: The destination that still counts the entry that this flow replaced, or 0.
     backend_id_of_replaced_ipvs_entry: int
 

@@ -322,8 +322,12 @@ def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
     if flow.state == STATE_ESTABLISHED:
-        apply_due_destination_changes(tables, flow.balancer_id, now_ps)
-        if dest_at(tables, flow.dest_id).flags & DEST_FLAG_AVAILABLE:
+        if tables.has_destination_changes:  # Saves two cache misses.
+            apply_due_destination_changes(tables, flow.balancer_id, now_ps)
+        if (
+            not tables.has_destination_changes
+            or dest_at(tables, flow.dest_id).flags & DEST_FLAG_AVAILABLE
+        ):
             flow.client_packet_count += REQUEST_PACKETS
             cancel_flow_timeout(tables, flow_id)
             set_flow_state_and_start_timeout(tables, flow_id, STATE_ESTABLISHED, now_ps)

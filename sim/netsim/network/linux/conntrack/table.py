@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Int64Array
+from netsim.core.arrays import Int64Array, allocate_aligned_zeros
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.linux.conntrack import destinations, layout
@@ -80,7 +80,7 @@ class FlowTable:
 
     def __init__(self, clients: int) -> None:
         cursors = _round_up_to_power_of_two(min(clients, MAX_EPHEMERAL_PORT_CURSORS))
-        self.memory: Int64Array = np.zeros(INITIAL_TABLE_MEMORY_INTEGERS, np.int64)
+        self.memory: Int64Array = allocate_aligned_zeros(INITIAL_TABLE_MEMORY_INTEGERS)
         self._used = (
             layout.ConntrackState.WIDTH + layout.TIMED_STATE_COUNT * layout.FlowExpiryQueue.WIDTH
         )
@@ -125,7 +125,7 @@ class FlowTable:
         """Reserve `cells` zeroed integers at the end of the state array. Return their offset."""
         first, self._used = self._used, self._used + cells
         if self._used > len(self.memory):
-            grown = np.zeros(len(self.memory) + max(3 * len(self.memory), cells), np.int64)
+            grown = allocate_aligned_zeros(len(self.memory) + max(3 * len(self.memory), cells))
             # The unused part is not copied, so it stays unmapped.
             grown[:first] = self.memory[:first]
             self.memory = grown

@@ -1,6 +1,6 @@
 """A 4-ary min-heap for the events that the timing wheel cannot hold, such as distant ones."""
 
-from netsim.core.jit.records import view_as_int64_array
+from netsim.core.jit.records import IntView, view_as_int64_array
 from netsim.simulation.dataplane.tables import INTS_PER_EVENT_HEAP_ENTRY, RunState
 
 
@@ -28,36 +28,28 @@ def heap_push(run: RunState, time_ps: int, tiebreak_order: int, event_id: int) -
     memory[cell + 2] = event_id
 
 
-def heap_replace_root(
-    run: RunState, size: int, time_ps: int, tiebreak_order: int, event_id: int
-) -> None:
-    """Overwrite the earliest entry of the event heap with an event, and sift that event down.
+def select_earlier_entry(heap: IntView, first: int, second: int) -> int:
+    """Return the index of the earlier of two heap entries, or `first` if they are equal.
 
-    The heap has `size` entries, and is ordered by time, then by `tiebreak_order`.
+    Either result is as likely as the other, so this avoids a branch that the CPU would mispredict.
     """
-    memory = view_as_int64_array(run)
-    heap = run.event_heap.first
-    index = 0
-    while True:
+    a, b = first * INTS_PER_EVENT_HEAP_ENTRY, second * INTS_PER_EVENT_HEAP_ENTRY
+    lead_ps = heap[b] - heap[a] - (heap[b + 1] < heap[a + 1])
+    return first + ((second - first) & (lead_ps >> 63))
+
+
+def heap_pop(run: RunState) -> None:
+    """Remove the earliest entry from the heap of events."""
+    heap = run.event_heap[0]
+    run.event_heap_size -= 1
+    index, last = 0, run.event_heap_size
+    while index < last:  # The last entry sinks from the root. It stands in for missing children.
         child = 4 * index + 1
-        if child >= size:
-            break
-        other_cell = heap + child * INTS_PER_EVENT_HEAP_ENTRY
-        best, best_time_ps, best_order = child, memory[other_cell], memory[other_cell + 1]
-        for sibling in range(child + 1, min(child + 4, size)):
-            other_cell += INTS_PER_EVENT_HEAP_ENTRY
-            if memory[other_cell] < best_time_ps or (
-                memory[other_cell] == best_time_ps and memory[other_cell + 1] < best_order
-            ):
-                best, best_time_ps, best_order = sibling, memory[other_cell], memory[other_cell + 1]
-        if best_time_ps > time_ps or (best_time_ps == time_ps and best_order >= tiebreak_order):
-            break
-        cell = heap + index * INTS_PER_EVENT_HEAP_ENTRY
-        memory[cell] = best_time_ps
-        memory[cell + 1] = best_order
-        memory[cell + 2] = memory[heap + best * INTS_PER_EVENT_HEAP_ENTRY + 2]
-        index = best
-    cell = heap + index * INTS_PER_EVENT_HEAP_ENTRY
-    memory[cell] = time_ps
-    memory[cell + 1] = tiebreak_order
-    memory[cell + 2] = event_id
+        left = select_earlier_entry(heap, min(child, last), min(child + 1, last))
+        right = select_earlier_entry(heap, min(child + 2, last), min(child + 3, last))
+        child = select_earlier_entry(heap, last, select_earlier_entry(heap, left, right))
+        for offset in (0, 1, 2):
+            heap[index * INTS_PER_EVENT_HEAP_ENTRY + offset] = heap[
+                child * INTS_PER_EVENT_HEAP_ENTRY + offset
+            ]
+        index = child

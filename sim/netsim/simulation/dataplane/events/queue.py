@@ -13,7 +13,7 @@ import numpy as np
 
 from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
 from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
-from netsim.simulation.dataplane.events.heap import heap_push, heap_replace_root
+from netsim.simulation.dataplane.events.heap import heap_pop, heap_push
 from netsim.simulation.dataplane.events.ties import (
     collect_simultaneous_events,
     move_tied_events_to_linked_list,
@@ -26,7 +26,6 @@ from netsim.simulation.dataplane.tables import (
     EVENT_IN_SIMULTANEOUS_BATCH,
     EVENT_IN_WHEEL,
     EVENT_NOT_QUEUED,
-    INTS_PER_EVENT_HEAP_ENTRY,
     TIMING_WHEEL_BUCKET_COUNT,
     QueuedEvent,
     RunState,
@@ -113,7 +112,7 @@ def try_insert_in_wheel(
     word, bit = memory[word_cell], np.int64(1 << (slot & 63))
     if (word & bit) == 0:
         memory[word_cell] = word | bit
-        run.wheel_occupancy_summary_bits |= np.int64(1 << (slot >> 6))  # type: ignore[assignment]
+        run.occupied_wheel_bucket_count += 1
         memory[head] = event_id
         event.next_id = NULL_ROW_INDEX
         return True
@@ -140,23 +139,14 @@ def peek_earliest_event_in_wheel(run: RunState) -> int:
     The result is `NULL_ROW_INDEX` if the wheel is empty.
     """
     memory = view_as_int64_array(run)
-    bits = run.wheel_occupancy_summary_bits
-    if bits == 0:
+    if run.occupied_wheel_bucket_count == 0:
         return NULL_ROW_INDEX
     slot = (run.now_ps >> run.wheel_bucket_width_ps_log2) & (TIMING_WHEEL_BUCKET_COUNT - 1)
-    word = slot >> 6
-    rest = np.uint64(memory[run.occupied_wheel_buckets_bitmap.first + word]) >> np.uint64(slot & 63)
-    if rest != 0:
-        return memory[run.timing_wheel_buckets.first + slot + find_lowest_set_bit(np.int64(rest))]
-    above = bits & ~np.int64((2 << word) - 1)
-    if above == 0:
-        above = bits  # type: ignore[assignment]
-    word = find_lowest_set_bit(above)
-    return memory[
-        run.timing_wheel_buckets.first
-        + (word << 6)
-        + find_lowest_set_bit(memory[run.occupied_wheel_buckets_bitmap.first + word])
-    ]
+    bits = memory[run.occupied_wheel_buckets_bitmap.first + (slot >> 6)] >> (slot & 63)
+    while bits == 0:
+        slot = ((slot | 63) + 1) & (TIMING_WHEEL_BUCKET_COUNT - 1)
+        bits = memory[run.occupied_wheel_buckets_bitmap.first + (slot >> 6)]
+    return memory[run.timing_wheel_buckets.first + slot + find_lowest_set_bit(bits)]
 
 
 def sort_simultaneous_head_events(run: RunState, event_id: int) -> int:
@@ -178,11 +168,10 @@ def set_first_event_of_wheel_bucket(run: RunState, event: QueuedEvent, head_id: 
     memory = view_as_int64_array(run)
     slot = (event.time_ps >> run.wheel_bucket_width_ps_log2) & (TIMING_WHEEL_BUCKET_COUNT - 1)
     memory[run.timing_wheel_buckets.first + slot] = head_id
-    if head_id == NULL_ROW_INDEX:
-        word_cell = run.occupied_wheel_buckets_bitmap.first + (slot >> 6)
-        memory[word_cell] &= ~(np.int64(1 << (slot & 63)))
-        if memory[word_cell] == 0:
-            run.wheel_occupancy_summary_bits &= ~(np.int64(1 << (slot >> 6)))  # type: ignore[assignment]
+    is_empty = int(head_id == NULL_ROW_INDEX)  # A branch on this would often be mispredicted.
+    word_cell = run.occupied_wheel_buckets_bitmap.first + (slot >> 6)
+    memory[word_cell] ^= np.int64(is_empty << (slot & 63))
+    run.occupied_wheel_bucket_count -= is_empty
 
 
 def peek_next_event(run: RunState) -> int:
@@ -196,10 +185,9 @@ def peek_next_event(run: RunState) -> int:
         event_id = peek_earliest_event_in_wheel(run)
         if event_id != NULL_ROW_INDEX:
             next_id = run.events[event_id].next_id
-            if (
-                next_id != NULL_ROW_INDEX
-                and run.events[next_id].time_ps == run.events[event_id].time_ps
-            ):
+            # Is there a next event with the same time? One test is predicted better than two.
+            difference = run.events[max(next_id, 0)].time_ps ^ run.events[event_id].time_ps
+            if (difference | (next_id >> 63)) == 0:
                 event_id = sort_simultaneous_head_events(run, event_id)
     if run.event_heap_size == 0:
         return event_id
@@ -221,25 +209,29 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
     `event_id` must come from `peek_next_event`. The returned record stays valid only until another
     event is queued.
     """
-    memory = view_as_int64_array(run)
     event = run.events[event_id]
     if event.location == EVENT_IN_WHEEL:
         set_first_event_of_wheel_bucket(run, event, event.next_id)
     elif event.location == EVENT_IN_SIMULTANEOUS_BATCH:
         pop_tied_event(run)
     else:
-        size = run.event_heap_size - 1
-        run.event_heap_size = size
-        if size > 0:
-            last_cell = run.event_heap.first + size * INTS_PER_EVENT_HEAP_ENTRY
-            heap_replace_root(
-                run, size, memory[last_cell], memory[last_cell + 1], memory[last_cell + 2]
-            )
+        heap_pop(run)
     event.location = EVENT_NOT_QUEUED
     event.next_id = run.events.free
     run.events.free = event_id
     run.events.left += 1
     return event
+
+
+def move_heap_events_to_wheel(run: RunState, until_ps: int) -> None:
+    """Move the events that are due before `until_ps` from the heap to the wheel, while they fit."""
+    memory, heap_cell = view_as_int64_array(run), run.event_heap.first
+    while run.event_heap_size > 0 and memory[heap_cell] < until_ps:
+        event_id = memory[heap_cell + 2]
+        heap_pop(run)
+        insert_event(run, event_id, run.events[event_id])
+        if run.events[event_id].location == EVENT_IN_HEAP:
+            return
 
 
 def resize_timing_wheel_buckets(run: RunState) -> None:
@@ -266,7 +258,7 @@ def resize_timing_wheel_buckets(run: RunState) -> None:
                 following = event.next_id
                 event.next_id = chain
                 chain, event_id = event_id, following
-    run.wheel_occupancy_summary_bits = 0
+    run.occupied_wheel_bucket_count = 0
     run.wheel_bucket_width_ps_log2 = shift
     while chain >= 0:
         event = run.events[chain]

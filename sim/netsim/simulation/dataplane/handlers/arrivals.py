@@ -13,6 +13,7 @@ from netsim.simulation.dataplane.arrival_process import (
     invert_rate_integral,
 )
 from netsim.simulation.dataplane.handlers.opcodes import NotificationKind, Opcode
+from netsim.simulation.dataplane.handlers.prefetch import PrefetchStep, prefetch_if_due_soon
 from netsim.simulation.dataplane.handlers.primitives import notify, schedule_event
 from netsim.simulation.dataplane.handlers.requests import (
     select_workload_client,
@@ -84,6 +85,8 @@ def schedule_request_arrival(run: RunState, workload_id: int, index: int) -> Non
     workload.next_arrival_index = index
     time_ps = draw_arrival_time_ps(run, workload_id, index)
     if time_ps < NEVER:
+        client_id = select_workload_client(run, workload, index)
+        prefetch_if_due_soon(run, time_ps - run.now_ps, PrefetchStep.CLIENT, client_id, 0)
         key = derive_key(workload.entity_key, RandomKeyPurpose.ARRIVAL, index)
         schedule_event(
             run,

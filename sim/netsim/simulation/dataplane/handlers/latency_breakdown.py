@@ -4,7 +4,7 @@ This takes about a quarter of the event loop's time, so a busy run does it for o
 requests. The breakdown of a request with `skips_latency_breakdown` holds arbitrary values.
 """
 
-from netsim.core.jit.compiled import always_inline
+from netsim.core.jit.compiled import always_inline, vector_range
 from netsim.core.jit.records import IntView
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.handlers.skb import (
@@ -56,7 +56,7 @@ def merge_latency_breakdown(
     """
     if not owner.skips_latency_breakdown:
         total_ps = 0
-        for component in range(COMPONENT_COUNT):
+        for component in vector_range(COMPONENT_COUNT):
             time_ps = source[component]
             breakdown[component] += time_ps
             total_ps += time_ps

@@ -32,7 +32,7 @@ from netsim.simulation.dataplane.handlers.link_faults import (
     transmit_with_faults,
 )
 from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
-from netsim.simulation.dataplane.handlers.prefetch import prefetch_upcoming_events
+from netsim.simulation.dataplane.handlers.prefetch import advance_prefetching
 from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, RunState
 
 compile_on_demand = partial(LazilyCompiledFunction, root_row=RunState)
@@ -165,7 +165,7 @@ def run_prefetch(run: RunState, _unused_1: int, _unused_2: int, _unused_3: int) 
 
     The unused parameters pad the signature, which all separately compiled handlers share.
     """
-    prefetch_upcoming_events(run)
+    advance_prefetching(run)
 
 
 #: Up to this many nodes, all rows stay in the CPU cache and prefetching only costs time.

@@ -454,7 +454,7 @@ def run_events_until(
     """
     if run.notifications.head == NULL_ROW_INDEX:  # Otherwise the batch is about to end.
         run.advance_until_ps = until_ps
-    unchecked_events = 0  # Events that can run before the free rows must be checked again.
+    spare_rows = 0  # Every table has at least this many free rows.
     while True:
         if run.operation_stack_depth > 0:
             run.operation_stack_depth -= 1
@@ -468,29 +468,27 @@ def run_events_until(
                 return LoopStatus.DONE
             if max_events == 0:
                 return LoopStatus.EVENT_BATCH_FINISHED
-            if unchecked_events == 0:
-                unchecked_events = count_free_rows_in_fullest_table(run) // reserve_rows
-                if unchecked_events < MIN_EVENTS_BETWEEN_TABLE_CHECKS:
+            if spare_rows < reserve_rows:
+                spare_rows = count_free_rows_in_fullest_table(run)
+                if spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
                     return LoopStatus.NEEDS_LARGER_TABLES
-                unchecked_events = min(
-                    unchecked_events, (max_finished - run.finished_request_count) // reserve_rows
-                )
-                if unchecked_events < MIN_EVENTS_BETWEEN_TABLE_CHECKS:
+                spare_rows = min(spare_rows, max_finished - run.finished_request_count)
+                if spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
                     return LoopStatus.NEEDS_STATISTICS_FLUSH
-                run.events_until_wheel_resize -= unchecked_events
                 if run.events_until_wheel_resize <= 0:
                     resize_timing_wheel_buckets(run)
                     continue
-            if run.now_ps >= run.prefetched_until_ps:
-                call_at(run.prefetch_handler_address, run, 0, 0, 0)
             max_events -= 1
-            unchecked_events -= 1
+            spare_rows -= reserve_rows
+            run.events_until_wheel_resize -= 1
             event = pop_event(run, event_id)
             run.now_ps = event.time_ps
             if run.now_ps >= run.timeline_slice_end_ps:
                 advance_utilization_time_slice(run)
             op, operated_on_row_id = event.opcode, event.operated_on_row_id
             first_operand, second_operand = event.first_operand, event.second_operand
+            if run.now_ps >= run.prefetched_until_ps:
+                call_at(run.prefetch_handler_address, run, 0, 0, 0)
         if op == Opcode.LINK_ARRIVAL:
             handle_link_arrival(run, skb_id=operated_on_row_id, hop_id=first_operand)
         elif op == Opcode.RX_RING_ARRIVAL:

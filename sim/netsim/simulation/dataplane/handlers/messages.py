@@ -33,7 +33,6 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     ServerRequestPhase,
     ServerSocketState,
 )
-from netsim.simulation.dataplane.handlers.prefetch import prefetch_for_send
 from netsim.simulation.dataplane.handlers.primitives import push_operation, release_transfer
 from netsim.simulation.dataplane.handlers.skb import (
     create_skb,
@@ -146,7 +145,6 @@ def send_request(run: RunState, attempt_id: int) -> None:
         return
     conn_id = run.attempts[attempt_id].connection_id
     route_id = get_connection_routes(run, conn_id).request_route_id
-    prefetch_for_send(run, conn_id, route_id, is_response=False)
     cost_ps = compute_and_record_message_cpu_ps(
         run,
         attempt_id,

@@ -14,7 +14,7 @@ from netsim.simulation.dataplane.handlers.nic_tx import (
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
     flush_busy_time_to_time_series,
-    increment_histogram_cell_later,
+    flush_wait_histograms,
     record_busy_time,
 )
 from netsim.simulation.dataplane.handlers.run_queue import (
@@ -94,4 +94,4 @@ def update_utilization_counters_to_now(run: RunState) -> None:
             )
             worker_id = run.workers[worker_id].previously_created_worker_id
     flush_busy_time_to_time_series(run)
-    increment_histogram_cell_later(run, 0)
+    flush_wait_histograms(run)

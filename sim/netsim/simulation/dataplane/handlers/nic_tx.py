@@ -55,6 +55,7 @@ def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
     return first + run.links[first + index].bond_failover_link_offset
 
 
+@always_inline
 def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
     """Remove already transmitted packets from a link's queue, which frees their buffer space."""
     link, now_ps = run.links[link_id], run.now_ps
@@ -386,11 +387,12 @@ def enqueue_at_link(
         record_flows_sharing_link_in_skb(
             run, skb, link, finish_ps, credit_wait_ps + first_packet_ps
         )
-    add_elapsed_time_to_skb_latency(run, skb_id, resource.wait_latency_component, start_ps)
     first_packet_out_ps = start_ps + credit_wait_ps + first_packet_ps
-    add_elapsed_time_to_skb_latency(
-        run, skb_id, run.stages[hop.first_stage_id].component, first_packet_out_ps
-    )
+    if skb.accounting:
+        add_elapsed_time_to_skb_latency(run, skb_id, resource.wait_latency_component, start_ps)
+        add_elapsed_time_to_skb_latency(
+            run, skb_id, run.stages[hop.first_stage_id].component, first_packet_out_ps
+        )
     if run.link_fault_count:
         finish_ps += link.fault_delay_ps
         first_packet_out_ps += link.fault_delay_ps

@@ -1,9 +1,16 @@
-"""Prefetches the rows that the next events will need, which speeds up large swarms.
+"""Prefetches the rows that requests will need next, which speeds up large swarms.
 
 With many nodes, a row has left the CPU cache by the time it is used again, and each row leads to
-the next: skb, transfer, attempt, server. These cache misses would dominate the run time, so the
-rows of a few dozen events are fetched together, breadth first (group prefetching; Chen, Ailamaki,
-Gibbons and Mowry, ICDE 2004). Nothing here affects the simulation's results.
+the next: thread, attempt, connection, route. These cache misses would dominate the run time.
+
+This module therefore follows each request a little ahead of the simulation. It starts at an event
+that is due soon, such as the end of a server's CPU work, and continues along the messages that
+follow, up to the next server's thread. Every few events, each of these walks advances by one
+`PrefetchStep`. A step reads only rows that the previous step has requested, so it does not wait for
+memory (asynchronous memory access chaining; Kocberber, Falsafi and Grot, VLDB 2015).
+
+Nothing here affects the simulation's results. A row may be freed or reused between two steps. The
+first field of a free row links the free list, so it is read only while the row has references.
 """
 
 import numpy as np
@@ -23,384 +30,259 @@ from netsim.core.jit.records import (
 )
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at, tracked_flow_at
 from netsim.network.linux.ipvs.layout import dest_at
+from netsim.simulation.dataplane.events.queue import move_heap_events_to_wheel
 from netsim.simulation.dataplane.handlers.opcodes import (
     FIRST_REQUEST_ATTEMPT_OPCODE,
     Opcode,
     PacketKind,
 )
-from netsim.simulation.dataplane.handlers.run_queue import get_core_id
+from netsim.simulation.dataplane.handlers.run_queue import get_core
 from netsim.simulation.dataplane.tables import (
     EVENT_IN_WHEEL,
-    INTS_PER_EVENT_HEAP_ENTRY,
     LATENCY_BREAKDOWN_INT64_COUNT,
-    MAX_PREFETCHED_ROWS_PER_BATCH,
+    PREFETCH_QUEUE_SIZE,
     TIMING_WHEEL_BUCKET_COUNT,
+    ConnectionRow,
     RunState,
 )
 
-HEAP_ENTRY_PREFETCH_COUNT = 5  # The first two levels of the heap.
+#: How many buckets of the timing wheel a walk starts before its event. Each has about one event.
+LOOKAHEAD_BUCKETS = 256
+#: The buckets between two steps of a walk. This must divide 64.
+BUCKETS_PER_STEP = 8
 CACHE_LINES_PER_LATENCY_BREAKDOWN = LATENCY_BREAKDOWN_INT64_COUNT // INT64_WORDS_PER_CACHE_LINE
 
 
-class PrefetchRowKind:
-    """The kinds of object that the simulator loads into the real CPU's cache early, for speed."""
+class PrefetchStep:
+    """The steps of a walk. The comments name the row that a step reads, and then its operand."""
 
-    EVENT, NEXT_HOP, ROUTE, LINK, NODE, RING, CORE = range(7)
-    BUSY_CORE, BUSY_THREAD, ARRIVED_SKB, TRANSFER, ATTEMPT, REQUEST, CALLER = range(7, 14)
-    CLIENT, SLOT, CONNECTION, FLOW, ROUTE_SET, SERVER, WORKER, THREAD = range(14, 22)
+    (
+        EVENT,  # event
+        SKB,  # skb
+        TRANSFER,  # transfer
+        BUSY_CORE,  # core
+        BUSY_THREAD,  # thread
+        WAKING_THREAD,  # thread
+        RING,  # receive ring; the ID of its core
+        SERVED_ATTEMPT,  # attempt that its server is about to continue; server ID
+        NEXT_CALL,  # the same, once its URL route handler is loaded
+        MESSAGE,  # attempt; whether the message is the response
+        CALLER,  # request; the ID of its client
+        CLIENT,  # client
+        POOL_SLOT,  # pool slot
+        CONNECTION,  # connection; whether the message is the response
+        RECEIVER,  # the same, once its routes, flow and receiver are loaded
+        ROUTE,  # route; the ID of the worker that takes the message, or `NULL_ROW_INDEX`
+    ) = range(16)
 
 
 @always_inline
 def prefetch_row(
-    run: RunState, row: Row, cache_lines: int, step: int, row_id: int, op: int = Opcode.NO_OP
+    run: RunState, row: Row, cache_lines: int, step: int, row_id: int, operand: int = 0
 ) -> None:
-    """Start to load an object into the real CPU's cache, so that the simulator runs faster.
-
-    `cache_lines` is how much of `row` to load. The object is also queued with its `PrefetchRowKind`
-    (`step`) and the `Opcode` that will use it (`op`), so that the objects it refers to are loaded
-    next.
-    """
-    if row_id != NULL_ROW_INDEX and run.prefetch_queue_length < MAX_PREFETCHED_ROWS_PER_BATCH:
+    """Prefetch the first `cache_lines` of a row, and queue the `PrefetchStep` that reads it."""
+    if row_id >= 0:
         prefetch(row, cache_lines)
-        item = run.prefetch_queue[run.prefetch_queue_length]
-        item.step, item.row_id, item.opcode = step, row_id, op
-        run.prefetch_queue_length += 1
+        item = run.prefetch_queue[run.queued_prefetch_count & (PREFETCH_QUEUE_SIZE - 1)]
+        item.step, item.row_id, item.operand = step, row_id, operand
+        run.queued_prefetch_count += 1
 
 
-def prefetch_upcoming_events(run: RunState) -> None:
-    """Speed up the simulator by loading the data of the next events into the real CPU's cache.
-
-    This covers the next few dozen events: the current group of 64 buckets of the timing wheel.
-    """
-    memory, word = view_as_int64_array(run), run.now_ps >> run.wheel_bucket_width_ps_log2 >> 6
-    run.prefetched_until_ps, run.prefetch_queue_length, done = (
-        word + 1 << 6 << run.wheel_bucket_width_ps_log2,
-        0,
-        0,
-    )
-    bits = memory[
-        run.occupied_wheel_buckets_bitmap.first + (word & (TIMING_WHEEL_BUCKET_COUNT >> 6) - 1)
-    ]
-    while bits != 0:
-        event_id = memory[
-            run.timing_wheel_buckets.first
-            + (word << 6 & TIMING_WHEEL_BUCKET_COUNT - 1)
-            + find_lowest_set_bit(bits)
-        ]
-        bits &= np.int64(bits - 1)
-        prefetch_row(run, run.events[event_id], 1, PrefetchRowKind.EVENT, event_id)
-    for heap_cell in range(
-        run.event_heap.first,
-        run.event_heap.first
-        + INTS_PER_EVENT_HEAP_ENTRY * min(run.event_heap_size, HEAP_ENTRY_PREFETCH_COUNT),
-        INTS_PER_EVENT_HEAP_ENTRY,
+def prefetch_if_due_soon(run: RunState, wait_ps: int, step: int, row_id: int, operand: int) -> None:
+    """Start a walk for an event in `wait_ps`, unless `advance_prefetching` will find it."""
+    if run.prefetch_handler_address and (
+        wait_ps >> run.wheel_bucket_width_ps_log2 < LOOKAHEAD_BUCKETS + BUCKETS_PER_STEP
     ):
-        if memory[heap_cell] < run.prefetched_until_ps:
-            prefetch_row(
-                run,
-                run.events[memory[heap_cell + 2]],
-                1,
-                PrefetchRowKind.EVENT,
-                memory[heap_cell + 2],
-            )
-    while done < run.prefetch_queue_length:
-        item, done = run.prefetch_queue[done], done + 1
-        if item.step <= PrefetchRowKind.CORE:
-            prefetch_packet_route_rows(run, item.step, item.row_id)
-        elif item.step <= PrefetchRowKind.CALLER:
-            prefetch_attempt_rows(run, item.step, item.row_id, item.opcode)
+        prefetch_row(run, run, 1, step, row_id, operand)
+
+
+def advance_prefetching(run: RunState) -> None:
+    """Advance each walk by one step, and start one for each event that is now due soon."""
+    memory, shift = view_as_int64_array(run), run.wheel_bucket_width_ps_log2
+    bucket = (run.now_ps >> shift) & -BUCKETS_PER_STEP
+    run.prefetched_until_ps = (bucket + BUCKETS_PER_STEP) * (1 << shift)
+    end = run.queued_prefetch_count
+    for index in range(max(run.finished_prefetch_count, end - PREFETCH_QUEUE_SIZE), end):
+        item = run.prefetch_queue[index & (PREFETCH_QUEUE_SIZE - 1)]
+        if item.step <= PrefetchStep.RING:
+            prefetch_event_rows(run, item.step, item.row_id, item.operand)
+        elif item.step <= PrefetchStep.POOL_SLOT:
+            prefetch_request_rows(run, item.step, item.row_id, item.operand)
         else:
-            prefetch_connection_rows(run, item.step, item.row_id, item.opcode)
+            prefetch_message_rows(run, item.step, item.row_id, item.operand)
+    run.finished_prefetch_count = end
+    move_heap_events_to_wheel(run, run.prefetched_until_ps + (LOOKAHEAD_BUCKETS << shift))
+    slot = (bucket + LOOKAHEAD_BUCKETS) & (TIMING_WHEEL_BUCKET_COUNT - 1)
+    prefetch(run.timing_wheel_buckets[slot + 4 * BUCKETS_PER_STEP], 1)
+    bits = memory[run.occupied_wheel_buckets_bitmap.first + (slot >> 6)] >> (slot & 63)
+    bits &= (1 << BUCKETS_PER_STEP) - 1
+    while bits != 0:
+        event_id = memory[run.timing_wheel_buckets.first + slot + find_lowest_set_bit(bits)]
+        bits &= np.int64(bits - 1)
+        prefetch_row(run, run.events[event_id], 1, PrefetchStep.EVENT, event_id)
 
 
 @accesses_free_rows
-def prefetch_packet_route_rows(run: RunState, step: int, row_id: int) -> None:
-    """Load the links, NIC rings and cores that an event will use into the real CPU's cache.
-
-    This only makes the simulator faster. `step` is the `PrefetchRowKind` of the already loaded
-    object `row_id`, whose references are followed.
-    """
-    if step == PrefetchRowKind.EVENT:
+def prefetch_event_rows(run: RunState, step: int, row_id: int, operand: int) -> None:
+    """Take a `PrefetchStep` that reads an event, a packet, a thread or a core."""
+    if step == PrefetchStep.EVENT and run.events[row_id].location == EVENT_IN_WHEEL:
         event = run.events[row_id]
-        op, operated_on_row_id = event.opcode, event.operated_on_row_id
-        prefetch_row(
-            run,
-            run.events[event.next_id],
-            1,
-            PrefetchRowKind.EVENT,
-            event.next_id if event.location == EVENT_IN_WHEEL else NULL_ROW_INDEX,
-        )
-        if op <= Opcode.RX_RING_ARRIVAL or op == Opcode.SKB_DELIVERED:
-            prefetch_row(
-                run,
-                run.skbs[operated_on_row_id],
-                2,
-                PrefetchRowKind.ARRIVED_SKB
-                if op == Opcode.SKB_DELIVERED
-                else PrefetchRowKind.NEXT_HOP,
-                operated_on_row_id if op == Opcode.SKB_DELIVERED else row_id,
-            )
-            if not run.latency_breakdown_sampling_mask:
-                prefetch(run.skb_breakdowns[operated_on_row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
+        op, row_id = event.opcode, event.operated_on_row_id
+        prefetch_row(run, run.events[event.next_id], 1, PrefetchStep.EVENT, event.next_id)
+        if op == Opcode.RUNNING_THREAD_STOP:
+            prefetch_row(run, run.cores[row_id], 2, PrefetchStep.BUSY_CORE, row_id)
+        elif op <= Opcode.RX_RING_ARRIVAL or op == Opcode.SKB_DELIVERED:
+            prefetch_row(run, run.skbs[row_id], 2, PrefetchStep.SKB, row_id)
             prefetch(run.hops[event.first_operand], 2)
-        elif op == Opcode.RUNNING_THREAD_STOP:
-            prefetch_row(
-                run, run.cores[operated_on_row_id], 2, PrefetchRowKind.BUSY_CORE, operated_on_row_id
-            )
-        elif op == Opcode.REQUEST_ARRIVAL and run.workloads[operated_on_row_id].client_count > 0:
-            client_id = run.int_lists[
-                run.workloads[operated_on_row_id].client_list_offset
-                + event.first_operand % run.workloads[operated_on_row_id].client_count
-            ]
-            prefetch_row(run, run.clients[client_id], 4, PrefetchRowKind.CLIENT, client_id)
-    elif step == PrefetchRowKind.NEXT_HOP:
-        skb_id = run.events[row_id].operated_on_row_id
-        link_or_node_id = run.hops[run.events[row_id].first_operand].link_or_node_id
-        prefetch_row(run, run.routes[run.skbs[skb_id].route_id], 3, PrefetchRowKind.ROUTE, skb_id)
-        if run.events[row_id].opcode == Opcode.LINK_ARRIVAL:
-            prefetch_row(run, run.links[link_or_node_id], 2, PrefetchRowKind.LINK, link_or_node_id)
-        else:
-            prefetch_row(run, run.nodes[link_or_node_id], 2, PrefetchRowKind.NODE, row_id)
-    elif step == PrefetchRowKind.ROUTE:
-        route = run.routes[run.skbs[row_id].route_id]
-        for hop_index in range(
-            run.skbs[row_id].next_hop_index + 1,
-            min(run.skbs[row_id].next_hop_index + 4, route.hop_count),
-        ):
-            prefetch(run.hops[view_memory_after_struct(route)[hop_index]], 2)
-    elif step == PrefetchRowKind.NODE:
-        node = run.nodes[run.hops[run.events[row_id].first_operand].link_or_node_id]
-        queue = run.skbs[run.events[row_id].operated_on_row_id].flow_hash % node.rx_queue_count
-        prefetch_row(
-            run,
-            run.rings[node.first_ring_id + queue],
-            1,
-            PrefetchRowKind.RING,
-            node.first_ring_id + queue,
-        )
-        core_id = node.first_core_id + min(queue, node.core_count - 1)  # Usually the right core.
-        prefetch_row(run, run.cores[core_id], 1, PrefetchRowKind.CORE, core_id)
-    elif step == PrefetchRowKind.RING:
+        elif op == Opcode.REQUEST_ARRIVAL and run.workloads[row_id].client_count > 0:
+            workload = run.workloads[row_id]
+            offset = workload.client_list_offset + event.first_operand % workload.client_count
+            client_id = run.int_lists[offset]
+            prefetch_row(run, run.clients[client_id], 4, PrefetchStep.CLIENT, client_id)
+    elif step == PrefetchStep.SKB:
+        skb = run.skbs[row_id]
+        prefetch(run.routes[skb.route_id], 3)
+        if skb.accounting:
+            prefetch(run.skb_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
+        if skb.kind == PacketKind.DATA:
+            prefetch_row(run, run.transfers[skb.owner_id], 5, PrefetchStep.TRANSFER, skb.owner_id)
+    elif step == PrefetchStep.TRANSFER:
+        attempt_id = run.transfers[row_id].attempt_id
+        operand = run.transfers[row_id].is_server_to_client
+        prefetch_row(run, run.attempts[attempt_id], 4, PrefetchStep.MESSAGE, attempt_id, operand)
+    elif step == PrefetchStep.BUSY_CORE:
+        core = run.cores[row_id]
+        prefetch(run.resources[core.resource_counters_id], 1)
+        waiting_id = core.first_waiting_thread_id if core.waiting_thread_count else NULL_ROW_INDEX
+        for thread_id in (core.running_thread_id, waiting_id):
+            prefetch_row(run, run.threads[thread_id], 2, PrefetchStep.BUSY_THREAD, thread_id)
+    elif step == PrefetchStep.BUSY_THREAD:
+        thread = run.threads[row_id]
+        op, row_id = thread.completion_opcode, thread.completion_object_id
+        prefetch(run.servers[thread.server_id], 2)
+        if op == Opcode.APP_WORK_DONE:
+            operand = thread.server_id
+            prefetch_row(run, run.attempts[row_id], 3, PrefetchStep.SERVED_ATTEMPT, row_id, operand)
+        elif op >= FIRST_REQUEST_ATTEMPT_OPCODE:
+            operand = op != Opcode.REQUEST_WRITE_DONE
+            prefetch_row(run, run.attempts[row_id], 3, PrefetchStep.MESSAGE, row_id, operand)
+    elif step == PrefetchStep.WAKING_THREAD:
+        thread = run.threads[row_id]
+        prefetch(get_core(run, thread.node_id, max(0, thread.core_index)), 2)
+    elif step == PrefetchStep.RING:
         prefetch(run.resources[run.rings[row_id].resource_counters_id], 1)
         prefetch(run.queue_entries[run.rings[row_id].waiting_skbs.head], 1)
-    else:
-        prefetch(
-            run.resources[
-                run.links[row_id].resource_counters_id
-                if step == PrefetchRowKind.LINK
-                else run.cores[row_id].resource_counters_id
-            ],
-            1,
-        )
+        prefetch(run.resources[run.cores[operand].resource_counters_id], 1)
 
 
 @accesses_free_rows
-def prefetch_attempt_rows(run: RunState, step: int, row_id: int, op: int) -> None:
-    """Load the request state that an upcoming event will use into the real CPU's cache.
-
-    This only makes the simulator faster. `step` is the `PrefetchRowKind` of the already loaded
-    object `row_id`, whose references are followed. `op` is the event's `Opcode`.
-    """
-    if step == PrefetchRowKind.BUSY_CORE:
-        prefetch_row(
-            run,
-            run.threads[run.cores[row_id].running_thread_id],
-            2,
-            PrefetchRowKind.BUSY_THREAD,
-            run.cores[row_id].running_thread_id,
-        )
-        prefetch(run.resources[run.cores[row_id].resource_counters_id], 2)
-    elif (
-        step == PrefetchRowKind.BUSY_THREAD
-        and run.threads[row_id].completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE
-    ):
-        prefetch_row(
-            run,
-            run.attempts[run.threads[row_id].completion_object_id],
-            3,
-            PrefetchRowKind.ATTEMPT,
-            run.threads[row_id].completion_object_id,
-            run.threads[row_id].completion_opcode,
-        )
-    elif step == PrefetchRowKind.ARRIVED_SKB and run.skbs[row_id].kind == PacketKind.DATA:
-        prefetch_row(
-            run,
-            run.transfers[run.skbs[row_id].owner_id],
-            5,
-            PrefetchRowKind.TRANSFER,
-            run.skbs[row_id].owner_id,
-        )
-    elif step == PrefetchRowKind.TRANSFER:
-        attempt_id = run.transfers[row_id].attempt_id
-        op = (
-            Opcode.END_ATTEMPT
-            if run.transfers[row_id].is_server_to_client
-            else Opcode.ACQUIRE_WORKER
-        )
-        prefetch_row(run, run.attempts[attempt_id], 3, PrefetchRowKind.ATTEMPT, attempt_id, op)
-    elif step == PrefetchRowKind.ATTEMPT:
-        attempt = run.attempts[row_id]
+def prefetch_request_rows(run: RunState, step: int, row_id: int, operand: int) -> None:
+    """Take a `PrefetchStep` that finds a request's next message: a call or the response."""
+    if step == PrefetchStep.SERVED_ATTEMPT:
+        attempt, server = run.attempts[row_id], run.servers[operand]
+        prefetch(run.connections[attempt.connection_id], 2)
+        prefetch(run.workers[attempt.worker_id], 1)
         if not attempt.skips_latency_breakdown:
             prefetch(run.attempt_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
-        prefetch(run.clients[attempt.client_id], 4)
-        prefetch_connection_and_cwnd(run, attempt.connection_id, op)
-        if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_READ_DONE) and not attempt.is_finished:
-            prefetch_row(
-                run,
-                run.requests[attempt.request_id],
-                2,
-                PrefetchRowKind.REQUEST,
-                attempt.request_id,
-                op,
-            )
-            prefetch(run.pool_slots[attempt.slot_id], 1)
-    elif step == PrefetchRowKind.REQUEST:
-        parent = run.requests[row_id].parent_attempt_id
-        prefetch_row(
-            run,
-            run.attempts[parent],
-            3,
-            PrefetchRowKind.CALLER if op == Opcode.END_ATTEMPT else PrefetchRowKind.ATTEMPT,
-            parent,
-            Opcode.DOWNSTREAM_CALLS_FINISHED,
-        )
-        is_breakdown_needed = parent < 0 or op == Opcode.RESPONSE_READ_DONE
-        if is_breakdown_needed and not run.requests[row_id].skips_latency_breakdown:
+        handler = run.url_route_handlers[server.first_url_route_handler_id]
+        prefetch_row(run, handler, 2, PrefetchStep.NEXT_CALL, row_id, operand)
+    elif step == PrefetchStep.NEXT_CALL:
+        attempt, server = run.attempts[row_id], run.servers[operand]
+        handler = run.url_route_handlers[server.first_url_route_handler_id]
+        if attempt.worker_id != NULL_ROW_INDEX:
+            thread_id = run.workers[attempt.worker_id].thread_id
+            prefetch_row(run, run.threads[thread_id], 2, PrefetchStep.WAKING_THREAD, thread_id)
+        if attempt.next_call_index < handler.downstream_call_count:
+            client_id = handler.first_downstream_call_client_id + attempt.next_call_index
+            prefetch_row(run, run.clients[client_id], 4, PrefetchStep.CLIENT, client_id)
+        else:
+            prefetch(run.resources[server.resource_counters_id], 1)
+            prefetch(run.resources[server.latency_counters_id], 1)
+            prefetch_attempt_message(run, row_id, is_response=1)
+    elif step == PrefetchStep.MESSAGE:
+        prefetch_attempt_message(run, row_id, operand)
+    elif step == PrefetchStep.CALLER:
+        request, server_id = run.requests[row_id], run.clients[operand].server_id
+        if not request.skips_latency_breakdown:
             prefetch(run.request_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
-    elif step == PrefetchRowKind.CALLER:
-        prefetch_row(
-            run,
-            run.workers[run.attempts[row_id].worker_id],
-            1,
-            PrefetchRowKind.WORKER,
-            run.attempts[row_id].worker_id,
-        )
-
-
-@accesses_free_rows
-def prefetch_connection_and_cwnd(run: RunState, conn_id: int, op: int) -> None:
-    """Load a connection's state into the real CPU's cache, so that the simulator runs faster.
-
-    `op` is the `Opcode` of the upcoming event. It determines whether the client's or the server's
-    congestion window is loaded too, or neither.
-    """
-    conn = run.connections[conn_id]
-    prefetch_row(run, conn, 2, PrefetchRowKind.CONNECTION, conn_id, op)
-    if op not in (
-        Opcode.APP_WORK_DONE,
-        Opcode.RESPONSE_READ_DONE,
-        Opcode.DOWNSTREAM_CALLS_FINISHED,
-    ):
-        prefetch(
-            conn.server_congestion_state
-            if op in (Opcode.END_ATTEMPT, Opcode.RESPONSE_WRITE_DONE)
-            else conn.client_congestion_state,
-            3,
-        )
-
-
-@accesses_free_rows
-def prefetch_connection_rows(run: RunState, step: int, row_id: int, op: int) -> None:
-    """Load the connection and server state that an event will use into the real CPU's cache.
-
-    This only makes the simulator faster. `step` is the `PrefetchRowKind` of the already loaded
-    object `row_id`, whose references are followed. `op` is the event's `Opcode`.
-    """
-    tables = conntrack_state_at(run.conntrack_tables_address)
-    if step == PrefetchRowKind.CLIENT:
-        prefetch_row(
-            run,
-            run.pool_slots[run.clients[row_id].first_idle_pool_slot_id],
-            1,
-            PrefetchRowKind.SLOT,
-            run.clients[row_id].first_idle_pool_slot_id,
-        )
-    elif step == PrefetchRowKind.SLOT:
-        prefetch_connection_and_cwnd(run, run.pool_slots[row_id].connection_id, Opcode.SEND_REQUEST)
-    elif step == PrefetchRowKind.CONNECTION:
-        conn = run.connections[row_id]
-        is_client_side = op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT)
-        prefetch_row(
-            run,
-            run.connection_routes_table[conn.connection_routes_id],
-            1,
-            PrefetchRowKind.ROUTE_SET,
-            conn.connection_routes_id,
-            op,
-        )
-        prefetch_row(
-            run,
-            tracked_flow_at(tables, conn.flow_id),
-            3,
-            PrefetchRowKind.FLOW,
-            conn.flow_id if is_client_side and not conn.is_closed else NULL_ROW_INDEX,
-        )
-        prefetch_row(
-            run,
-            run.servers[conn.server_id],
-            2,
-            PrefetchRowKind.SERVER,
-            NULL_ROW_INDEX if is_client_side else conn.server_id,
-            op,
-        )
-    elif step == PrefetchRowKind.FLOW:
-        prefetch(balancer_at(tables, tracked_flow_at(tables, row_id).balancer_id).changes, 1)
-        prefetch(dest_at(tables, tracked_flow_at(tables, row_id).dest_id), 1)
-    elif step == PrefetchRowKind.ROUTE_SET:
-        is_request_direction = op in (
-            Opcode.SEND_REQUEST,
-            Opcode.REQUEST_WRITE_DONE,
-            Opcode.ACQUIRE_WORKER,
-        )
-        prefetch(
-            run.routes[
-                run.connection_routes_table[row_id].request_route_id
-                if is_request_direction
-                else run.connection_routes_table[row_id].response_route_id
-            ],
-            2,
-        )
-    elif step == PrefetchRowKind.SERVER:
-        server = run.servers[row_id]
-        work = run.url_route_handlers[run.servers[row_id].first_url_route_handler_id]
-        prefetch(run.resources[server.resource_counters_id], 1)
-        prefetch_row(
-            run,
-            run.workers[server.first_idle_worker_id],
-            1,
-            PrefetchRowKind.WORKER,
-            server.first_idle_worker_id if op == Opcode.ACQUIRE_WORKER else NULL_ROW_INDEX,
-        )
-        if op == Opcode.APP_WORK_DONE and work.downstream_call_count:
+        if server_id >= 0:
+            row_id = request.parent_attempt_id
+            prefetch(run.servers[server_id], 2)
             prefetch_row(
-                run,
-                run.clients[work.first_downstream_call_client_id],
-                4,
-                PrefetchRowKind.CLIENT,
-                work.first_downstream_call_client_id,
+                run, run.attempts[row_id], 3, PrefetchStep.SERVED_ATTEMPT, row_id, server_id
             )
-    elif step == PrefetchRowKind.WORKER:
-        prefetch_row(
-            run,
-            run.threads[run.workers[row_id].thread_id],
-            2,
-            PrefetchRowKind.THREAD,
-            run.workers[row_id].thread_id,
-        )
+    elif step == PrefetchStep.CLIENT:
+        slot_id = run.clients[row_id].first_idle_pool_slot_id
+        prefetch_row(run, run.pool_slots[slot_id], 2, PrefetchStep.POOL_SLOT, slot_id)
     else:
-        core_id = get_core_id(
-            run, run.threads[row_id].node_id, max(0, run.threads[row_id].core_index)
-        )
-        prefetch_row(run, run.cores[core_id], 2, PrefetchRowKind.CORE, core_id)
+        conn_id = run.pool_slots[row_id].connection_id
+        prefetch_row(run, run.connections[conn_id], 2, PrefetchStep.CONNECTION, conn_id)
 
 
-def prefetch_for_send(run: RunState, conn_id: int, route_id: int, *, is_response: bool) -> None:
-    """Load the congestion window and the hops for a message that a thread starts to write.
+@always_inline
+@accesses_free_rows
+def prefetch_attempt_message(run: RunState, attempt_id: int, is_response: int) -> None:
+    """Continue a walk along an attempt's request, or along its response and on to the caller."""
+    attempt = run.attempts[attempt_id]
+    conn_id, client_id = attempt.connection_id, attempt.client_id
+    prefetch_row(run, run.connections[conn_id], 2, PrefetchStep.CONNECTION, conn_id, is_response)
+    prefetch(run.clients[client_id], 4)
+    if is_response and attempt.reference_count > 0:
+        request_id = attempt.request_id
+        prefetch(run.pool_slots[attempt.slot_id], 2)
+        prefetch_row(run, run.requests[request_id], 3, PrefetchStep.CALLER, request_id, client_id)
 
-    The write ends too soon for `prefetch_upcoming_events` to see its event.
-    """
-    if run.prefetch_handler_address:
-        conn, route = run.connections[conn_id], run.routes[route_id]
-        prefetch(conn.server_congestion_state if is_response else conn.client_congestion_state, 3)
+
+@accesses_free_rows
+def prefetch_message_rows(run: RunState, step: int, row_id: int, operand: int) -> None:
+    """Take a `PrefetchStep` along the way of a message, from its connection to its receiver."""
+    if step == PrefetchStep.ROUTE:
+        route = run.routes[row_id]
         for hop_index in range(route.hop_count + 1):
             prefetch(run.hops[view_memory_after_struct(route)[hop_index]], 2)
+        if operand != NULL_ROW_INDEX:
+            thread_id = run.workers[operand].thread_id
+            prefetch_row(run, run.threads[thread_id], 2, PrefetchStep.WAKING_THREAD, thread_id)
+        return
+    conn = run.connections[row_id]
+    if conn.reference_count == 0 or conn.server_id < 0:
+        return
+    if step == PrefetchStep.CONNECTION:
+        prefetch(conn.server_congestion_state if operand else conn.client_congestion_state, 2)
+        prefetch(tracked_flow_at(conntrack_state_at(run.conntrack_tables_address), conn.flow_id), 2)
+        prefetch(run.servers[conn.server_id], 2)
+        routes = run.connection_routes_table[conn.connection_routes_id]
+        prefetch_row(run, routes, 1, PrefetchStep.RECEIVER, row_id, operand)
+        return
+    prefetch_conntrack_rows(run, conn)
+    routes = run.connection_routes_table[conn.connection_routes_id]
+    route_id, worker_id = routes.response_route_id, NULL_ROW_INDEX
+    node_id = run.clients[conn.client_id].node_id
+    if not operand:
+        server = run.servers[conn.server_id]
+        route_id, worker_id = routes.request_route_id, server.first_idle_worker_id
+        node_id = server.node_id
+        prefetch(run.resources[server.resource_counters_id], 1)
+        prefetch(run.url_route_handlers[server.first_url_route_handler_id], 2)
+        prefetch(run.workers[worker_id], 1)
+    prefetch_row(run, run.routes[route_id], 3, PrefetchStep.ROUTE, route_id, worker_id)
+    if node_id >= 0:
+        node = run.nodes[node_id]
+        queue = conn.flow_hash % node.rx_queue_count
+        ring_id = node.first_ring_id + queue
+        core_id = node.first_core_id + min(queue, node.core_count - 1)  # Usually the right core.
+        prefetch(run.cores[core_id], 2)
+        prefetch_row(run, run.rings[ring_id], 1, PrefetchStep.RING, ring_id, core_id)
+
+
+@accesses_free_rows
+def prefetch_conntrack_rows(run: RunState, conn: ConnectionRow) -> None:
+    """Load the IPVS rows that a message on a connection reads, and its flow's list neighbors."""
+    if conn.flow_id >= 0 and not conn.is_closed:
+        tables = conntrack_state_at(run.conntrack_tables_address)
+        flow = tracked_flow_at(tables, conn.flow_id)
+        if tables.has_destination_changes:
+            prefetch(balancer_at(tables, flow.balancer_id).changes, 1)
+            prefetch(dest_at(tables, flow.dest_id), 2)
+        for neighbor_id in (flow.prev, flow.next):
+            prefetch(tracked_flow_at(tables, neighbor_id), 1)

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from netsim.core.jit.compiled import always_inline, entry_point, prefetch
+from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     IntView,
@@ -22,7 +22,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     FIRST_TCP_TRANSFER_OPCODE,
     NotificationKind,
 )
-from netsim.simulation.dataplane.tables import NEVER, RunState
+from netsim.simulation.dataplane.tables import MAX_PENDING_HISTOGRAM_CELLS, NEVER, RunState
 
 
 def allocate_row(run: RunState, table: Table[Any]) -> int:
@@ -261,6 +261,7 @@ def is_in_measured_period(run: RunState) -> bool:
     return 0 <= run.now_ps < run.duration_ps
 
 
+@always_inline
 def record_busy_time(run: RunState, resource_counters_id: int, start_ps: int, end_ps: int) -> None:
     """Record that a resource, such as a core or link, is busy from `start_ps` to `end_ps`.
 
@@ -334,6 +335,7 @@ def advance_utilization_time_slice(run: RunState) -> None:
     )
 
 
+@always_inline
 def record_queueing_delay(
     run: RunState, resource_counters_id: int, arrived_at_ps: int, wait_ps: int
 ) -> None:
@@ -349,21 +351,21 @@ def record_queueing_delay(
             wait_ps > 0
         ):  # Waits of 0 are the difference between the count and the histogram's total.
             resource.wait_sum_ps += wait_ps
-            increment_histogram_cell_later(
-                run, resource_counters_id * BUCKET_COUNT + get_bucket_index(wait_ps)
-            )
+            cell = resource_counters_id * BUCKET_COUNT + get_bucket_index(wait_ps)
+            run.pending_histogram_cells[run.pending_histogram_cell_count][0] = cell
+            run.pending_histogram_cell_count += 1
+            if run.pending_histogram_cell_count == MAX_PENDING_HISTOGRAM_CELLS:
+                flush_wait_histograms(run)
 
 
-def increment_histogram_cell_later(run: RunState, cell: int) -> None:
-    """Add 1 to a cell of the waiting-time histograms at the next call of this function.
+def flush_wait_histograms(run: RunState) -> None:
+    """Add 1 to each of the `pending_histogram_cells` of the waiting-time histograms.
 
-    The cell is rarely in the CPU cache, and is prefetched meanwhile. No wait belongs in cell 0, so
-    passing 0 only completes the previous call.
+    Each resource's histogram is on another memory page. In a batch, the CPU overlaps the misses.
     """
-    if run.pending_histogram_cell:
-        int32_view_at(run.wait_histograms_address)[run.pending_histogram_cell] += 1
-    run.pending_histogram_cell = cell
-    prefetch(int32_view_at(run.wait_histograms_address + 4 * cell), 1)
+    for index in range(run.pending_histogram_cell_count):
+        int32_view_at(run.wait_histograms_address)[run.pending_histogram_cells[index][0]] += 1
+    run.pending_histogram_cell_count = 0
 
 
 def count_drop_at_resource(run: RunState, resource_counters_id: int) -> None:

@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.handlers.messages import (
     push_release_worker_operation,
 )
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, RequestDecision
-from netsim.simulation.dataplane.handlers.prefetch import prefetch_for_send
+from netsim.simulation.dataplane.handlers.prefetch import PrefetchStep, prefetch_if_due_soon
 from netsim.simulation.dataplane.handlers.requests import end_attempt
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     accept_connection,
@@ -161,7 +161,8 @@ def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
 def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> None:
     """Start a worker's CPU work: accept the connection, read the request and process it."""
     attempt = run.attempts[attempt_id]
-    server = run.servers[get_server_id(run, attempt_id)]
+    server_id = get_server_id(run, attempt_id)
+    server = run.servers[server_id]
     conn = run.connections[attempt.connection_id]
     client = get_sending_client(run, attempt_id)
     work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
@@ -204,6 +205,7 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
         cost_ps += compute_and_record_tls_cpu_ps(
             run, attempt_id, server.node_id, client.request_bytes + client.response_bytes
         )
+    prefetch_if_due_soon(run, cost_ps, PrefetchStep.SERVED_ATTEMPT, attempt_id, server_id)
     start_cpu_work(run, run.workers[worker_id].thread_id, cost_ps, Opcode.APP_WORK_DONE, attempt_id)
 
 
@@ -403,7 +405,6 @@ def send_response(run: RunState, attempt_id: int) -> None:
         run.connections[conn_id].blocked_response_transfer_id = transfer_id
         return
     route_id = get_connection_routes(run, conn_id).response_route_id
-    prefetch_for_send(run, conn_id, route_id, is_response=True)
     cost_ps = compute_and_record_message_cpu_ps(
         run,
         attempt_id,

@@ -1,6 +1,6 @@
 """Creates skbs, moves them from hop to hop, and records where their time goes."""
 
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.core.jit.records import (
     init_row,
     mark_row_allocated,
@@ -228,6 +228,7 @@ def sum_stage_costs(
     return sums
 
 
+@always_inline
 def compute_hop_processing_time_ps(
     run: RunState, hop: HopRow, payload_bytes: int, packets: int
 ) -> int:
@@ -270,9 +271,13 @@ def compute_hop_contention_ps(
     """
     total_ps, first = 0, hop.first_stage_id
     for stage_id in range(first, first + hop.stage_count):
-        if other_cores or run.stages[stage_id].conntrack_collision_cost_ps:
-            cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
-            cost_ps += extra_ps
+        stage = run.stages[stage_id]
+        is_slowed = other_cores * stage.per_core_slowdown_per_mille != 0
+        if is_slowed or stage.conntrack_collision_cost_ps:
+            cost_ps = 0  # The time for hash collisions does not depend on it.
+            if is_slowed:
+                cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
+                cost_ps += extra_ps
             contended_ps = compute_stage_time_with_contention_ps(
                 run, hop.link_or_node_id, stage_id, cost_ps, other_cores
             )

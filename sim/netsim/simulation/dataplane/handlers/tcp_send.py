@@ -156,7 +156,9 @@ def start_transfer(run: RunState, transfer_id: int) -> None:
     )
     conn.last_used_ps = now_ps
     mss_bytes = get_mss_bytes(run, transfer_id)
-    if transfer.size_bytes > run.max_skb_bytes // mss_bytes * mss_bytes:
+    if transfer.size_bytes + mss_bytes > run.max_skb_bytes and (  # Saves most divisions.
+        transfer.size_bytes > run.max_skb_bytes // mss_bytes * mss_bytes
+    ):
         transfer.tsq_limit_bytes = get_route_of_data_packets(run, transfer_id).tsq_limit_bytes
     send_pending_data(run, transfer_id, is_new_write=True)
 
@@ -202,7 +204,7 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
                 transfer, pending_bytes, window_bytes, mss_bytes
             )
         else:
-            if not transfer.is_writing:
+            if not transfer.is_writing and steps.needs_rate_samples(window):
                 steps.on_app_limited(window, -(-transfer.in_flight_bytes // mss_bytes))
             return
         if size_bytes == 0 or (
@@ -424,11 +426,14 @@ def update_window_on_ack(
     mss_bytes = get_mss_bytes(run, transfer_id)
     if steps.needs_rate_samples(window):
         load_bbr_delivery_rate_snapshot(run, window, sent_at_ps, rtt_ps)
+    packets = -(-size_bytes // mss_bytes)
     steps.on_ack(
         window,
         run.now_ps,
-        -(-size_bytes // mss_bytes),
-        -(-transfer.in_flight_bytes // mss_bytes),
+        packets,
+        packets
+        if transfer.in_flight_bytes == size_bytes  # Saves most divisions.
+        else -(-transfer.in_flight_bytes // mss_bytes),
         sent_at_ps,
         rtt_ps,
         was_retransmitted,

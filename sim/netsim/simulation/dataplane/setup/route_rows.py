@@ -111,10 +111,10 @@ class RouteTables:
         """
         return (
             hop.overhead_bytes,
-            int(hop.selects_backend),
             hop.max_payload_bytes,
             int(hop.has_contention_cost),
             *self.add_stages(hop.stages),
+            int(hop.selects_backend),
             hop.interrupt_ps,
             hop.fragment_count,
             hop.rps_mode,

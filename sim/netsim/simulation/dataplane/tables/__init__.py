@@ -116,9 +116,10 @@ LATENCY_BREAKDOWN_INT64_COUNT = (
     -(-COMPONENT_COUNT // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
 )
 INTS_PER_EVENT_HEAP_ENTRY = 3  # A heap entry holds the time, the sort order and the ID of an event.
-TIMING_WHEEL_BUCKET_COUNT = 1 << 12  # Buckets in the timing wheel.
+TIMING_WHEEL_BUCKET_COUNT = 1 << 15  # Buckets in the timing wheel.
 MAX_SIMULTANEOUS_EVENTS = 1 << 8  # The most simultaneous events that are sorted in one batch.
-MAX_PREFETCHED_ROWS_PER_BATCH = 1 << 10  # The most rows that are prefetched in one batch.
+PREFETCH_QUEUE_SIZE = 1 << 8  # A ring buffer. If it overflows, the oldest entries are lost.
+MAX_PENDING_HISTOGRAM_CELLS = 1 << 13
 STAGE_SUM_CACHE_SIZE = 1 << 9
 SIMD_WIDTH = 8  # Integers that one SIMD comparison handles.
 #: The values of `RunState.floating_vip_node_id` that are not a node.
@@ -167,9 +168,9 @@ class PendingRowPrefetch(Row, line=False):
     The rows that it refers to are prefetched next.
     """
 
-    step: int  # A `handlers.prefetch.PrefetchRowKind`.
+    step: int  # A `handlers.prefetch.PrefetchStep`.
     row_id: int
-    opcode: int  # The operation that will need the row.
+    operand: int
 
 
 class RunState(Row):
@@ -248,9 +249,7 @@ class RunState(Row):
 
     # The event queue; see the `events` package.
     wheel_bucket_width_ps_log2: int
-    wheel_occupancy_summary_bits: (
-        int  # Bit i is set if word i of `occupied_wheel_buckets_bitmap` is not 0.
-    )
+    occupied_wheel_bucket_count: int
     events_until_wheel_resize: int
     wheel_resized_at_ps: int
     next_simultaneous_event_index: int  # The index of the next event in the sorted batch of ties.
@@ -258,9 +257,10 @@ class RunState(Row):
     simultaneous_events_time_ps: int
 
     prefetched_until_ps: int
-    prefetch_queue_length: int  # Used rows of `prefetch_queue`.
+    queued_prefetch_count: int  # The tail and the head of `prefetch_queue`, before wrapping around.
+    finished_prefetch_count: int
     link_or_cpu_speed_change_count: int
-    pending_histogram_cell: int  # See `primitives.increment_histogram_cell_later`.
+    pending_histogram_cell_count: int
 
     resources: Table[ResourceCounters]
     busy_ps_by_time_slice: Table[Annotated[IntView, 1]]  # `timeline_slice_count` rows per resource.
@@ -319,6 +319,7 @@ class RunState(Row):
     ]  # One bit for each bucket that has events.
     simultaneous_events_buffer: Table[Annotated[IntView, 1]]
     prefetch_queue: Table[PendingRowPrefetch]
+    pending_histogram_cells: Table[Annotated[IntView, 1]]  # See `primitives.flush_wait_histograms`.
     operation_stack: Table[PendingOperation]  # Runs before the next event, at the same time.
     finished_requests: Table[
         Annotated[IntView, REQUEST_ROW_COLUMN_COUNT]

@@ -33,11 +33,12 @@ class HopRow(Row):
     link_or_node_id: int  # A link or a node, depending on `context`.
     parallel_link_count: int  # Parallel links, as in a bond.
     overhead_bytes: int  # Headers and framing of each packet.
-    selects_backend: int
     max_payload_bytes: int  # A larger skb is dropped at a NIC, or fragmented on a link.
     has_contention_cost: int
     first_stage_id: int
     stage_count: int
+    # Links and delays rarely read the second cache line, which starts here.
+    selects_backend: int
     interrupt_ps: int
     fragment_count: int
     rps_mode: int  # 0 without RPS; 1 to queue whole skbs, 2 to queue single packets.
