@@ -1,7 +1,7 @@
 # What happens to the jobs of a queue when a consumer dies, and how to protect them.
 no_settings: >-
   Your file does not say when {{ service }} acknowledges messages from the "{{ queue }}" queue. The simulation
-  requeues unfinished messages if a {{ service }} task exits, and counts them as lost if its node crashes.
+  assumes that unfinished messages are requeued if only the task exits, but lost if the whole node crashes.
 risk: >-
   If a replica of the {{ service }} service dies,
   {% if is_early %}it loses up to {{ slots | plural("running job") }}{% endif %}

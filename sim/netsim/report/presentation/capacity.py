@@ -89,10 +89,10 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     uncertainty = ""
     if spread is not None and spread.low != spread.high:
         possible = format_rps_range(spread.low, spread.high, 2)
-        uncertainty = f"({possible}, depending on the assumed values)"
+        uncertainty = f"{possible}, depending on the assumed values"
     elif rps.low is not None and rps.high is not None:
-        uncertainty = f"(95% CI {format_rps_range(rps.low, rps.high)})"
-    detail = " ".join(filter(None, (headroom, uncertainty)))
+        uncertainty = f"95% CI {format_rps_range(rps.low, rps.high)}"
+    detail = ", ".join(filter(None, (uncertainty, headroom)))
     prefix = "about " if summary.assumptions else ""
     return KeyFigure("Max load", prefix + value, detail)
 
@@ -109,7 +109,7 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
         if utilization and utilization < MAX_UTILIZATION_FAR_FROM_LIMIT:
-            detail = f"the first to saturate ({format_percent(utilization, 2)} utilized now)"
+            detail = f"the first to saturate ({detail})"
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
         name = summary.capacity.cause.message

@@ -201,7 +201,9 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             "A crash of the swarm leader does more harm, because a new one must be elected first."
         )
     if any(row.equivalent for row in rows):
-        notes.append("Each listed node also stands for the other nodes that run the same services.")
+        notes.append(
+            "Nodes that run the same services give the same result, so only one of them is listed."
+        )
     if any(row.errors_for_s.value for row in distinct):
         notes.append("Error duration is the total time with an error rate above 1%.")
     notes += (

@@ -48,7 +48,7 @@ _MEANING_BY_FAILOVER_METRIC = {
 def _describe_time_across_runs(metric: str, time: str, quantile: float) -> str:
     """Return a clause such as `the node is marked Down within 15 s in 95% of runs`."""
     meaning = _MEANING_BY_FAILOVER_METRIC.get([*metric.split("."), ""][1])
-    clause = f"{meaning} within {time}" if meaning else f"errors last at most {time}"
+    clause = f"{meaning} within {time}" if meaning else f"the error duration is at most {time}"
     return f"{clause} in {_RUNS_BY_QUANTILE[quantile]}"
 
 
@@ -177,7 +177,9 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         if result.failovers:
             failed = f"Over the whole run, including {name_all_events(result)}, {failed}"
         is_surprising = is_unchecked and result.thresholds and result.status == "pass"
-        yield f"{failed}, but no threshold limits that." if is_surprising else f"{failed}."
+        # A threshold that allows for the errors of a planned fault needs no warning.
+        if is_unchecked or result.status != "pass" or not result.failovers:
+            yield f"{failed}, but no threshold limits that." if is_surprising else f"{failed}."
     if summary.load_status == "overloaded":
         yield "The current load exceeds the capacity of the swarm."
     if summary.load_status == "failing":

@@ -123,7 +123,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             "values that you did not specify",
             [
                 *_truncate_table(
-                    ("Input", "Assumed", "Max load if this is wrong", "Set it with"),
+                    ("Input", "Assumed", "Possible max load", "Set it with"),
                     [
                         (
                             row.input,
