@@ -96,8 +96,12 @@ def build_recording(name: str, series: dict[str, Any], phase: str) -> SwarmRecor
 
 def summarize_load_test(name: str, slices: list[dict[str, Any]]) -> dict[str, Any]:
     """Return the latencies of a load, and the rate of responses and the CPU usage in each slice."""
-    _, latency_s, succeeded = np.concatenate([each["outcomes"] for each in slices]).T
+    succeeded = np.concatenate([each["outcomes"] for each in slices])[:, 2]
     step_s = len(slices[0]["samples"]) - 1
+
+    def summarize_latency(part: list[dict[str, Any]]) -> dict[str, float] | None:
+        times_s = [took for each in part for _, took, ok in each["outcomes"] if ok]
+        return compute_mean_and_percentiles(np.array(times_s))
 
     def compute_response_rate(each: dict[str, Any]) -> float:
         """The first second is left out, because a slice starts with empty queues."""
@@ -109,9 +113,10 @@ def summarize_load_test(name: str, slices: list[dict[str, Any]]) -> dict[str, An
         "name": name,
         "rps": slices[0]["rps"],
         "seeds": [each["seed"] for each in slices],
-        "requests": len(latency_s),
+        "requests": len(succeeded),
         "failed": int((succeeded == 0).sum()),
-        "latency_s": compute_mean_and_percentiles(latency_s[succeeded > 0]),
+        "latency_s": summarize_latency(slices),
+        "latency_s_by_half": [summarize_latency(slices[first::2]) for first in (0, 1)],
         "step_s": step_s,
         "responses_per_s_by_step": list(map(compute_response_rate, slices)),
         "cpus_by_step": {

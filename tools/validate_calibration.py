@@ -3,7 +3,7 @@
 Usage: `python -m tools.validate_calibration [--write]`
 
 It prints the tables of "Real applications" in docs/validation.md and of the README. With `--write`,
-it replaces them in those files. It takes about five minutes.
+it replaces them in those files. It takes about ten minutes.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ import numpy as np
 
 import netsim
 from benchmarks.lab.load_series import draw_arrivals
+from benchmarks.lab.program_costs import CONFIG
 from netsim.analysis.calibration import remove_client_latency, simulate_imported_scenario
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
@@ -84,9 +85,12 @@ RAMP = replace(EXPRESS, second="ramp")
 SERIES_TITLES = {
     "django": "Django",
     "node-red": "Node-RED",
-    "roundcube": "Roundcube (blind)",
-    "verdaccio": "Verdaccio (blind)",
-    "datasette": "Datasette (blind)",
+    "roundcube": "Roundcube",
+    "verdaccio": "Verdaccio",
+    "datasette": "Datasette",
+    "influxdb": "InfluxDB (blind)",
+    "shaarli": "Shaarli (blind)",
+    "devpi": "devpi (blind)",
 }
 
 
@@ -270,6 +274,29 @@ def _list_latency_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
             yield case.title, load, f"{utilization:.0%}", *cells, *last
 
 
+def _list_score_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
+    """Count the loads within the target, for the forecast and for a repeated measurement."""
+    for case in cases:
+        tests = read_load_tests(case.folder)
+        points = [test for name, test in tests.items() if name[0].isdigit()]
+        forecasts = [(forecast_load(case, each["rps"])[1], each["latency_s"]) for each in points]
+        halves = [each.get("latency_s_by_half") for each in points]
+        rates = tests["saturated"]["responses_per_s_by_step"]
+        repeated = ["", "", ""]
+        if all(halves):
+            error = _format_error(fmean(rates[::2]), fmean(rates[1::2]), CAPACITY_TOLERANCE)
+            repeated = [error, *_count_within_target(halves)]
+        error = _format_error(forecast_capacity(case)[0], fmean(rates), CAPACITY_TOLERANCE)
+        yield case.title, error, *_count_within_target(forecasts), *repeated
+
+
+def _count_within_target(pairs: Sequence[Any]) -> Iterator[str]:
+    """Yield for each percentile how many pairs of a prediction and a measurement agree."""
+    for key, tolerance in TOLERANCE_BY_PERCENTILE.items():
+        count = sum(abs(first[key] / second[key] - 1) <= tolerance for first, second in pairs)
+        yield str(count) if count >= len(pairs) - 1 else f"**{count}**"
+
+
 def forecast_program(run: dict[str, Any]) -> tuple[float, float, float]:
     """Extrapolate the light phase of benchmarks/lab/program_costs.py to its CPU limit.
 
@@ -277,9 +304,10 @@ def forecast_program(run: dict[str, Any]) -> tuple[float, float, float]:
         The maximum load and the ends of its range, in req/s.
     """
     light, limit = run["light"], run["cpu_limit"]
+    image = CONFIG["programs"][run["name"]].get("container", {}).get("Image", run["name"])
     totals = np.array([[light["duration_s"]], [light["requests"]], [light["app"]["cpu_s"]]])
     cost = fit_cpu_cost(
-        [CpuUsageAtLoad(totals[0], totals[1], totals[2], limit)], 1, identify_program(run["name"])
+        [CpuUsageAtLoad(totals[0], totals[1], totals[2], limit)], 1, identify_program(image)
     )
     return limit / cost.cpu_s, limit / cost.high_s, limit / cost.low_s
 
@@ -329,6 +357,14 @@ def build_tables() -> dict[str, str]:
         "Real failures",
     )
     replayed = (*latency[:-2], "p50 error, same arrivals", "p99 error, same arrivals")
+    scores = (
+        "Application",
+        *(
+            f"{source}: {quantity}"
+            for source in ("Forecast", "Half against half")
+            for quantity in ("max load", "p50", "p99")
+        ),
+    )
     series = [build_series_case(folder) for folder in SERIES_TITLES]
     light_series = [replace(case, second=None) for case in series]
     return {
@@ -339,6 +375,7 @@ def build_tables() -> dict[str, str]:
             capacity, _list_capacity_rows((*TWO_RECORDINGS, RAMP, *series))
         ),
         "latency-series": _format_table(replayed, _list_latency_rows(series)),
+        "scores": _format_table(scores, _list_score_rows(series)),
         "latency-one": _format_table(latency, _list_latency_rows(ONE_RECORDING)),
         "latency-two": _format_table(latency, _list_latency_rows(TWO_RECORDINGS)),
         "unseen-programs": _format_table(capacity, _list_program_rows("held-out.jsonl")),

@@ -5,7 +5,7 @@ Usage: `unshare --net python -m benchmarks.lab.load_series FOLDER NAME OUT.json 
 The requirements are those of program_costs.py, plus nginx and two CPUs. nginx, the application and
 its database share the second CPU, each under a CPU limit, like the tasks of a node with one CPU.
 The load generator runs on the first CPU and sends Poisson arrivals to the loopback interface, each
-on a new connection. The script chooses all loads, and takes about four minutes after the warm-up:
+on a new connection. The script chooses all loads, and takes under five minutes after the warm-up:
 
 1. Two recordings are at 15% and 40% of the capacity that a short pilot test shows.
 2. Five load tests aim at utilizations of 30% to 75% of the busiest CPU limit.

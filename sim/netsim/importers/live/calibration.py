@@ -20,7 +20,6 @@ from netsim.importers.live.routes import LoggedRoute, find_distinct_routes, writ
 from netsim.importers.live.service_times import (
     MIN_COEFFICIENT_OF_VARIATION,
     ResponseTimeModel,
-    compute_misfit,
 )
 from netsim.importers.stack.draft import ScenarioDraft
 
@@ -227,7 +226,7 @@ class Calibration:
         can_correct = measured_by_rps and all(
             _is_light(each.lightest) for each in self.measured.values()
         )
-        model = self._build_response_time_model()
+        model = self._build_response_time_model(len(measured_by_rps))
         fit = model.fit_latencies(dict(zip(keys, np.minimum(target_s, measured_s), strict=True)))
         expected_s, error_by_fit = dict(zip(keys, measured_s, strict=True)), {}
         for _ in range(LATENCY_FIT_SIMULATION_COUNT if can_correct else 0):
@@ -235,7 +234,7 @@ class Calibration:
             simulated = [each.latency_s if each else {} for each in map(simulate, measured_by_rps)]
             if not all(dynamic.keys() <= each.keys() for each in simulated):
                 break
-            error_by_fit[fit] = compute_misfit(fit, average(simulated), expected_s)
+            error_by_fit[fit] = model.compute_misfit(fit, average(simulated), expected_s)
             model.add_simulation(fit, dict(zip(keys, average(simulated), strict=True)))
             if (fit := model.fit_latencies(expected_s)) in error_by_fit:
                 break
@@ -243,7 +242,7 @@ class Calibration:
         self._write_cpu_time_and_io_wait(*fit)
         return fit.wait_s
 
-    def _build_response_time_model(self) -> ResponseTimeModel:
+    def _build_response_time_model(self, recording_count: int) -> ResponseTimeModel:
         """Return a model with the CPU times at the load of the response times to be fitted."""
         is_proxied = self.application != self.entry_point
         is_quietest = self._latency_recording is self.recordings[0]
@@ -254,4 +253,4 @@ class Calibration:
             for name, each in self.measured.items()
         ]
         limits = [each.cpu_limit or 1.0 for each in self.measured.values()]
-        return ResponseTimeModel(cpu_times_s, limits)
+        return ResponseTimeModel(cpu_times_s, limits, recording_count)

@@ -16,6 +16,9 @@ RANDOM_REQUESTS_PER_FIT, FITTED_QUANTILES = 4000, {"p50": 0.5, "p90": 0.9, "p99"
 CFS_PERIOD_S = 0.1
 #: Bounds of the coefficient of variation. A fit beyond them reflects some other effect.
 MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION = 0.05, 3.0
+#: A scenario must reproduce its only recording, so typical variation then just breaks ties. The p50
+#: counts less than the p90 and the p99, because the measured CPU time mostly determines it.
+ONE_RECORDING_LOG_SDS, TIE_BREAK_WEIGHT = (0.15, 0.1, 0.1), 0.05
 
 
 class ServiceTimeFit(NamedTuple):
@@ -40,16 +43,44 @@ class ResponseTimeModel:
     Args:
         cpu_times_s: The mean CPU time per request of each service.
         limits: The CPU limit of each service.
+        recording_count: The number of recordings that the fitted percentiles come from.
     """
 
-    def __init__(self, cpu_times_s: Sequence[float], limits: Sequence[float]) -> None:
+    def __init__(
+        self, cpu_times_s: Sequence[float], limits: Sequence[float], recording_count: int = 1
+    ) -> None:
         rng, shape = np.random.default_rng(1), (len(cpu_times_s), RANDOM_REQUESTS_PER_FIT)
         self._cpu_normals, self._wait_normals = np.split(
             rng.standard_normal((shape[0] + 1, shape[1])), [-1]
         )
         self._starts_s = CFS_PERIOD_S * rng.random(shape)
         self._cpu_times_s, self._limits = cpu_times_s, limits
+        self._recording_count = recording_count
         self._corrections_by_cv: dict[float, Float64Array] = {}
+
+    def compute_misfit(
+        self, fit: ServiceTimeFit, actual_s: Any, expected_s: Mapping[str, float]
+    ) -> float:
+        """Return the sum of the squared errors of a fit, each in units of its standard deviation.
+
+        With several recordings, higher percentiles and very short times count less, because they
+        are less certain. An unusual coefficient of variation counts as an error too.
+
+        Args:
+            fit: The parameters.
+            actual_s: The response time percentiles that they lead to, in the order of `expected_s`.
+            expected_s: The percentiles to be matched, by name.
+        """
+        get, times_s = get_calibration_constant, np.array(list(expected_s.values()))
+        log_sd = np.hypot(
+            [get(f"{key}_log_sd") for key in expected_s], get("log_error_s") / times_s
+        )
+        prior = (np.log(fit.cv / get("cpu_time_cv_median")) / get("cpu_time_cv_log_sd")) ** 2
+        prior += (np.log(fit.wait_cv) / get("wait_cv_log_sd")) ** 2
+        errors = np.log(actual_s / times_s)
+        if self._recording_count < 2:
+            log_sd, prior = np.array(ONE_RECORDING_LOG_SDS[: len(errors)]), TIE_BREAK_WEIGHT * prior
+        return float(((errors / log_sd) ** 2).sum() + prior)
 
     def add_simulation(self, fit: ServiceTimeFit, latency_s: Mapping[str, float]) -> None:
         """Correct later fits, which must use the same percentiles, by the simulation of `fit`."""
@@ -86,7 +117,7 @@ class ResponseTimeModel:
             # Queueing depends mostly on the variation of the CPU times.
             correction = [np.interp(fit.cv, cvs, each) for each in np.transpose(corrections)]
             actual_s = self._compute_unqueued_s(fit, latency_s) * np.exp(correction)
-            return compute_misfit(fit, actual_s, latency_s)
+            return self.compute_misfit(fit, actual_s, latency_s)
 
         # A long tail can come from the CPU time or from the wait, and each is a local minimum.
         results = [
@@ -106,26 +137,6 @@ class ResponseTimeModel:
         return ServiceTimeFit(
             float(f"{cv:.2g}"), wait_s if wait_s > p50_s / 50 else 0.0, float(f"{wait_cv:.2g}")
         )
-
-
-def compute_misfit(fit: ServiceTimeFit, actual_s: Any, expected_s: Mapping[str, float]) -> float:
-    """Return the sum of the squared errors of a fit, each in units of its standard deviation.
-
-    Higher percentiles and very short times are less certain, so they count less. An unusual
-    coefficient of variation counts as an error too, and is chosen only if the percentiles need it.
-
-    Args:
-        fit: The parameters.
-        actual_s: The response time percentiles that they lead to, in the order of `expected_s`.
-        expected_s: The percentiles to be matched, by name.
-    """
-    get, times_s = get_calibration_constant, np.array(list(expected_s.values()))
-    log_sd = np.hypot([get(f"{key}_log_sd") for key in expected_s], get("log_error_s") / times_s)
-    return float(
-        ((np.log(actual_s / times_s) / log_sd) ** 2).sum()
-        + (np.log(fit.cv / get("cpu_time_cv_median")) / get("cpu_time_cv_log_sd")) ** 2
-        + (np.log(fit.wait_cv) / get("wait_cv_log_sd")) ** 2
-    )
 
 
 def _scale_to_lognormal(cv: float, normals: Any) -> Any:
