@@ -72,7 +72,7 @@ def compare_scenarios(
     A lower maximum load, a worse failure matrix, a threshold that is no longer met, and a new error
     or warning are also regressions.
 
-    --set and --add change only AFTER. Both sides use the same random numbers. If one side is a
+    --set and --add change only AFTER. Both are simulated with the same seed. If one of them is a
     saved result, its seed, run count, engine and advice level are reused.
 
     Examples:

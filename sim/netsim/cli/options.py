@@ -130,8 +130,8 @@ EngineOption = Annotated[
     str,
     declare_option(
         "--engine NAME",
-        "Simulation engine: auto (default), fast (compiled) or flow (approximate, bulk transfers "
-        "only). The slower engines 'checked' and 'reference' are for debugging.",
+        "Simulation engine: auto (default), fast (compiled) or flow (approximate, only for large "
+        "file transfers). The slower engines 'checked' and 'reference' are for debugging.",
         SIMULATION_HELP_HEADING,
     ),
 ]

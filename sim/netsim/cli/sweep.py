@@ -47,7 +47,7 @@ def run_sweep(
         declare_option(
             "--sensitivity METHOD",
             "Rank the swept parameters by their effect on a metric: morris (quick screening) or "
-            'sobol (variance decomposition). Requires the "sensitivity" extra.',
+            'sobol (slower and more precise). Requires the "sensitivity" extra.',
             SENSITIVITY_HELP_HEADING,
         ),
     ] = None,
@@ -63,7 +63,7 @@ def run_sweep(
         int | None,
         declare_option(
             "--samples N",
-            "Number of Morris trajectories (default: 10) or Sobol base samples (default: 64).",
+            "Sample size. More is slower and more precise. Default: 10 for morris, 64 for sobol.",
             SENSITIVITY_HELP_HEADING,
         ),
     ] = None,

@@ -57,8 +57,8 @@ def _check_host_mode_port(
         collector.report(
             path,
             "CANNOT_PUBLISH",
-            "cannot publish a port, because there is no external access through network "
-            + join_quoted(networks, "or"),
+            "cannot publish a port if every network is internal or has no gateway: "
+            + join_quoted(networks, "and"),
             'attach a bridge or overlay network without "internal: true", or remove the port',
         )
     elif not driver.publishes_ports and port.published not in (None, port.target):

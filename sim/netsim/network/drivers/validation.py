@@ -188,7 +188,7 @@ def _check_subnet(
     """
     path, scenario = ("networks", name, "subnet"), collector.scenario
     if subnet.prefixlen > _min_setting_across_engine_versions(scenario, "smallest_subnet"):
-        help = 'use a /30 or a larger subnet; for a /31, set "swarm.engine" to 23.0 or later'
+        help = 'use at least 4 addresses (a /30); a /31 needs "swarm.engine" 23.0 or later'
         collector.report(path, "BAD_SUBNET", f"subnet {subnet} is too small", help)
     for other in (
         (DEFAULT_BRIDGE_NAME, GWBRIDGE_NAME)

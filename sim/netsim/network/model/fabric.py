@@ -68,8 +68,8 @@ def check_rack_and_site_labels(scenario: Scenario, problems: ModelProblems) -> N
                 problems.report(
                     ("nodes", group, "labels"),
                     "MISSING",
-                    f'"fabric" needs the label "{spec.label}" on every node, but some nodes of '
-                    f'group "{group}" do not have it',
+                    f'the physical network ("fabric") needs the label "{spec.label}" on every '
+                    f'node, but some nodes of group "{group}" do not have it',
                     f'add "{spec.label}" to the labels of this group',
                 )
     if wan is not None:

@@ -42,7 +42,7 @@ class InitialTaskPlacer(TaskPlacementRanker):
             max(1, len(eligible)) if service.is_global else service.initial_task_count
         ):
             path: tuple[str, ...] = ("services", name)
-            help = "add nodes, or relax the service's reservations and placement rules"
+            help = "add nodes, run fewer replicas, or relax the reservations and placement rules"
             if not eligible and service.placement.constraints:
                 path += ("placement",)
                 help = f"no node matches {join_quoted(service.placement.constraints)}"

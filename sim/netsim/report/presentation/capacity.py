@@ -109,7 +109,7 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
         if utilization and utilization < MAX_UTILIZATION_FAR_FROM_LIMIT:
-            detail = f"the first to saturate ({detail})"
+            detail = f"{detail}, and the first to reach its limit"
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
         name = summary.capacity.cause.message

@@ -169,7 +169,7 @@ def _report_loopback_target(
         target = publishers[0] if publishers else "SERVICE"
         if workload.from_ == "outside":
             target += f":{port if publishers else 'PUBLISHED_PORT'}"
-    collector.report(path, "UNKNOWN_TARGET", text, f'write "to: {target}"')
+    collector.report(path, "UNKNOWN_TARGET", text, f'name the target instead, as in "to: {target}"')
 
 
 def _check_target_is_reachable(

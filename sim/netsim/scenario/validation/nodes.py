@@ -22,7 +22,7 @@ def check_infrastructure(collector: ProblemCollector) -> None:
         collector.report_mismatch(("nodes",), "OUT_OF_RANGE", f"at most {MAX_NODES} nodes", count)
     fabric = scenario.fabric
     if fabric.rate is not None and (fabric.leaf_spine or fabric.wan):
-        text = '"rate" applies only to a fabric with a single switch'
+        text = '"rate" applies only if the physical network has a single switch'
         help = 'use "leaf_spine.uplink" or "wan.rate" to limit the traffic between switches'
         collector.report(("fabric", "rate"), "BAD_VALUE", text, help)
     _check_hypervisors(collector)
