@@ -52,7 +52,7 @@ def test_python_example_prints_the_output_shown(index: int) -> None:
 @pytest.mark.slow
 def test_stack_file_steps_succeed(tmp_path: Path) -> None:
     stack, edits = read_blocks("yaml")
-    estimate, generate, questions = read_blocks("bash")
+    estimate, generate, _needs_a_swarm, questions = read_blocks("bash")
     (tmp_path / "docker-stack.yml").write_text(stack)
     run_commands(estimate + generate, tmp_path)
     scenario = tmp_path / "swarm.yaml"

@@ -58,7 +58,7 @@ def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_fi
     report = BeautifulSoup((out / "report.html").read_text(encoding="utf-8"), "html.parser")
 
     expected = [tile.text for tile in report.select("#summary .tile .value")]
-    assert len(expected) == 5
+    assert len(expected) == 4  # This crash is also the worst one, so the two share a tile.
     assert page.locator("#summary .tile .value").all_inner_texts() == expected
     assert flags[:2] == ["--load", "35.7/s"]
     assert yaml.safe_load(copy(page, "Copy override file")) == {

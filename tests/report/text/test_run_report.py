@@ -145,6 +145,29 @@ def test_verdict_does_not_name_a_hidden_leader_row() -> None:
     assert "leader" not in view.verdict.sentence
 
 
+@pytest.mark.parametrize(("failed_as_leader", "row_count"), [(110, 1), (300, 2)])
+def test_leader_gets_a_row_only_if_its_crash_is_clearly_worse(
+    failed_as_leader: int, row_count: int
+) -> None:
+    rows = [
+        samples.make_matrix_row("leader", 9, failed_as_leader, equivalent=["manager-1"]),
+        samples.make_matrix_row("manager-1", 9, 100),
+    ]
+
+    assert len(build_run_view(make_result({"failure_matrix": rows})).matrix.rows) == row_count
+
+
+def test_recommendation_that_breaks_the_p99_threshold_is_flagged_and_comes_last() -> None:
+    result = samples.make_near_capacity()
+    (faster,) = (each for each in result.summary.recommendations if each.before.p99_s)
+    slower = faster.model_copy(update={"after": faster.after.model_copy(update={"p99_s": 0.6})})
+    summary = result.summary.model_copy(update={"recommendations": (slower, faster)})
+
+    views = build_run_view(result.model_copy(update={"summary": summary})).recommendations
+
+    assert [bool(view.warning) for view in views] == [False, True]
+
+
 def test_figure_from_one_run_has_two_digits() -> None:
     figure = {"value": 42964, "low": 14000, "high": 130000, "samples": [42964]}
     row = samples.make_matrix_row("worker-1", 194, 1, failed_requests=figure)
