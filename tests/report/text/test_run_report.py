@@ -162,8 +162,10 @@ def test_recommendation_that_breaks_the_p99_threshold_is_flagged_and_comes_last(
     (faster,) = (each for each in result.summary.recommendations if each.before.p99_s)
     slower = faster.model_copy(update={"after": faster.after.model_copy(update={"p99_s": 0.6})})
     summary = result.summary.model_copy(update={"recommendations": (slower, faster)})
+    p99 = result.thresholds[0].model_copy(update={"metric": "users.latency.p99", "limit": 0.5})
+    result = result.model_copy(update={"summary": summary, "thresholds": (p99,)})
 
-    views = build_run_view(result.model_copy(update={"summary": summary})).recommendations
+    views = build_run_view(result).recommendations
 
     assert [bool(view.warning) for view in views] == [False, True]
 
