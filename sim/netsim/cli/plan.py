@@ -58,8 +58,8 @@ def plan_capacity(
         declare_option(
             "--catalog NAME|FILE",
             "The machine types for --cheapest: aws, azure, digitalocean, gcp, hetzner, ovh or a "
-            "YAML file. Default: the provider of the machines in your scenario. If its nodes "
-            "have a price but no machine type, all providers that bill in the same currency.",
+            "YAML file. Default: the provider of the machines in your scenario. If your nodes "
+            "have only a price, netsim searches all providers that bill in that currency.",
             PLANNING_HELP_HEADING,
         ),
     ] = None,
