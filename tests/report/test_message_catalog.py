@@ -9,7 +9,7 @@ import pytest
 from jinja2 import meta
 
 import netsim
-from netsim.report.messages import JINJA_ENVIRONMENT, load_catalog
+from netsim.report.messages import create_environment, load_catalog
 
 PACKAGE = Path(netsim.__file__).parent
 GROUPS = sorted(path.stem for path in (PACKAGE / "report" / "messages").glob("*.yaml"))
@@ -32,7 +32,7 @@ def calls() -> list[tuple[str, ast.Call]]:
 def variables() -> dict[str, set[str]]:
     """Return the variables that each template uses, by code."""
     return {
-        f"{group}.{name}": meta.find_undeclared_variables(JINJA_ENVIRONMENT.parse(template))
+        f"{group}.{name}": meta.find_undeclared_variables(create_environment().parse(template))
         for group in GROUPS
         for name, template in load_catalog(group).items()
     }

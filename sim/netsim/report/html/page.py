@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import base64
-import hashlib
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import jinja2
 from markupsafe import Markup
 
-from netsim.core.cache_dir import get_or_create_cache_dir
 from netsim.report import messages
 from netsim.report.html.charts import list_data_points
 from netsim.report.html.utilization import format_resource_label, format_utilization
+from netsim.report.template_cache import open_template_cache
 from netsim.results.io import format_csv
 from netsim.results.versions import get_versions
 
@@ -59,16 +57,13 @@ def encode_csv_uri(rows: Iterable[Sequence[object]], columns: Sequence[str]) -> 
 
 @cache
 def _create_environment() -> jinja2.Environment:
-    # Jinja's bytecode cache notices changed templates, but not changes to the options below.
-    options = Path(__file__).read_bytes() + jinja2.__version__.encode()
-    folder = get_or_create_cache_dir(f"pages-{hashlib.blake2b(options, digest_size=8).hexdigest()}")
     environment = jinja2.Environment(
         loader=jinja2.PackageLoader("netsim.report"),
         autoescape=True,
         undefined=jinja2.StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
-        bytecode_cache=jinja2.FileSystemBytecodeCache(folder) if folder else None,
+        bytecode_cache=open_template_cache(__file__),
     )
     environment.filters.update(
         messages.TEMPLATE_FILTERS,

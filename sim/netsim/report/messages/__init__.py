@@ -16,6 +16,7 @@ import yaml
 
 from netsim.core import formatting
 from netsim.core.messages import Message, Param
+from netsim.report.template_cache import open_template_cache
 from netsim.scenario.findings import get_finding_kind
 from netsim.scenario.sanitize import sanitize_strings
 
@@ -34,9 +35,6 @@ TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
     "finding_title": lambda code: get_finding_kind(code).title,
 }
 
-JINJA_ENVIRONMENT = jinja2.Environment(undefined=jinja2.StrictUndefined)
-JINJA_ENVIRONMENT.filters.update(TEMPLATE_FILTERS)
-
 
 def render(message: Message) -> str:
     """Return a message in English, as plain text that still has to be escaped for HTML.
@@ -46,7 +44,7 @@ def render(message: Message) -> str:
     if message.text:
         return message.text
     params = {name: _render_param(value) for name, value in message.params.items()}
-    return _compile_template(message.code).render(params)
+    return create_environment().get_template(message.code).render(params)
 
 
 def _render_param(value: Param) -> object:
@@ -56,9 +54,21 @@ def _render_param(value: Param) -> object:
 
 
 @cache
-def _compile_template(code: str) -> jinja2.Template:
+def create_environment() -> jinja2.Environment:
+    """Return the Jinja environment in which each message's code is the name of its template."""
+    environment = jinja2.Environment(
+        loader=jinja2.FunctionLoader(_get_template_source),
+        undefined=jinja2.StrictUndefined,
+        bytecode_cache=open_template_cache(__file__),
+        cache_size=-1,
+    )
+    environment.filters.update(TEMPLATE_FILTERS)
+    return environment
+
+
+def _get_template_source(code: str) -> str:
     group, _, name = code.partition(".")
-    return JINJA_ENVIRONMENT.from_string(load_catalog(group)[name])
+    return load_catalog(group)[name]
 
 
 @cache
