@@ -200,9 +200,6 @@ def run_replications(
         catch_first_ctrl_c() as interrupt,
         WorkerPool(dask_address) if dask_address else ThreadPool(job.threads) as pool,
     ):
-        if isinstance(pool, ThreadPool):
-            # The first call imports SciPy, which is slow but can overlap with the last run.
-            pool.filler_calls.append(partial(t_quantile, 0.975, 1))
         while True:
             records += simulate_replication_batch(
                 job,
@@ -273,6 +270,8 @@ def simulate_replication_batch(
         record = _simulate_replication(job, index, partial(report_progress, index), should_stop)
         return record if record.complete else None
 
+    # The statistics of these runs need SciPy. Its slow import can overlap with the event loop.
+    pool.start(partial(t_quantile, 0.975, 1))
     return list(filter(None, pool.map(simulate_unless_stopped, replications)))
 
 

@@ -66,14 +66,11 @@ class ThreadPool:
     Attributes:
         is_closed: Whether the block has been left, for example by an exception. Long calls must
             poll this and end early.
-        filler_calls: Optional work for the first thread that the next `map` leaves idle. Nothing
-            waits for it.
     """
 
     def __init__(self, jobs: int) -> None:
         self._executor = ThreadPoolExecutor(jobs - 1, "netsim") if jobs > 1 else None
         self.is_closed = False
-        self.filler_calls: list[Callable[[], object]] = []
 
     def __enter__(self) -> Self:
         """Return the pool itself."""
@@ -94,10 +91,7 @@ class ThreadPool:
         calls = [partial(function, item) for item in items]
         # The first call is kept for this thread, which would otherwise start by waiting.
         first = [PendingCall(call, None) for call in calls[:1]]
-        others = [*map(self.start, calls[1:])]
-        while self.filler_calls:
-            self.start(self.filler_calls.pop())
-        return collect_results([*first, *others])
+        return collect_results([*first, *map(self.start, calls[1:])])
 
 
 def collect_results(calls: Sequence[PendingCall[Value]]) -> list[Value]:
