@@ -176,6 +176,34 @@ def test_single_replica_recovers_later_if_its_node_is_the_leader() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.slow
+def test_further_runs_go_to_the_rows_that_matter(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()  # Use the real budget.
+    threshold = {"thresholds": "['failure_matrix.update.errors_for < 1h']"}
+
+    quick, thorough = (simulate_matrix(PINNED_DB | each) for each in ({}, threshold))
+
+    # The crash of the pinned database fails 1,200 requests, its update 70 and that of web none.
+    runs = {row.target: len(row.failed_requests.samples) for row in quick.failure_matrix}
+    assert runs == {"worker-1": 3, "worker-2": 3, "leader": 3, "manager-1": 3, "db": 3, "web": 1}
+    assert {len(row.failed_requests.samples) for row in thorough.failure_matrix} == {3}
+
+
+@pytest.mark.slow
+def test_only_the_worst_leader_crash_is_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()  # Use the real budget.
+    # Only the crash of manager-1 takes the database down, so the managers are not equivalent.
+    on_manager = {"services.db.placement.constraints": "[node.hostname == manager-1]"}
+    threshold = {"thresholds": "['failure_matrix.node.errors_for < 1h']"}
+
+    quick, thorough = (simulate_matrix(on_manager | each) for each in ({}, threshold))
+
+    assert get_row(quick, "leader") == get_row(thorough, "leader")
+    assert get_row(quick, "leader").equivalent == ("manager-1",)
+    # The other leader crash and the update of web each get one run instead of three.
+    assert thorough.trials - quick.trials == 2 * 2
+
+
 def test_only_node_takes_everything_down() -> None:
     anywhere = {f"services.{name}.placement.constraints": "[]" for name in ("web", "db")}
 

@@ -8,8 +8,8 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
-from functools import partial
-from itertools import chain, count, groupby, islice
+from functools import cached_property, partial
+from itertools import chain, count, islice, product
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
 from netsim.analysis.advice.fault_impact import (
@@ -60,6 +60,9 @@ THOROUGH_BUDGET_FACTOR = 10
 #: Node failures get this many runs before an update gets a second one, because the time to detect
 #: a failure is random, while one update already stops several tasks.
 MIN_RUNS_PER_CASE = 3
+#: One run of an update is precise enough if its confidence interval ends below this fraction of the
+#: worst row's failed requests.
+MINOR_UPDATE_TO_WORST_ROW_RATIO = 0.1
 #: The number of rows for which fixes are tried, by advice level, and the fixes for each.
 MAX_ROWS_WITH_FIXES = {"quick": 2, "full": 6}
 MAX_FIXES_TRIED_PER_ROW = 2
@@ -158,8 +161,9 @@ def start_failure_matrix(
         function = observer.observe_separately
         workers = fork_background_workers(function, processes, runner.stop, slots)
         observe_in_worker = stack.enter_context(workers) if processes else None
-        factor = THOROUGH_BUDGET_FACTOR if is_thorough else 1
-        builder = _FailureMatrixBuilder(observer, observe_in_worker, run, factor, on_progress)
+        builder = _FailureMatrixBuilder(
+            observer, observe_in_worker, run, on_progress, is_thorough=is_thorough
+        )
         simulate = builder.simulate_failure_cases
         result = runner.pool.start(simulate).result if processes else simulate
 
@@ -250,10 +254,16 @@ class _FailureCaseRuns:
     runs: list[FailureCaseRun] = field(default_factory=list)
     work: float = 0.0  # Of the last run, in events.
     simulation_count: int = 0  # Includes those without load.
+    attempt_count: int = 0  # Includes the runs that were interrupted or over budget.
 
-    @property
+    @cached_property
     def row(self) -> FailureImpact:
         return build_failure_matrix_row(self.case, self.runs)
+
+    def add(self, run: FailureCaseRun, work: float) -> None:
+        self.runs.append(run)
+        self.case, self.work = run.case, work
+        vars(self).pop("row", None)
 
 
 class _FailureMatrixBuilder:
@@ -268,15 +278,16 @@ class _FailureMatrixBuilder:
         observer: FailureCaseSimulator,
         observe_in_worker: Callable[..., CostedFailureCaseRun] | None,
         run: CompletedSimulation,
-        budget_factor: float,
         on_progress: Callable[[float], None],
+        *,
+        is_thorough: bool,
     ) -> None:
         self.observer, self.seed = observer, observer.runner.seed
-        self._observe_in_worker = observe_in_worker
+        self._observe_in_worker, self._is_thorough = observe_in_worker, is_thorough
         self.max_runs = max(MIN_RUNS_PER_CASE, len(run.records))
         events = sum(record.events for record in run.records)
         self.first_runs_budget, self.further_runs_budget = (
-            budget_factor * max(minimum, ratio * events)
+            (THOROUGH_BUDGET_FACTOR if is_thorough else 1) * max(minimum, ratio * events)
             for minimum, ratio in (
                 (MIN_EVENT_BUDGET_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO),
                 (MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO),
@@ -330,23 +341,46 @@ class _FailureMatrixBuilder:
         while self._waiting and (cases := self._count_failure_cases_within_budget()):
             batch, self._waiting = self._waiting[:cases], self._waiting[cases:]
             observer.work += sum(collect_results(self._start_first_runs(batch)))
-        simulated = [series for series in self.series if series.runs]
-        simulated.sort(key=lambda series: series.row.severity, reverse=True)
-        steps = [(runs, series) for runs in range(1, self.max_runs) for series in simulated]
-        steps.sort(
-            key=lambda step: (step[0] >= MIN_RUNS_PER_CASE, step[1].case.description.kind != "node")
-        )
-        # A batch has at most one run of each case, and assumes that it costs as much as the last.
-        for _, group in groupby(steps, lambda step: (step[0], step[1].case.description.kind)):
-            batch, planned_work = [], observer.work
-            for runs, series in group:
-                if (
-                    len(series.runs) == runs
-                    and planned_work + series.work <= self.further_runs_budget
-                ):
-                    batch.append(series)
-                    planned_work += series.work
-            observer.work += sum(observer.runner.pool.map(self._add_run, batch))
+        for runs, kind in product((MIN_RUNS_PER_CASE, self.max_runs), ("node", "update")):
+            while batch := self._choose_cases_to_repeat(kind, runs):
+                observer.work += sum(observer.runner.pool.map(self._add_run, batch))
+
+    def _choose_cases_to_repeat(self, kind: str, max_runs: int) -> list[_FailureCaseRuns]:
+        """Return the cases of one `kind` that get one more run, the worst first.
+
+        Each run is assumed to cost as much as the last one of its case.
+        """
+        batch, planned_work = [], self.observer.work
+        for series in self._list_cases_worth_repeating():
+            if (
+                series.case.description.kind == kind
+                and series.attempt_count < max_runs
+                and planned_work + series.work <= self.further_runs_budget
+            ):
+                batch.append(series)
+                planned_work += series.work
+        return batch
+
+    def _list_cases_worth_repeating(self) -> list[_FailureCaseRuns]:
+        """Return the simulated cases whose precision matters, the worst first.
+
+        Unless the matrix must be thorough, that leaves out minor updates, and the crashes of the
+        Raft leader that the matrix does not show because another manager's is worse.
+        """
+        if self._is_thorough:
+            simulated = (series for series in self.series if series.runs)
+            return sorted(simulated, key=lambda series: series.row.severity, reverse=True)
+        rows = self.list_rows_worst_first()
+        most_failed = max((row.failed_requests.value or 0 for row, _ in rows), default=0)
+        return [
+            series
+            for row, series in rows
+            if row.kind == "node"
+            or row.outcome not in ("recovered", "unaffected")
+            or row.jobs
+            or row.sessions
+            or (row.failed_requests.high or 0) >= MINOR_UPDATE_TO_WORST_ROW_RATIO * most_failed
+        ]
 
     def _add_run(self, series: _FailureCaseRuns, *budgets: float) -> float:
         """Simulate a node failure or update once more, and return the cost in simulated events.
@@ -355,14 +389,14 @@ class _FailureMatrixBuilder:
         `fallback_event_budget` of `FailureCaseSimulator.observe`. Any thread can call this method.
         """
         observer, stop = self.observer, self.observer.runner.stop
+        series.attempt_count += 1
         if stop():
             return 0.0
         observe = self._observe_in_worker or partial(observer.observe_separately, stop)
         run, work, simulation_count = observe(series.case, next(series.run_indexes), *budgets)
         series.simulation_count += simulation_count
         if run:
-            series.runs.append(run)
-            series.case, series.work = run.case, work
+            series.add(run, work)
             for _ in range(round(run.observed_s) if self._observe_in_worker else 0):
                 observer.on_second()  # A worker cannot report its progress.
         return work
