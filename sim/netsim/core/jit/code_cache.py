@@ -53,16 +53,13 @@ def _hash_source_and_list_imports(module: str) -> tuple[bytes, frozenset[str]]:
     text = content.decode("utf-8", "replace")
     for name in _DATA_FILE_PATTERN.findall(text) if "table(" in text else ():
         content += (files("netsim") / "data" / name).read_bytes()
-    candidates = set()
+    packages, candidates = {module.partition(".")[0], "netsim"}, set()
     for base, names, plain_import in _IMPORT_PATTERN.findall("\n" + text):
-        candidates |= {
-            base or plain_import,
-            *(f"{base}.{name}" for name in re.findall(r"\w+", names)),
-        }
-    packages = {module.partition(".")[0], "netsim"}
-    imports = frozenset(
-        name for name in candidates if name.partition(".")[0] in packages and name in sys.modules
-    )
+        if (imported := base or plain_import).partition(".")[0] in packages:
+            candidates.add(imported)
+            if hasattr(sys.modules.get(base), "__path__"):  # The names may be submodules.
+                candidates.update(f"{base}.{name}" for name in re.findall(r"\w+", names))
+    imports = frozenset(name for name in candidates if name in sys.modules)
     return hashlib.blake2b(content, digest_size=16).digest(), imports
 
 

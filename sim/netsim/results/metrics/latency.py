@@ -42,7 +42,7 @@ def compute_mean_latency_ps(
     Returns:
         The mean, or None if none of those requests completed.
     """
-    count = int(record.histogram[first_slice:end_slice].sum())
+    count = int(record.outcome_counts_by_start_slice[first_slice:end_slice, 0].sum())
     if not count:
         return None
     seconds, remainder_ps = map(

@@ -28,10 +28,10 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
-from netsim.results.metrics.latency import ps_to_seconds
+from netsim.results.metrics.latency import find_quantile_bucket, ps_to_seconds
 from netsim.results.metrics.resource_columns import ValuesByColumn
 from netsim.results.metrics.task_limits import add_cpu_limit_and_pool_resources
-from netsim.results.records.histogram import compute_sparse_quantile
+from netsim.results.records.histogram import get_bucket_midpoint
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.base import SamplesByMetric
@@ -303,10 +303,13 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
                 else REASON_NO_DATA
             )
             return Estimate(reason=reason)
-        histograms = (
-            table.get_wait_histogram(row) for table, row in self._find_table_rows_of_resource(index)
+        rows = self._find_table_rows_of_resource(index)
+        histograms = (table.count_waits_by_bucket(row) for table, row in rows)
+        p99s_ps = (
+            get_bucket_midpoint(find_quantile_bucket(each, 0.99))
+            for each in histograms
+            if each.any()
         )
-        p99s_ps = (compute_sparse_quantile(histogram, 0.99) for histogram in histograms)
         return estimate_mean(map(ps_to_seconds, p99s_ps)).clip(0)
 
 

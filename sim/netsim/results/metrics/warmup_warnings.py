@@ -52,7 +52,7 @@ def measure_latency_settling_time_ps(runs: Sequence[WorkloadRecord], until_ps: i
     for size in range(1, full_slices // MIN_MSER_BATCHES + 1):
         batches = [(index * size, (index + 1) * size) for index in range(full_slices // size)]
         if all(
-            run.histogram[slice(*batch)].sum() >= OBSERVATIONS_PER_BATCH
+            run.outcome_counts_by_start_slice[slice(*batch), 0].sum() >= OBSERVATIONS_PER_BATCH
             for run in runs
             for batch in batches
         ):

@@ -243,7 +243,7 @@ def _split_run_for_batch_means(run: WorkloadRecord, duration_ps: int) -> list[sl
     if size == 0:
         return []
     batches = [slice(start, start + size) for start in range(full_slices % size, full_slices, size)]
-    completed = run.histogram[:full_slices].sum(axis=1)
+    completed = run.outcome_counts_by_start_slice[:full_slices, 0]
     is_usable = all(completed[batch].sum() >= MIN_REQUESTS_PER_BATCH for batch in batches)
     return batches if is_usable else []
 
@@ -267,7 +267,7 @@ def _estimate_percentile(
     run, value = runs[0], values[0] or 0.0
     if quantile >= 1:
         return Estimate(value, reason=REASON_SINGLE_RUN)
-    used = run.histogram[:, np.flatnonzero(run.counts_by_bucket)]  # Most buckets are empty.
+    used = run.histogram[:, run.used_buckets]
     histograms = np.array([used[batch].sum(axis=0) for batch in batches], np.int64)
     levels = find_quantiles_bounding_quantile_ci(histograms, quantile)
     if isinstance(levels, Message):

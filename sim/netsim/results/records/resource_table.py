@@ -6,7 +6,6 @@ that are looked up.
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -116,26 +115,31 @@ class ResourceTable(Mapping[str, ResourceRecord]):
                 busy_by_machine[machine] += busy_ps
         return dict(busy_by_machine)
 
-    def get_wait_histogram(self, index: int) -> dict[int, int]:
-        """Return a histogram of the waiting times at resource `index`, as counts by bucket."""
-        first, end = (bisect_left(self.wait_histograms[:, 0], key) for key in (index, index + 1))
-        rows = self.wait_histograms[first:end]
+    @cached_property
+    def _histogram_offsets(self) -> list[int]:
+        """The first row of each resource in `wait_histograms`, followed by the number of rows."""
+        return list(self.wait_histograms[:, 0].searchsorted(np.arange(len(self) + 1)).tolist())
+
+    def count_waits_by_bucket(self, index: int) -> Int64Array:
+        """Return the histogram of the waits at resource `index`, up to its last used bucket."""
+        rows = self.wait_histograms[slice(*self._histogram_offsets[index : index + 2])]
         counts = np.bincount(rows[:, 1], rows[:, 2], minlength=1).astype(np.int64)
         counts[0] += self.counts[-1, index]
-        buckets = np.flatnonzero(counts)
-        return dict(zip(buckets.tolist(), counts[buckets].tolist(), strict=True))
+        return counts
 
     def __getitem__(self, name: str) -> ResourceRecord:
         """Return the record of one resource, which is created on first use."""
         if name not in self._cache:
             index = self.index_by_name[name]
             left_bytes, exhausted_at_ps = self.burst_credit.get(name, (None, None))
+            waits = self.count_waits_by_bucket(index)
+            buckets = np.flatnonzero(waits)
             self._cache[name] = ResourceRecord(
                 name,
                 self.kinds[index],
                 self.nodes[index],
                 **dict(zip(RESOURCE_COUNTERS[:-1], self.counts[:-1, index].tolist(), strict=True)),
-                wait_histogram=self.get_wait_histogram(index),
+                wait_histogram=dict(zip(buckets.tolist(), waits[buckets].tolist(), strict=True)),
                 burst_credit_left_bytes=left_bytes,
                 credit_exhausted_at_ps=exhausted_at_ps,
                 busy_by_slice_ps=self.busy_by_slice_ps[index].tolist()

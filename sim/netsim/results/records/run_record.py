@@ -162,16 +162,21 @@ class WorkloadRecord:
         """The number of completed requests in each latency bucket, over all time slices."""
         return np.asarray(self.histogram.sum(axis=0, dtype=np.int64))
 
+    @cached_property
+    def used_buckets(self) -> Int64Array:
+        """The few latency buckets that have requests. Reading the others would map their pages."""
+        return np.flatnonzero(self.counts_by_bucket)
+
     def __getstate__(self) -> dict[str, Any]:
         """Return the state to pickle, without the megabytes of empty latency buckets."""
-        used = np.flatnonzero(self.counts_by_bucket)
+        used = self.used_buckets
         packed = {"histogram": self.histogram[:, used], "components_ps": self.components_ps[used]}
         return vars(self) | packed
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         """Restore a pickled record."""
         vars(self).update(state)
-        used, count = np.flatnonzero(self.counts_by_bucket), len(self.counts_by_bucket)
+        used, count = self.used_buckets, len(self.counts_by_bucket)
         self.histogram = allocate_sparse_zeros((len(self.histogram), count), np.int32)
         self.components_ps = allocate_sparse_zeros((count, len(LATENCY_COMPONENTS)), np.float64)
         self.histogram[:, used] = state["histogram"]

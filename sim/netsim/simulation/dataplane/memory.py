@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Any, cast
 
 import numpy as np
@@ -73,13 +74,16 @@ MIN_ROUTE_CACHE_ENTRIES, ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
 #: Nodes with many tasks use more routes, and growing the route tables moves all tables. They are
 #: therefore sized as if no node had more than this many tasks, for up to this many nodes.
 TASKS_PER_NODE_FOR_ROUTE_TABLES, MAX_NODES_ASSUMED_FOR_ROUTE_TABLES = 4, 511
-#: Swarms of up to this size rarely outgrow a compact first array, which is quicker to allocate.
+#: Up to this many tasks, the tables start almost without gaps, because zeroing the gaps would take
+#: a noticeable part of a run. A table that outgrows its space moves to the unused end of the array.
 MAX_TASKS_FOR_COMPACT_TABLES = 100
+#: The largest gap after a compact table, and the size of that end, whose untouched pages are free.
+MAX_COMPACT_TABLE_GAP_INTS, SPARE_INTS_AFTER_COMPACT_TABLES = 1 << 12, 1 << 23
 #: Stands in the builder's tables for a row that compiled code has created.
 EMPTY_PLACEHOLDER_ROW = pack_int64_row(())
 #: The contents of a table in the builder: whole rows, or single integers.
 TableRowsOrInts = Sequence[Int64RowValues] | Sequence[int]
-#: The row width of each table in cells, in memory order.
+#: The row width of each table in cells, in the initial memory order.
 INTS_PER_ROW_BY_TABLE: dict[str, int] = {
     name: table.ITEM_WIDTH for name, (_, table) in list_table_fields(tables.RunState).items()
 }
@@ -101,7 +105,7 @@ class DataPlaneMemory:
         interpreter: Runs the handlers as plain Python or with checks, instead of at full speed.
 
     Attributes:
-        cells: The array. It is replaced when a table outgrows its space.
+        cells: The array. It is replaced when the tables outgrow it.
         run: The root row at the start of the array.
         reserve_rows: The most rows of any table that one event can allocate.
         row_capacity_by_table: The capacity in rows of each table in
@@ -142,6 +146,7 @@ class DataPlaneMemory:
         self.used_cells: dict[str, int] = {}  # By table.
         self.capacity_cells: dict[str, int] = {}  # By table.
         self.cells = allocate_aligned_zeros(tables.RunState.WIDTH)
+        self._first_unused_cell = tables.RunState.WIDTH
         self.run = tables.view_memory_as_run_state(self.cells)
         self.floats = np.array(builder.floats, np.float64)
         self._write_settings_to_run_state()
@@ -307,7 +312,7 @@ class DataPlaneMemory:
     def _resize_tables(self, *, move: bool = False) -> None:
         """Resize every table as needed, and copy in the rows added by `TableBuilder`.
 
-        The tables move to a new array if one of them no longer fits, or if `move` is True.
+        Tables that no longer fit in their space are moved. If `move` is True, all of them are.
         """
         self._pad_builder_route_tables()
         used_cells, contents = self.used_cells, self._get_builder_rows_by_table()
@@ -315,10 +320,12 @@ class DataPlaneMemory:
         self.used_cells = {
             name: counts[name] * width for name, width in INTS_PER_ROW_BY_TABLE.items()
         }
-        if move or any(
-            size > self.capacity_cells.get(name, 0) for name, size in self.used_cells.items()
-        ):
-            self._move_tables_to_new_array(used_cells)
+        if outgrown := [
+            name
+            for name, size in self.used_cells.items()
+            if move or size > self.capacity_cells.get(name, -1)
+        ]:
+            self._move_tables(outgrown, used_cells)
         for name, width in INTS_PER_ROW_BY_TABLE.items():
             table = getattr(self.run, name)
             old_cells = used_cells.get(name, 0)
@@ -339,7 +346,7 @@ class DataPlaneMemory:
             )
         self.update_external_array_addresses()
 
-    def _compute_table_capacity_ints(self, name: str) -> int:
+    def _compute_table_capacity_ints(self, name: str, *, is_compact: bool) -> int:
         """Return how many integers to reserve for a table, including room to grow."""
         size = self.used_cells[name]
         if name in self.route_tables:
@@ -350,50 +357,43 @@ class DataPlaneMemory:
             )
             size = max(MIN_ROUTE_TABLE_CAPACITY_INTS, per_node * self._route_node_count, 3 * size)
         elif name != "route_cache":  # The hash table is rebuilt when its size changes.
-            is_small = len(self.topology.servers) <= MAX_TASKS_FOR_COMPACT_TABLES
-            size *= 2 if is_small and not self.capacity_cells else 4
+            size += min(size, MAX_COMPACT_TABLE_GAP_INTS) if is_compact else 3 * size
         return -(-size // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
 
-    def _move_tables_to_new_array(self, used_cells: dict[str, int]) -> None:
-        """Allocate a new array with room for all tables to grow, and copy the tables into it.
+    def _move_tables(self, names: Iterable[str], used_cells: dict[str, int]) -> None:
+        """Move tables to the unused end of the array, with room for them to grow.
 
-        `used_cells` gives the number of integers that each table occupies in the old array.
+        If they do not fit there, all tables move to a new array. `used_cells` gives the number of
+        integers that each table occupies at its old place.
         """
-        old = self.cells
-        rows = {
-            name: size // INTS_PER_ROW_BY_TABLE[name] for name, size in used_cells.items() if size
-        }
-        old_rows = {
-            name: view_table_rows_as_numpy(old, getattr(self.run, name), 0, count)
-            for name, count in rows.items()
-        }
-        self.capacity_cells = {
-            name: self._compute_table_capacity_ints(name) for name in INTS_PER_ROW_BY_TABLE
-        }
-        self.cells = allocate_aligned_zeros(
-            tables.RunState.WIDTH + sum(self.capacity_cells.values())
-        )
-        self.cells[: tables.RunState.WIDTH] = old[: tables.RunState.WIDTH]
+        old, header = self.cells, tables.RunState.WIDTH
+        is_compact = not used_cells and len(self.topology.servers) <= MAX_TASKS_FOR_COMPACT_TABLES
+        capacity = partial(self._compute_table_capacity_ints, is_compact=is_compact)
+        if self._first_unused_cell + sum(map(capacity, names)) > len(old):
+            names, self._first_unused_cell = INTS_PER_ROW_BY_TABLE, header
+            spare = SPARE_INTS_AFTER_COMPACT_TABLES if is_compact else 0
+            self.cells = allocate_aligned_zeros(header + sum(map(capacity, names)) + spare)
+            self.cells[:header] = old[:header]
         run = tables.view_memory_as_run_state(self.cells)
-        first, route_cache_table = tables.RunState.WIDTH, run.route_cache
-        for name, space in self.capacity_cells.items():
-            getattr(run, name).first = first
-            if name in old_rows and (name != "route_cache" or used_cells[name] == space):
-                view_table_rows_as_numpy(self.cells, getattr(run, name), 0, len(old_rows[name]))[
-                    :
-                ] = old_rows[name]
-            first += space
+        old_route_cache = old[run.route_cache.first :][: used_cells.get("route_cache", 0)]
+        for name in names:
+            table, size = getattr(run, name), used_cells.get(name, 0)
+            old_first, table.first = table.first, self._first_unused_cell
+            self.capacity_cells[name] = capacity(name)
+            self._first_unused_cell += self.capacity_cells[name]
+            if name != "route_cache" or size == self.capacity_cells[name]:
+                self.cells[table.first : table.first + size] = old[old_first : old_first + size]
         # Refreshes the views now that the tables have their offsets.
         self.run = tables.view_memory_as_run_state(self.cells)
-        old_cells = used_cells.get("route_cache", 0)
-        if old_cells != self.capacity_cells["route_cache"]:
-            route_cache_table.rows, route_cache_table.width, route_cache_table.left = (
+        if len(old_route_cache) != self.capacity_cells["route_cache"]:
+            table = self.run.route_cache
+            table.rows, table.width, table.left = (
                 self.route_cache_size,
                 tables.RouteCacheEntry.WIDTH,
                 self.route_cache_size // 2,
             )
-            if old_cells:
-                self.call(route_cache.rehash_route_cache, old_rows["route_cache"].ravel())
+            if len(old_route_cache):
+                self.call(route_cache.rehash_route_cache, old_route_cache)
 
     def _extend_free_list(self, name: str, link_offset: int, first: int) -> None:
         """Make the newly added rows of a table available for allocation.

@@ -163,15 +163,17 @@ class TrialMeasurements:
 
     def get_task_rps(self, task: str) -> float:
         """Return the requests per second that reached a task, averaged over the runs."""
-        arrivals = sum(
-            counts.get(f"{task}/workers", 0) for counts in self._resource_arrival_counts_by_run
+        return self.sum_worker_counter(task, "waits") / len(self.records) / self.duration_s
+
+    def sum_worker_counter(self, task: str, counter: str) -> int:
+        """Return one of the `RESOURCE_COUNTERS` of a task's worker pool, summed over the runs."""
+        name = f"{task}/workers"
+        return sum(
+            table.get_counter(counter).item(table.index_by_name[name])
+            for table in self._resource_tables
+            if name in table.index_by_name
         )
-        return arrivals / len(self.records) / self.duration_s
 
     @cached_property
-    def _resource_arrival_counts_by_run(self) -> list[dict[str, int]]:
-        tables = [ResourceTable.from_records(record.resources) for record in self.records]
-        return [
-            dict(zip(table.names, table.get_counter("waits").tolist(), strict=True))
-            for table in tables
-        ]
+    def _resource_tables(self) -> list[ResourceTable]:
+        return [ResourceTable.from_records(record.resources) for record in self.records]

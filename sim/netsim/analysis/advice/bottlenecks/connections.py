@@ -68,9 +68,8 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             latency_s, remainder_ps = (
                 int(x) for x in workload.latency_sum_and_max_by_start_slice[:, :2].sum(axis=0)
             )
-            queued_ps = float(
-                workload.components_ps[:, COLUMN_BY_LATENCY_COMPONENT["queue:connection"]].sum()
-            )
+            column = COLUMN_BY_LATENCY_COMPONENT["queue:connection"]
+            queued_ps = float(workload.components_ps[workload.used_buckets, column].sum())
             in_use_ps += latency_s * PS_PER_S + remainder_ps - queued_ps
             # A failed request used a connection, or waited for one, until its timeout.
             in_use_ps += int(workload.outcome_counts_by_start_slice[:, 1:-1].sum()) * (
@@ -194,10 +193,8 @@ def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioCha
 
 def _measure_mean_response_time_s(trial: TrialMeasurements, task: Task) -> float:
     """Return the mean time that a request spends at a task, including the wait for a worker."""
-    name = f"{task.name}/workers"
-    pools = [record.resources[name] for record in trial.records if name in record.resources]
-    requests = sum(pool.waits for pool in pools)
-    total_ps = sum(pool.busy_ps + pool.wait_sum_ps for pool in pools)
+    requests = trial.sum_worker_counter(task.name, "waits")
+    total_ps = sum(trial.sum_worker_counter(task.name, each) for each in ("busy_ps", "wait_sum_ps"))
     return total_ps / requests / PS_PER_S if requests else 0.0
 
 

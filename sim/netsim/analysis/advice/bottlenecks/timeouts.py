@@ -80,7 +80,9 @@ def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     """
     has_race = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
     has_retries = any(
-        workload.components_ps[:, COLUMN_BY_LATENCY_COMPONENT["dns.retry"]].any()
+        workload.components_ps[
+            workload.used_buckets, COLUMN_BY_LATENCY_COMPONENT["dns.retry"]
+        ].any()
         for record in trial.records
         for workload in record.workloads.values()
     )

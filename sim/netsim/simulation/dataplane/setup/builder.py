@@ -21,7 +21,7 @@ from netsim.simulation.dataplane.random_streams import (
     DistributionKind,
 )
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
-from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
 from netsim.simulation.dataplane.setup.client_fields import (
     add_backend_policy,
     add_dns_cost,
@@ -94,6 +94,8 @@ class TableBuilder:
         self.message_queues = RowBuffer(tables.MessageQueue)
         self.queue_ids: dict[tuple[str, str], int] = {}  # By queue and broker task.
         self.url_route_handlers = RowBuffer(tables.UrlRouteHandlerRow)
+        #: By the `id` of a spec: the prefilled row of each URL route, and its first call's index.
+        self.url_route_templates: dict[int, list[tuple[Int64RowValues, int]]] = {}
         self.shared_work_ids: dict[int, int] = {}  # By the `id` of a service's spec.
         self.server_templates: dict[tuple[str, int, int], Int64RowValues] = {}
         self.cpu_quotas = RowBuffer(tables.CpuQuota)
@@ -119,6 +121,7 @@ class TableBuilder:
         self.client_and_network_by_row: list[tuple[SimulatedClient, str]] = []
         self.client_ids_by_network: dict[tuple[SimulatedClient, str], int] = {}
         self.client_ids: dict[SimulatedClient, int] = {}
+        self._client_templates: dict[RequestSettings, Int64RowValues] = {}
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
         self.max_calls_per_request = 1
         self._clients_with_new_shared_names: list[SimulatedClient] = []
@@ -310,14 +313,10 @@ class TableBuilder:
         The row covers the first Docker network over which the caller reaches the target.
         `add_client_network` adds further networks.
         """
-        settings = client.settings
-        spec = client.settings.connection
-        topology = self.topology
-        dns_lookup = client.dns_lookup
+        topology, dns_lookup = self.topology, client.dns_lookup
         source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
-        jitter_offset = len(self.floats)
-        self.floats.append(settings.retries.jitter)
-        connect_timeouts_ps = filter(None, (settings.connect_timeout_ps, spec.user_timeout))
+        if client.settings not in self._client_templates:
+            self._client_templates[client.settings] = self._build_client_template(client)
         if (
             source is not None
             and dns_lookup is not None
@@ -329,8 +328,28 @@ class TableBuilder:
             self._clients_with_new_shared_names.append(client)
         row = self.client_ids[client] = self._reserve_client_id(client, client.networks[0])
         return self.clients.add(
+            self._client_templates[client.settings],
             node_id=self.node_ids.get(client.node, NULL_ROW_INDEX),
             server_id=NULL_ROW_INDEX if source is None else self.server_ids[source.name],
+            connection_manager_id=add_connection_manager(self, client, row),
+            ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
+            dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else add_dns_cost(self, dns_lookup),
+            flow_hash_random_seed=client.flow_hash_random_seed,
+            client_row_id_for_current_network=row,
+            client_row_id_after_next_dns_lookup=row,
+            backend_policy_id=add_backend_policy(self, client.settings),
+            **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
+            **build_reachability_fields(self, client, client.networks[0]),
+        )
+
+    def _build_client_template(self, client: SimulatedClient) -> Int64RowValues:
+        """Return the prefilled `ClientRow` for all callers that share this one's settings."""
+        settings, topology = client.settings, self.topology
+        spec, outside = settings.connection, client.source == OUTSIDE_ENDPOINT
+        jitter_offset = len(self.floats)
+        self.floats.append(settings.retries.jitter)
+        connect_timeouts_ps = filter(None, (settings.connect_timeout_ps, spec.user_timeout))
+        return self.clients.make_template(
             request_bytes=settings.request_bytes,
             response_bytes=settings.response_bytes,
             connection_pool_mode=(spec.kind == "pool" and not spec.is_channel)
@@ -344,7 +363,6 @@ class TableBuilder:
             min_connections=spec.min_size,
             is_lifo_pool=spec.order == "lifo",
             user_timeout_ps=encode_none_as_unset(spec.user_timeout),
-            connection_manager_id=add_connection_manager(self, client, row),
             max_requests_per_connection=encode_none_as_unset(spec.requests),
             idle_timeout_ps=encode_none_as_unset(spec.idle),
             uses_tls=spec.tls,
@@ -363,22 +381,14 @@ class TableBuilder:
             else self.timeout_queue_ids.setdefault(
                 settings.timeout_ps, len(self.timeout_queue_ids)
             ),
-            ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
-            dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else add_dns_cost(self, dns_lookup),
             dns_cache_ps=compute_dns_cache_time_ps(settings.dns),
             dns_valid_until_ps=-tables.NEVER,
             congestion_algorithm=TCP_CONGESTION_ALGORITHMS.index(spec.congestion),
             first_idle_pool_slot_id=NULL_ROW_INDEX,
             waiting_attempts=NULL_ROW_INDEX,
-            flow_hash_random_seed=client.flow_hash_random_seed,
-            client_row_id_for_current_network=row,
-            client_row_id_after_next_dns_lookup=row,
             connect_timeout_ps=min(connect_timeouts_ps, default=tables.UNSET),
-            backend_policy_id=add_backend_policy(self, settings),
-            **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
             **build_outgoing_call_fields(self, client),
             **build_proxy_session_fields(topology, client),
-            **build_reachability_fields(self, client, client.networks[0]),
         )
 
     def add_alternative_target(self, client: SimulatedClient, target: str) -> int:

@@ -21,9 +21,13 @@ if TYPE_CHECKING:
     from netsim.simulation.dataplane.setup.topology import Topology
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class RequestSettings:
-    """The destination, sizes, timeouts, retries and connection reuse of a caller's requests."""
+    """The destination, sizes, timeouts, retries and connection reuse of a caller's requests.
+
+    Only the tasks of a service that make the same call share an instance. They then also share
+    most values of their table rows.
+    """
 
     target: str
     request_bytes: int

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Sequence
+from functools import cached_property
+from typing import NamedTuple
 
 from netsim.network.node import OUTSIDE_ENDPOINT
 from netsim.network.stage import (
+    DeviceCounterKey,
     PacketPath,
     PacketStage,
     StageExecutionContext,
     select_parallel_link_for_flow,
 )
+from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
+from netsim.simulation.dataplane.tables import StageRow
 
 FS_PER_PS = 1000
 BYTE_TRANSMIT_TIME_AT_1_BPS_PS = 8 * 10**12  # The transmission time of one byte at 1 bit/s.
@@ -34,6 +40,39 @@ def compute_stage_cost_ps(stage: PacketStage, payload_bytes: int, packets: int) 
         stage.fixed_ps
         + stage.per_packet_ps * packets
         + stage.per_byte_fs * payload_bytes // FS_PER_PS
+    )
+
+
+class PackedStages(NamedTuple):
+    """Consecutive processing stages in a form that is quick to compare and to copy into a table.
+
+    Attributes:
+        rows: The bytes of each stage's `StageRow`.
+        counters: The device counters that the traffic through the stages belongs to.
+    """
+
+    rows: tuple[bytes, ...]
+    counters: tuple[DeviceCounterKey, ...]
+
+
+def _pack_stages(stages: Sequence[PacketStage]) -> PackedStages:
+    rows = (
+        (
+            COLUMN_BY_LATENCY_COMPONENT[s.stage],
+            s.fixed_ps,
+            s.per_packet_ps,
+            s.per_byte_fs,
+            s.per_core_slowdown_per_mille,
+            s.conntrack_collision_cost_ps,
+            s.skip_up_to_payload_bytes,
+            s.cold_start_ps if s.context == StageExecutionContext.THREAD else 0,
+            s.split_write_ps,
+        )
+        for s in stages
+    )
+    return PackedStages(
+        tuple(array("q", row).tobytes().ljust(8 * StageRow.WIDTH, b"\0") for row in rows),
+        tuple(stage.counter for stage in stages if stage.counter),
     )
 
 
@@ -78,7 +117,12 @@ class RouteHop:
         self.has_contention_cost |= stage.has_contention_cost
         return True
 
-    @property
+    @cached_property
+    def packed_stages(self) -> PackedStages:
+        """The stages as table rows, which all runs that share the route reuse."""
+        return _pack_stages(self.stages)
+
+    @cached_property
     def cost_per_extra_skb_ps(self) -> int:
         """The CPU time for each further skb when GRO cannot merge all packets into one."""
         return sum(s.fixed_ps for s in self.stages if s.stage != "nic.rx")
@@ -141,8 +185,14 @@ class PacketRoute:
             if not (self.hops and self.hops[-1].try_merge_stage(stage, overhead)):
                 self.hops.append(RouteHop(stage, overhead, path.mss_bytes))
 
-    def list_hops_including_sender(self) -> list[RouteHop]:
-        """Return the route's hops, followed by an extra hop with the sending thread's stages.
+    @cached_property
+    def packed_send_and_receive_stages(self) -> tuple[PackedStages, PackedStages]:
+        """The stages of the sending thread and of the receiving thread, as table rows."""
+        return _pack_stages(self.send_stages), _pack_stages(self.receive_stages)
+
+    @cached_property
+    def hops_including_sender(self) -> list[RouteHop]:
+        """The route's hops, followed by an extra hop with the sending thread's stages.
 
         Packets never visit the extra hop. It only counts the traffic through the sender's devices.
         """

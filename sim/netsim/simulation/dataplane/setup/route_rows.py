@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.stage import DeviceCounterKey, PacketStage, StageExecutionContext
-from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
+from netsim.network.stage import DeviceCounterKey, StageExecutionContext
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
+from netsim.simulation.dataplane.setup.route import PackedStages, PacketRoute, RouteHop
 from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_int64_row
 
 
@@ -33,15 +32,12 @@ class RouteTables:
         self.device_counters: dict[int, tuple[DeviceCounterKey, ...]] = {}
         self._route_ids: dict[Any, int] = {}
         self._hop_ids: dict[tuple[int, ...], int] = {}
-        self._stage_ids: dict[Any, int] = {}
+        self._stage_ids: dict[PackedStages, int] = {}
 
     def add_route(self, route: PacketRoute) -> int:
         """Store a packet route as table rows for compiled code, and return the route's ID."""
         return self.add_route_row(
-            tuple(
-                self.add_hop_row(self.build_hop_fields(v))
-                for v in route.list_hops_including_sender()
-            ),
+            tuple(self.add_hop_row(self.build_hop_fields(v)) for v in route.hops_including_sender),
             self.build_route_fields(route),
         )
 
@@ -50,7 +46,7 @@ class RouteTables:
 
         These are all fields of `RouteRow` except the hop count.
         """
-        send, recv = self.add_stages(route.send_stages), self.add_stages(route.receive_stages)
+        send, recv = map(self.add_stages, route.packed_send_and_receive_stages)
         return (
             route.mss_bytes,
             *send,
@@ -113,7 +109,7 @@ class RouteTables:
             hop.overhead_bytes,
             hop.max_payload_bytes,
             int(hop.has_contention_cost),
-            *self.add_stages(hop.stages),
+            *self.add_stages(hop.packed_stages),
             int(hop.selects_backend),
             hop.interrupt_ps,
             hop.fragment_count,
@@ -122,28 +118,11 @@ class RouteTables:
             hop.stages[0].traffic_kind,
         )
 
-    def add_stages(self, stages: Sequence[PacketStage]) -> tuple[int, int]:
+    def add_stages(self, stages: PackedStages) -> tuple[int, int]:
         """Store processing stages in table rows, and return the first row ID and the count."""
-        key = tuple(
-            (
-                COLUMN_BY_LATENCY_COMPONENT[s.stage],
-                s.fixed_ps,
-                s.per_packet_ps,
-                s.per_byte_fs,
-                s.per_core_slowdown_per_mille,
-                s.conntrack_collision_cost_ps,
-                s.skip_up_to_payload_bytes,
-                s.cold_start_ps if s.context == StageExecutionContext.THREAD else 0,
-                s.split_write_ps,
-            )
-            for s in stages
-        )
-        counters = tuple(stage.counter for stage in stages if stage.counter)
-        first = self._stage_ids.get((key, counters))
+        first = self._stage_ids.get(stages)
         if first is None:
-            first = self._stage_ids[key, counters] = len(self.stages.rows)
-            self.device_counters[first] = counters
-            self.stages.rows += [
-                pack_int64_row((*row, *[0] * (tables.StageRow.WIDTH - len(row)))) for row in key
-            ]
-        return first, len(key)
+            first = self._stage_ids[stages] = len(self.stages.rows)
+            self.device_counters[first] = stages.counters
+            self.stages.rows += map(pack_int64_row, stages.rows)
+        return first, len(stages.rows)

@@ -186,9 +186,7 @@ class RouteTemplateBuilder:
             is_node_specific |= any(
                 self._get_hop_link_or_node_name(hop) not in locations for hop in route.hops
             )
-            hops = tuple(
-                self._encode_hop(hop, locations) for hop in route.list_hops_including_sender()
-            )
+            hops = tuple(self._encode_hop(hop, locations) for hop in route.hops_including_sender)
             self.rows.set(row, **{field: rows.add_route_row(hops, rows.build_route_fields(route))})
         for number, (node, kind) in enumerate(routes.conntrack_path.entries):
             is_node_specific |= node not in nodes
@@ -293,12 +291,12 @@ class RouteTemplateBuilder:
         link on which it runs. `route_cache.instantiate_template_hop` decodes it.
         """
         routes = self.builder.route_tables
-        if self._get_hop_link_or_node_name(hop) not in locations:
+        if (location := locations.get(self._get_hop_link_or_node_name(hop))) is None:
             return (
                 routes.add_hop_row(routes.build_hop_fields(hop))
                 << route_cache.ENCODED_HOP_LOCATION_BIT_WIDTH
             )
-        location_kind, role = locations[self._get_hop_link_or_node_name(hop)]
+        location_kind, role = location
         fields = (
             int(hop.context),
             role if location_kind == route_cache.HOP_SAME_FOR_ALL_NODES else NULL_ROW_INDEX,

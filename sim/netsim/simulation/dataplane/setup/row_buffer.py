@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Hashable, Iterable, Sequence
+from functools import cache
 from typing import TypeAlias
 
 import numpy as np
@@ -16,13 +17,23 @@ Int64RowValues: TypeAlias = "array[int]"
 
 
 def pack_int64_row(values: Iterable[int]) -> Int64RowValues:
-    """Pack integers into an array of 64-bit values, the storage format of a table row."""
+    """Pack integers into an array of 64-bit values, the storage format of a table row.
+
+    A `bytes` object is taken as the memory of those values.
+    """
     return array("q", values)
 
 
 def encode_none_as_unset(limit: int | None) -> int:
     """Convert an optional limit to an integer for a table row. None becomes `UNSET`."""
     return UNSET if limit is None else limit
+
+
+@cache
+def _get_field_offsets(row_class: type[Row]) -> dict[str, int]:
+    """Return the offset of each field by name. The name of a linked queue stands for its head."""
+    heads = {name.removesuffix(".head"): offset for name, offset in row_class.PLACES.items()}
+    return heads | row_class.PLACES
 
 
 class RowBuffer:
@@ -35,9 +46,8 @@ class RowBuffer:
     def __init__(self, row_class: type[Row]) -> None:
         self.row_class = row_class
         self.rows: list[Int64RowValues] = []
-        self._empty = pack_int64_row([0] * row_class.WIDTH)
-        heads = {name.removesuffix(".head"): offset for name, offset in row_class.PLACES.items()}
-        self._offsets = heads | row_class.PLACES
+        self._empty = pack_int64_row(bytes(8 * row_class.WIDTH))
+        self._offsets = _get_field_offsets(row_class)  # type: ignore[arg-type]
 
     def add(self, template: Int64RowValues | None = None, /, **values: int) -> int:
         """Append a row with the given field values, and return its ID.

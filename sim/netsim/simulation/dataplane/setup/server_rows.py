@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from netsim.core.data_files import load_data_table
@@ -80,37 +79,34 @@ def add_url_route_handler_rows(
     spec = server.task.spec
     if not server.call_clients and id(spec) in builder.shared_work_ids:
         return builder.shared_work_ids[id(spec)]
-    queues = list_broker_queues(builder.topology.scenario, server.task.endpoint)
+    if id(spec) not in builder.url_route_templates:
+        builder.url_route_templates[id(spec)] = [
+            (_build_url_route_template(builder, handler), handler.first_call_index)
+            for handler in list_route_handlers(spec)
+        ]
+    rows, templates = builder.url_route_handlers, builder.url_route_templates[id(spec)]
     works = [
-        _add_url_route_handler_row(builder, server, handler, first_downstream_call_client_id)
-        for handler in list_route_handlers(spec)
+        rows.add(template, first_downstream_call_client_id=first_downstream_call_client_id + index)
+        for template, index in templates
     ]
+    queues = list_broker_queues(builder.topology.scenario, server.task.endpoint)
     for queue in queues:
-        row = _add_url_route_handler_row(
-            builder,
-            server,
-            replace(list_route_handlers(spec)[0], calls=()),
-            first_downstream_call_client_id,
-        )
-        builder.url_route_handlers.set(
-            row, publish_queue_id=_add_message_queue(builder, queue, server)
+        rows.add(
+            rows.rows[works[0]],
+            downstream_call_count=0,
+            has_conditional_calls=False,
+            publish_queue_id=_add_message_queue(builder, queue, server),
         )
     if not server.call_clients and not queues:
         builder.shared_work_ids[id(spec)] = works[0]
     return works[0]
 
 
-def _add_url_route_handler_row(
-    builder: TableBuilder,
-    server: SimulatedServer,
-    handler: RouteHandler,
-    first_downstream_call_client_id: int,
-) -> int:
-    """Add the row with the CPU time, wait time and calls of one URL route of a server."""
-    return builder.url_route_handlers.add(
+def _build_url_route_template(builder: TableBuilder, handler: RouteHandler) -> Int64RowValues:
+    """Return the prefilled row with the CPU time, wait time and calls of one URL route."""
+    return builder.url_route_handlers.make_template(
         cpu_time_distribution=builder.add_distribution(handler.cpu),
         io_wait_distribution=builder.add_distribution(handler.io_wait),
-        first_downstream_call_client_id=first_downstream_call_client_id + handler.first_call_index,
         downstream_call_count=len(handler.calls),
         publish_queue_id=NULL_ROW_INDEX,
         has_conditional_calls=any(call.share < 1 or not call.wait for call in handler.calls),

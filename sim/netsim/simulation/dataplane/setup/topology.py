@@ -34,6 +34,8 @@ AMQP_ACK_BYTES = 21
 #: The capacity reported for a message queue without a size limit.
 UNBOUNDED_QUEUE_SIZE = 10**9
 
+_DownstreamCall = tuple[CallSpec, list[CallCondition], RequestSettings]
+
 
 class Topology:
     """The hardware, tasks, callers and conntrack and IPVS tables that one run simulates.
@@ -82,8 +84,8 @@ class Topology:
         self.flow_tables = ConntrackAndIpvsRegistry(model, self.runtime_tasks)
         #: The calls with API discovery, which have a client for each backend of their set.
         self.discovering_clients: dict[BackendSet, list[SimulatedClient]] = {}
-        # By the `id` of a service's spec.
-        self._calls_by_spec: dict[int, list[tuple[CallSpec, list[CallCondition]]]] = {}
+        # By service or container, and the `id` of its spec.
+        self._calls: dict[tuple[str, int], list[_DownstreamCall]] = {}
         self.servers = {
             name: SimulatedServer(self.resources, model.tasks[name]) for name in sorted(model.tasks)
         }
@@ -151,15 +153,24 @@ class Topology:
         return key - (1 << 64) if key >= 1 << 63 else key
 
     def _add_downstream_call_clients(self, server: SimulatedServer) -> None:
-        spec = server.task.spec
-        if id(spec) not in self._calls_by_spec:
-            self._calls_by_spec[id(spec)] = [
-                (call, list_call_conditions(spec, path)) for path, call in iter_calls(spec)
+        spec, endpoint = server.task.spec, server.task.endpoint
+        if (key := (endpoint, id(spec))) not in self._calls:
+            self._calls[key] = [
+                (call, list_call_conditions(spec, path), self._build_call_settings(endpoint, call))
+                for path, call in iter_calls(spec)
             ]
-        for call, conditions in self._calls_by_spec[id(spec)]:
-            server.call_clients.append(
-                self._create_downstream_call_client(server, call, conditions)
+        server.call_clients += [
+            SimulatedClient(
+                self,
+                f"{server.name}/{index}",
+                server.name,
+                settings,
+                pool=settings.connection.pool,
+                call=call,
+                conditions=conditions,
             )
+            for index, (call, conditions, settings) in enumerate(self._calls[key])
+        ]
         for client in server.call_clients:
             if client.settings.discovery_interval_ps is not None:
                 backends = client.get_backends(client.networks[0])
@@ -188,15 +199,12 @@ class Topology:
         server.backend_clients[client].append(backend_client)
         server.other_clients.append(backend_client)
 
-    def _create_downstream_call_client(
-        self, server: SimulatedServer, call: CallSpec, conditions: list[CallCondition]
-    ) -> SimulatedClient:
-        connection = choose_connection_policy(self.model, server.task.endpoint, call)
-        settings = RequestSettings(
+    def _build_call_settings(self, caller: str, call: CallSpec) -> RequestSettings:
+        return RequestSettings(
             call.to,
             call.request_size,
             call.response_size,
-            connection,
+            choose_connection_policy(self.model, caller, call),
             call.timeout,
             call.retries,
             call.dns,
@@ -205,15 +213,6 @@ class Topology:
             publish_queue_name=call.publish,
             passive_check=call.passive_check,
             connect_timeout_ps=resolve_connect_timeout_ps(call),
-        )
-        return SimulatedClient(
-            self,
-            f"{server.name}/{len(server.call_clients)}",
-            server.name,
-            settings,
-            pool=connection.pool,
-            call=call,
-            conditions=conditions,
         )
 
     def _add_queue_delivery_clients(self, server: SimulatedServer) -> None:
