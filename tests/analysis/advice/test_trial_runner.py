@@ -27,7 +27,10 @@ def simulate_last(*variants: dict[str, str]) -> WorkloadRecord:
     return records[-1].workloads["users"]
 
 
-@pytest.mark.parametrize("change", [{"load.users.rate": "70/s"}, {"nodes.node.nic.mtu": "1200"}])
+@pytest.mark.parametrize(
+    "change",
+    [{"load.users.rate": "70/s"}, {"services.web.work.cpu": "2ms"}, {"nodes.node.nic.mtu": "1200"}],
+)
 def test_trial_does_not_depend_on_earlier_trials(change: dict[str, str]) -> None:
     alone, after_another = simulate_last(change), simulate_last({}, change)
 

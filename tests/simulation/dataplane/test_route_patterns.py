@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import product
+
 import pytest
 
 from netsim.analysis.loading import load, loads
@@ -98,6 +100,28 @@ def read_conntrack_path(
         (namespace_at(table, namespace_id).node_id, namespace_at(table, namespace_id).has_ipvs)
         for namespace_id in ids
     ]
+
+
+def test_routes_that_an_earlier_run_built_for_other_nodes_give_the_same_rows() -> None:
+    scenario = loads(MIXED_NODES, "mixed")
+    model = build_model(scenario)
+
+    def build_all_routes(step: int) -> dict[tuple[int, int, int], list[tuple[int, ...]]]:
+        memory, rows = DataPlaneMemory(Topology(scenario, model, 1, 0)), {}
+        for client_id, (client, network) in enumerate(memory.builder.client_and_network_by_row):
+            reach = client.get_reachability(network)
+            ends = product(range(max(1, len(reach.entry_nodes))), range(len(reach.candidates)))
+            for entry, backend in list(ends)[::step]:
+                memory.build_routes(client_id, entry, backend)
+                routes_id = memory.run.connection_routes_table.free - 1
+                rows[client_id, entry, backend] = read_route_rows(memory, routes_id)
+        return rows
+
+    alone = build_all_routes(1)
+    model.packet_routes.clear()
+    build_all_routes(-1)
+
+    assert build_all_routes(1) == alone
 
 
 @pytest.mark.parametrize("scenario_name", [*SCENARIO_PATHS, "mixed"])

@@ -33,6 +33,8 @@ MAX_RUNS_FOR_CHEAP_RERUN = 10
 MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
 # Variants that differ only in these scenario keys have the same packet routes.
 KEYS_THAT_KEEP_ROUTES = ("duration", "warmup", "load", "thresholds", "faults", "operations")
+# The same holds for these keys of a service.
+SERVICE_KEYS_THAT_KEEP_ROUTES = ("work", "resources")
 
 
 def plan_run_counts_for_threshold_checks(min_runs: int, max_runs: int) -> list[int]:
@@ -97,7 +99,7 @@ class TrialRunner:
         self.runs = self.events = 0
         self.event_budget = math.inf
         self._on_trial, self._count_lock = on_trial, threading.Lock()
-        self._packet_routes_by_swarm: list[tuple[list[object], dict[object, object]]] = []
+        self._packet_routes_by_swarm: list[tuple[object, dict[object, object]]] = []
 
     def __enter__(self) -> TrialRunner:
         """Return the runner itself."""
@@ -185,8 +187,9 @@ class TrialRunner:
 
     def share_packet_routes(self, model: Model) -> Model:
         """Let a model share its packet routes with the trials of the same swarm, and return it."""
-        keys = (key for key in Scenario.model_fields if key not in KEYS_THAT_KEEP_ROUTES)
-        swarm = [getattr(model.scenario, key) for key in keys]
+        blank = dict.fromkeys(SERVICE_KEYS_THAT_KEEP_ROUTES)
+        services = {name: vars(spec) | blank for name, spec in model.scenario.services.items()}
+        swarm = vars(model.scenario) | dict.fromkeys(KEYS_THAT_KEEP_ROUTES) | {"services": services}
         for other, routes in self._packet_routes_by_swarm:
             if other == swarm:
                 return replace(model, packet_routes=routes)

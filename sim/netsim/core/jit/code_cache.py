@@ -47,7 +47,8 @@ def _hash_source_and_list_imports(module: str) -> tuple[bytes, frozenset[str]]:
     Only top-level imports of netsim or of the module's own package count.
     """
     try:
-        content = Path(str(sys.modules[module].__file__)).read_bytes()
+        with open(str(sys.modules[module].__file__), "rb") as file:
+            content = file.read()
     except (KeyError, OSError):
         return b"", frozenset()
     text = content.decode("utf-8", "replace")

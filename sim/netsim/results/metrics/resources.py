@@ -177,6 +177,11 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         """Return whether the resource exists, without creating its metrics."""
         return name in self._index_by_name
 
+    def get_kind(self, name: str) -> str:
+        """Return the kind of a resource, such as "cpu", without creating its metrics."""
+        table, row = self._find_table_rows_of_resource(self._index_by_name[name])[0]
+        return table.kinds[row]
+
     def get_utilization(self, name: str) -> float:
         """Return a resource's mean utilization from 0 to 1, or 0 if it does not exist."""
         index = self._index_by_name.get(name)
@@ -385,11 +390,11 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     )
     # A saturated CPU or link is the cause, and the full pools in front of it are symptoms.
     candidates = chain(
-        (name for name in saturated if resources[name].kind in HARDWARE_RESOURCE_KINDS),
+        (name for name in saturated if resources.get_kind(name) in HARDWARE_RESOURCE_KINDS),
         takewhile(resources.get_utilization, resources),
     )
     name = next(
-        (name for name in candidates if resources[name].kind in BOTTLENECK_RESOURCE_KINDS), None
+        (name for name in candidates if resources.get_kind(name) in BOTTLENECK_RESOURCE_KINDS), None
     )
     if name is None:
         return Bottleneck(resource=None, utilization=Estimate(), headroom=Estimate())

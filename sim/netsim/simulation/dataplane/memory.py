@@ -327,9 +327,10 @@ class DataPlaneMemory:
         ]:
             self._move_tables(outgrown, used_cells)
         for name, width in INTS_PER_ROW_BY_TABLE.items():
+            old_cells, size = used_cells.get(name, 0), self.used_cells[name]
+            if size == used_cells.get(name) and name not in self.route_tables:
+                continue
             table = getattr(self.run, name)
-            old_cells = used_cells.get(name, 0)
-            size = self.used_cells[name]
             table.rows, table.width = counts[name], width
             if name in contents and size > old_cells:  # The builder has added rows.
                 view_table_rows_as_numpy(self.cells, table, old_cells // width, table.rows).ravel()[

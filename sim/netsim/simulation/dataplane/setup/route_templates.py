@@ -18,7 +18,7 @@ from netsim.network.devices.switch import (
     DIRECTION_WAN,
     fabric_port_name,
 )
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, SwarmNode, nic_tx_queue_name
 from netsim.network.path.reachability import Reachability
 from netsim.network.path.routes import is_node_forwarding_packets
 from netsim.network.stage import StageExecutionContext
@@ -59,6 +59,23 @@ NODE_ROW_LINK_FIELD_NAMES = (
 def _get_route_kind(reach: Reachability) -> tuple[object, ...]:
     """Return the properties of a way to reach a target that determine its packet routes."""
     return reach.kind, reach.network, reach.egress_network, reach.uses_container_address
+
+
+def _describe_route_ends(model: Model, names: SourceIngressTargetNodes) -> tuple[object, ...]:
+    """Return the properties of a connection's nodes that determine its packet routes."""
+    return tuple(
+        name
+        if name is None or (node := model.nodes.get(name)) is None
+        else (
+            names.index(name),  # Says which roles have the same node.
+            node.group,
+            node.is_virtual_machine and node.machine,
+            model.switch.rack_of(node),
+            model.switch.site_of(node),
+            is_node_forwarding_packets(model, node),
+        )
+        for name in names
+    )
 
 
 class RouteTemplateBuilder:
@@ -164,17 +181,17 @@ class RouteTemplateBuilder:
             case if a route uses a node or link for which there is no placeholder.
         """
         topology, rows = self.builder.topology, self.builder.route_tables
-        nodes = (
+        nodes: SourceIngressTargetNodes = (
             client.node,
             entry,
             topology.servers[target].node if target in topology.servers else target,
         )
         model, is_udp = topology.model, client.settings.is_udp
-        ends = (model.nodes[name] for name in nodes if name in model.nodes)
-        forwarding = tuple(is_node_forwarding_packets(model, node) for node in ends)
-        key = nodes, forwarding, _get_route_kind(reach), is_udp
-        routes = model.packet_routes.get(key) or ConnectionRoutes(
-            model, reach, client.source, target, entry, udp=is_udp
+        key = _describe_route_ends(model, nodes), _get_route_kind(reach), is_udp
+        # An earlier run may have built the routes for equivalent nodes, which give the same rows.
+        nodes, routes = model.packet_routes.get(key) or (
+            nodes,
+            ConnectionRoutes(model, reach, client.source, target, entry, udp=is_udp),
         )
         locations, is_node_specific = self._map_names_to_hop_locations(nodes), False
         row = self.rows.add(
@@ -197,8 +214,8 @@ class RouteTemplateBuilder:
             first = route_cache.ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * number
             self.rows.rows[row][first : first + 2] = pack_int64_row(pair)
         is_node_specific |= routes.conntrack_path.snat_node not in (None, *nodes)
-        if not is_node_specific:  # A large swarm can have too many of the others to keep.
-            model.packet_routes[key] = routes
+        if not is_node_specific:
+            model.packet_routes[key] = nodes, routes
         return row, is_node_specific
 
     def _are_ports_hidden_by_ipsec(self, reach: Reachability) -> bool:
