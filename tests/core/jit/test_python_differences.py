@@ -165,3 +165,11 @@ def test_division_is_exact_for_all_signs_and_sizes(define: Define, operator: str
     for a, b in product([0, *divisors], divisors):
         if (a, b) != (INT64_MIN, -1):
             assert compiled(a, b) == function(a, b), (a, b)
+
+
+def test_division_is_exact_next_to_multiples_that_floats_can_barely_hold(define: Define) -> None:
+    compiled = entry_point(define("return a // b"))
+    divisors = (3, 7, 1448, 10**9 + 7, 2**26 + 1, 2**51 - 1, 2**52 - 1, 2**53 + 1)
+    for bits, b, offset, sign in product(range(50, 57), divisors, (-1, 0, 1), (-1, 1)):
+        a = sign * (2**bits // b * b + offset)
+        assert compiled(a, b) == a // b, (a, b)

@@ -19,7 +19,7 @@ from netsim.simulation.dataplane.events.queue import (
     resize_timing_wheel_buckets,
 )
 from netsim.simulation.dataplane.memory import DataPlaneMemory
-from netsim.simulation.dataplane.tables import view_memory_as_run_state
+from netsim.simulation.dataplane.tables import NEVER, view_memory_as_run_state
 
 PUSH, POP, TUNE = range(3)
 STEP_COUNT = 6000
@@ -110,7 +110,7 @@ def test_events_pop_in_order_of_time_and_sort_order(
         np.random.default_rng(seed), gaps_ps, max_order
     )
     memory = DataPlaneMemory(StarBenchmark(2, 1000).topology)
-    memory.run.now_ps = 0
+    memory.run.now_ps, memory.run.advance_until_ps = 0, NEVER
     popped = np.zeros((STEP_COUNT, 3), np.int64)
     replay_steps(memory.cells, actions, times_ps, orders, popped)
     actual = [tuple(row) for row in popped[actions == POP].tolist()]

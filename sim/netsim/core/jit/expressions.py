@@ -98,10 +98,10 @@ shift:
   %masked = and i64 %a, %mask
   br label %done
 divide:
-  ; For a negative a, a // b is ~(~a // b). Small operands then get the fast 32-bit division.
+  ; For a negative a, a // b is ~(~a // b).
   %sign = ashr i64 %a, 63
   %magnitude = xor i64 %a, %sign
-  %unsigned = udiv i64 %magnitude, %b
+  %unsigned = call i64 @divided(i64 %magnitude, i64 %b)
   %divided = xor i64 %unsigned, %sign
   br label %multiply
 other:
@@ -120,6 +120,27 @@ done:
   %first = insertvalue {i64, i64} poison, i64 %quotient, 0
   %both = insertvalue {i64, i64} %first, i64 %remainder, 1
   ret {i64, i64} %both
+}
+
+declare i1 @llvm.is.constant.i64(i64)
+
+define internal i64 @divided(i64 %a, i64 %b) alwaysinline nounwind {
+entry:
+  ; LLVM turns a division by a constant into a multiplication.
+  %is_constant = call i1 @llvm.is.constant.i64(i64 %b)
+  %is_large = icmp uge i64 %a, 4503599627370496
+  %needs_integers = or i1 %is_constant, %is_large
+  br i1 %needs_integers, label %integers, label %floats, !prof !{!"branch_weights", i32 1, i32 99}
+integers:
+  %quotient = udiv i64 %a, %b
+  ret i64 %quotient
+floats:
+  ; This is several times faster. Below 2**52, rounding cannot reach the next integer.
+  %x = sitofp i64 %a to double
+  %y = sitofp i64 %b to double
+  %ratio = fdiv double %x, %y
+  %truncated = fptosi double %ratio to i64
+  ret i64 %truncated
 }
 
 define internal i64 @floored_by_nonpositive(i64 %a, i64 %b) cold noinline nounwind {

@@ -181,7 +181,7 @@ class FunctionEmitter(ExpressionEmitter):
         self.parameters = [arg.arg for arg in (*node.args.args, *node.args.kwonlyargs)]
         super().__init__(function.__globals__, self.assigned_names | set(self.parameters))
         self.function = function
-        self.attributes = "alwaysinline" if hasattr(function, "always_inline") else ""
+        self.attributes = getattr(function, "llvm_attributes", "")
         self.variable_types = variable_types
         self.allocas: list[str] = []
         self.assigned_locals_by_label: dict[str, frozenset[str]] = {}

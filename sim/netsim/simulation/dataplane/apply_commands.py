@@ -20,7 +20,7 @@ from netsim.simulation.dataplane.link_state import (
 )
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.setup.client import SimulatedClient
-from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, UNSET, VIP_UNASSIGNED, has_exited
+from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, VIP_UNASSIGNED, has_exited
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
@@ -325,10 +325,7 @@ def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None
 def _update_link_rate(plane: DataPlane, resource: str) -> tables.LinkTransmitQueue:
     """Store a link's currently available bit rate in its table row, and return that row."""
     link = plane.memory.run.links[plane.memory.builder.link_ids[resource]]
-    link.rate_bps, link.last_skb_wire_bytes = (
-        plane.link_conditions.get_available_bps(resource) or 0,
-        UNSET,
-    )
+    link.rate_bps, link.byte_transmit_ps = plane.link_conditions.get_available_bps(resource) or 0, 0
     return link
 
 

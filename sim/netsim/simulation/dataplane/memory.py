@@ -220,6 +220,8 @@ class DataPlaneMemory:
             timeline_slice_count=-(-scenario.duration // topology.slice_ps),
             timeline_slice_end_ps=-tables.NEVER,  # The first event then finds its slice.
             simultaneous_events_time_ps=-tables.NEVER,
+            front_event_id=NULL_ROW_INDEX,
+            front_list_end_ps=-tables.NEVER,
             prefetched_until_ps=-tables.NEVER if uses_prefetch else tables.NEVER,
             notifications=NULL_ROW_INDEX,
             missing_route_client_id=NULL_ROW_INDEX,

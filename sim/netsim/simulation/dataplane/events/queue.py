@@ -6,12 +6,16 @@ holds one or two events. A bitmap marks the occupied buckets. Events beyond the
 event is the earlier of the two heads, so the order is exact for any width. This is a calendar queue
 (Brown, CACM 31(10), 1988) without overflow years.
 
+The earliest bucket is taken out of the wheel and becomes the front list, which also takes all new
+events that are due before its end. In a small swarm, these are most events: the next step of a
+packet usually precedes everything else. They then need neither the bitmap nor the buckets.
+
 A bucket is sorted by time only. `ties` orders simultaneous events when their time comes.
 """
 
 import numpy as np
 
-from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
+from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.simulation.dataplane.events.heap import heap_pop, heap_push
 from netsim.simulation.dataplane.events.ties import (
@@ -26,6 +30,7 @@ from netsim.simulation.dataplane.tables import (
     EVENT_IN_SIMULTANEOUS_BATCH,
     EVENT_IN_WHEEL,
     EVENT_NOT_QUEUED,
+    NEVER,
     TIMING_WHEEL_BUCKET_COUNT,
     QueuedEvent,
     RunState,
@@ -35,6 +40,7 @@ from netsim.simulation.dataplane.tables import (
 MAX_EVENTS_SCANNED_PER_BUCKET_INSERT = 8
 EVENTS_BETWEEN_WHEEL_RESIZES = 4096  # Events between two adjustments of the bucket width.
 MAX_WHEEL_BUCKET_WIDTH_PS_LOG2 = 50
+FRONT_LIST_HEAD_CELL = RunState.PLACES["front_event_id"]
 
 
 def make_event_tiebreak_order(phase: int, key: int) -> int:
@@ -65,6 +71,7 @@ def enqueue_event(
     event = run.events[event_id]
     run.events.free = event.next_id
     run.events.left -= 1
+    run.spare_rows -= 1
     event.opcode = op
     event.operated_on_row_id = operated_on_row_id
     event.first_operand = first_operand
@@ -99,26 +106,26 @@ def try_insert_in_wheel(
         return time_ps == run.simultaneous_events_time_ps and try_insert_tied_event(
             run, event_id, event, tiebreak_order
         )
-    bucket = time_ps >> run.wheel_bucket_width_ps_log2
-    if np.uint64(bucket - (run.now_ps >> run.wheel_bucket_width_ps_log2)) >= np.uint64(
-        TIMING_WHEEL_BUCKET_COUNT
-    ):
-        return False
-    slot = bucket & (TIMING_WHEEL_BUCKET_COUNT - 1)
-    head, word_cell = (
-        run.timing_wheel_buckets.first + slot,
-        run.occupied_wheel_buckets_bitmap.first + (slot >> 6),
-    )
-    word, bit = memory[word_cell], np.int64(1 << (slot & 63))
-    if (word & bit) == 0:
-        memory[word_cell] = word | bit
-        run.occupied_wheel_bucket_count += 1
-        memory[head] = event_id
-        event.next_id = NULL_ROW_INDEX
-        return True
+    head = FRONT_LIST_HEAD_CELL
+    if time_ps >= run.front_list_end_ps:
+        bucket = time_ps >> run.wheel_bucket_width_ps_log2
+        if np.uint64(bucket - (run.now_ps >> run.wheel_bucket_width_ps_log2)) >= np.uint64(
+            TIMING_WHEEL_BUCKET_COUNT
+        ):
+            return False
+        slot = bucket & (TIMING_WHEEL_BUCKET_COUNT - 1)
+        head = run.timing_wheel_buckets.first + slot
+        word_cell = run.occupied_wheel_buckets_bitmap.first + (slot >> 6)
+        word, bit = memory[word_cell], np.int64(1 << (slot & 63))
+        if (word & bit) == 0:
+            memory[word_cell] = word | bit
+            run.occupied_wheel_bucket_count += 1
+            memory[head] = event_id
+            event.next_id = NULL_ROW_INDEX
+            return True
     next_id = memory[head]
     previous = run.events[next_id]
-    if time_ps <= previous.time_ps:
+    if next_id == NULL_ROW_INDEX or time_ps <= previous.time_ps:
         event.next_id = next_id
         memory[head] = event_id
         return True
@@ -133,62 +140,61 @@ def try_insert_in_wheel(
     return False
 
 
-def peek_earliest_event_in_wheel(run: RunState) -> int:
-    """Return the ID of the earliest event in the timing wheel, without removing the event.
+@always_inline
+def advance_front_list(run: RunState) -> None:
+    """Make the wheel's next occupied bucket the front list, which must be empty.
 
-    The result is `NULL_ROW_INDEX` if the wheel is empty.
+    This searches one word of the bitmap. If that finds nothing, the list only ends later.
     """
-    memory = view_as_int64_array(run)
-    if run.occupied_wheel_bucket_count == 0:
-        return NULL_ROW_INDEX
-    slot = (run.now_ps >> run.wheel_bucket_width_ps_log2) & (TIMING_WHEEL_BUCKET_COUNT - 1)
-    bits = memory[run.occupied_wheel_buckets_bitmap.first + (slot >> 6)] >> (slot & 63)
-    while bits == 0:
-        slot = ((slot | 63) + 1) & (TIMING_WHEEL_BUCKET_COUNT - 1)
-        bits = memory[run.occupied_wheel_buckets_bitmap.first + (slot >> 6)]
-    return memory[run.timing_wheel_buckets.first + slot + find_lowest_set_bit(bits)]
-
-
-def sort_simultaneous_head_events(run: RunState, event_id: int) -> int:
-    """Put the earliest events in order when several are due at the same time.
-
-    `event_id` is the first of them in the timing wheel. Return the ID of the one that runs first.
-    """
-    event = run.events[event_id]
-    set_first_event_of_wheel_bucket(run, event, collect_simultaneous_events(run, event_id))
-    return peek_tied_event(run)
-
-
-def set_first_event_of_wheel_bucket(run: RunState, event: QueuedEvent, head_id: int) -> None:
-    """Make `head_id` the first event in the timing wheel bucket that holds `event`.
-
-    Each bucket is a linked list, so this removes the events before it. `NULL_ROW_INDEX` empties the
-    bucket.
-    """
-    memory = view_as_int64_array(run)
-    slot = (event.time_ps >> run.wheel_bucket_width_ps_log2) & (TIMING_WHEEL_BUCKET_COUNT - 1)
-    memory[run.timing_wheel_buckets.first + slot] = head_id
-    is_empty = int(head_id == NULL_ROW_INDEX)  # A branch on this would often be mispredicted.
+    memory, shift = view_as_int64_array(run), run.wheel_bucket_width_ps_log2
+    bucket = max(run.now_ps, run.front_list_end_ps) >> shift
+    slot = bucket & (TIMING_WHEEL_BUCKET_COUNT - 1)
     word_cell = run.occupied_wheel_buckets_bitmap.first + (slot >> 6)
-    memory[word_cell] ^= np.int64(is_empty << (slot & 63))
-    run.occupied_wheel_bucket_count -= is_empty
+    word = memory[word_cell]
+    bits = word >> (slot & 63)
+    if bits == 0:
+        run.front_list_end_ps = ((bucket | 63) + 1) * (1 << shift)
+        return
+    distance = find_lowest_set_bit(bits)
+    run.front_event_id = memory[run.timing_wheel_buckets.first + slot + distance]
+    run.front_list_end_ps = (bucket + distance + 1) * (1 << shift)
+    memory[word_cell] = word ^ np.int64(1 << ((slot + distance) & 63))
+    run.occupied_wheel_bucket_count -= 1
 
 
+def is_wheel_due(run: RunState) -> bool:
+    """Return whether a bucket may hold the next event, given that the front list is empty.
+
+    A front list that reached far into the future would become too long.
+    """
+    end_ps = run.front_list_end_ps
+    return (
+        run.occupied_wheel_bucket_count > 0
+        and end_ps < run.advance_until_ps
+        and (run.event_heap_size == 0 or end_ps <= run.event_heap[0][0])
+    )
+
+
+@always_inline
 def peek_next_event(run: RunState) -> int:
     """Return the ID of the earliest event in the event queue, without removing the event.
 
-    The result is `NULL_ROW_INDEX` if the queue is empty.
+    If no event is due before `run.advance_until_ps`, the result is any event or `NULL_ROW_INDEX`.
     """
     memory = view_as_int64_array(run)
     event_id = peek_tied_event(run)
     if event_id == NULL_ROW_INDEX:
-        event_id = peek_earliest_event_in_wheel(run)
+        while run.front_event_id == NULL_ROW_INDEX and is_wheel_due(run):
+            advance_front_list(run)
+        event_id = run.front_event_id
         if event_id != NULL_ROW_INDEX:
             next_id = run.events[event_id].next_id
-            # Is there a next event with the same time? One test is predicted better than two.
-            difference = run.events[max(next_id, 0)].time_ps ^ run.events[event_id].time_ps
-            if (difference | (next_id >> 63)) == 0:
-                event_id = sort_simultaneous_head_events(run, event_id)
+            if (
+                next_id != NULL_ROW_INDEX
+                and run.events[next_id].time_ps == run.events[event_id].time_ps
+            ):
+                run.front_event_id = collect_simultaneous_events(run, event_id)
+                event_id = peek_tied_event(run)
     if run.event_heap_size == 0:
         return event_id
     heap_cell = run.event_heap.first
@@ -211,7 +217,12 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
     """
     event = run.events[event_id]
     if event.location == EVENT_IN_WHEEL:
-        set_first_event_of_wheel_bucket(run, event, event.next_id)
+        run.front_event_id = event.next_id
+        is_last_bucket = (
+            run.front_list_end_ps - event.time_ps <= 1 << run.wheel_bucket_width_ps_log2
+        )
+        if event.next_id == NULL_ROW_INDEX and is_last_bucket:
+            advance_front_list(run)  # The CPU overlaps this with the event's handler.
     elif event.location == EVENT_IN_SIMULTANEOUS_BATCH:
         pop_tied_event(run)
     else:
@@ -234,6 +245,7 @@ def move_heap_events_to_wheel(run: RunState, until_ps: int) -> None:
             return
 
 
+@rarely_called
 def resize_timing_wheel_buckets(run: RunState) -> None:
     """Adapt the time span of the timing wheel's buckets to the recent rate of events.
 
@@ -246,7 +258,8 @@ def resize_timing_wheel_buckets(run: RunState) -> None:
     shift = min(max(gap, 0).bit_length(), MAX_WHEEL_BUCKET_WIDTH_PS_LOG2)
     if abs(shift - run.wheel_bucket_width_ps_log2) < 2:
         return
-    chain = move_tied_events_to_linked_list(run, NULL_ROW_INDEX)
+    chain = move_tied_events_to_linked_list(run, run.front_event_id)
+    run.front_event_id, run.front_list_end_ps = NULL_ROW_INDEX, -NEVER
     for word in range(TIMING_WHEEL_BUCKET_COUNT >> 6):
         word_cell = run.occupied_wheel_buckets_bitmap.first + word
         while memory[word_cell] != 0:

@@ -10,7 +10,7 @@ is scheduled again. If the thread has lost the core, `CpuCore.scheduling_decisio
 the event as stale.
 """
 
-from netsim.core.jit.compiled import always_inline, entry_point
+from netsim.core.jit.compiled import always_inline, entry_point, rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.cpu_speed import (
     MILLION,
@@ -59,6 +59,7 @@ def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int)
     return start_ps
 
 
+@rarely_called
 def compute_slowed_duration_ps(cost_ps: int, slowdown_ppm: int) -> int:
     """Return how long `cost_ps` of work takes on a core that has lost part of its speed.
 
@@ -68,6 +69,7 @@ def compute_slowed_duration_ps(cost_ps: int, slowdown_ppm: int) -> int:
     return cost_ps // speed_ppm * MILLION + cost_ps % speed_ppm * MILLION // speed_ppm
 
 
+@rarely_called
 def count_busy_cores(run: RunState, node_id: int) -> int:
     """Count the cores of a node that are running a thread or softirq."""
     count = 0
@@ -77,6 +79,7 @@ def count_busy_cores(run: RunState, node_id: int) -> int:
     return count
 
 
+@always_inline
 def compute_duration_with_steal_and_smt_ps(run: RunState, node_id: int, cost_ps: int) -> int:
     """Return how long `cost_ps` of CPU work takes on a node, given CPU steal and SMT slowdown."""
     node = run.nodes[node_id]
@@ -96,6 +99,7 @@ def compute_duration_with_steal_and_smt_ps(run: RunState, node_id: int, cost_ps:
     )
 
 
+@rarely_called
 def create_thread(
     run: RunState,
     key: int,
@@ -197,6 +201,7 @@ def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
     enqueue_thread(run, core_id, thread_id)
 
 
+@always_inline
 def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
     """Let a thread keep its core if it gets new work at the instant that its last work ends.
 
@@ -217,8 +222,7 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
         eevdf.enqueue_before_equal_deadlines(run, core, core.running_thread_id)
     primitives.count_arrival_at_resource(run, core.resource_counters_id)
     eevdf.add_thread_to_mean_vruntime(core, thread)
-    eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
-    run_next_thread(run, core_id, thread_id)
+    run_thread(run, core_id, thread_id)
     return True
 
 
@@ -341,12 +345,16 @@ def enqueue_thread(run: RunState, core_id: int, thread_id: int) -> None:
     core, thread = run.cores[core_id], run.threads[thread_id]
     ran_ps = eevdf.compute_cpu_time_since_dispatch_ps(run, core)
     eevdf.set_waking_thread_vruntime_and_deadline(core, thread, ran_ps)
+    if core.runnable_thread_count == 1:
+        run_thread(run, core_id, thread_id)
+        return
     eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
     if core.running_thread_id == NULL_ROW_INDEX:
         run_next_thread(run, core_id)
     elif should_preempt(run, core, thread_id, ran_ps):
         preempt_running_thread(run, core, ran_ps)
-        run_next_thread(run, core_id, thread_id)
+        eevdf.dequeue_thread(run, core, thread_id)
+        run_thread(run, core_id, thread_id)
     else:
         stop_running_thread_at_slice_end(run, core_id, ran_ps)
 
@@ -417,47 +425,49 @@ def stop_running_thread_at_slice_end(run: RunState, core_id: int, ran_ps: int) -
     schedule_running_thread_stop(run, core_id)
 
 
-def run_next_thread(run: RunState, core_id: int, thread_id: int = NULL_ROW_INDEX) -> None:
-    """Start running a waiting thread on a core.
+@always_inline
+def run_next_thread(run: RunState, core_id: int) -> None:
+    """Let the scheduler pick a waiting thread and run it on a core, or leave the core idle."""
+    core = run.cores[core_id]
+    core.running_thread_id = NULL_ROW_INDEX
+    if core.waiting_thread_count > 0:
+        run_thread(run, core_id, eevdf.dequeue_next_thread(run, core))
 
-    The scheduler picks the thread if `thread_id` is `NULL_ROW_INDEX`. A thread whose task has used
-    up its CPU limit is throttled until the next quota period, and another thread is picked.
+
+def run_thread(run: RunState, core_id: int, thread_id: int) -> None:
+    """Give a core to a runnable thread that is not in its run queue.
+
+    If the thread's task has used up its CPU limit, the thread is throttled until the next quota
+    period, and the scheduler picks another one.
     """
     core = run.cores[core_id]
-    now_ps = run.now_ps
     core.running_thread_id = NULL_ROW_INDEX
-    while core.waiting_thread_count > 0:
-        if thread_id == NULL_ROW_INDEX:
-            thread_id = eevdf.pick_next_thread(run, core, 0)
+    while True:
         thread = run.threads[thread_id]
-        eevdf.dequeue_thread(run, core, thread_id)
-        running_thread_allotted_cpu_ps = thread.remaining_ps
+        eevdf.rebase_vruntimes(core, thread)
+        allotted_ps = thread.remaining_ps
         if (
             thread.completion_opcode == Opcode.APP_WORK_DONE
             and run.servers[thread.server_id].cancels_on_disconnect
         ):
-            running_thread_allotted_cpu_ps = check_disconnect_and_limit_run_ps(run, thread)
+            allotted_ps = check_disconnect_and_limit_run_ps(run, thread)
         if core.runnable_thread_count > 1:
-            running_thread_allotted_cpu_ps = min(
-                running_thread_allotted_cpu_ps, thread.deadline_ps - thread.vruntime_ps
-            )
-        if thread.quota_id != NULL_ROW_INDEX:
-            running_thread_allotted_cpu_ps = cpu_quota.take_cpu_quota_ps(
-                run, run.cpu_quotas[thread.quota_id], running_thread_allotted_cpu_ps
-            )
-            if running_thread_allotted_cpu_ps == 0:
-                cpu_quota.throttle_thread(run, core, thread_id)
-                thread_id = NULL_ROW_INDEX
-                continue
-        core.running_thread_id = thread_id
-        core.no_preempt_until_vruntime_ps = thread.deadline_ps
-        core.running_thread_allotted_cpu_ps = running_thread_allotted_cpu_ps
-        core.running_thread_stop_at_ps = (
-            max(now_ps, core.softirq_until_ps) + running_thread_allotted_cpu_ps
-        )
-        core.scheduling_decision_count += 1
-        schedule_running_thread_stop(run, core_id)
-        return
+            allotted_ps = min(allotted_ps, thread.deadline_ps - thread.vruntime_ps)
+        if thread.quota_id == NULL_ROW_INDEX:
+            break
+        allotted_ps = cpu_quota.take_cpu_quota_ps(run, run.cpu_quotas[thread.quota_id], allotted_ps)
+        if allotted_ps > 0:
+            break
+        cpu_quota.throttle_thread(run, core, thread_id)
+        if core.waiting_thread_count == 0:
+            return
+        thread_id = eevdf.dequeue_next_thread(run, core)
+    core.running_thread_id = thread_id
+    core.no_preempt_until_vruntime_ps = thread.deadline_ps
+    core.running_thread_allotted_cpu_ps = allotted_ps
+    core.running_thread_stop_at_ps = max(run.now_ps, core.softirq_until_ps) + allotted_ps
+    core.scheduling_decision_count += 1
+    schedule_running_thread_stop(run, core_id)
 
 
 def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
@@ -484,6 +494,7 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     preempt_running_thread(run, core, eevdf.compute_cpu_time_since_dispatch_ps(run, core))
     run.resources[core.resource_counters_id].served_count += 1
     eevdf.dequeue_thread(run, core, thread_id)
+    eevdf.rebase_vruntimes(core, thread)
     eevdf.put_to_sleep(core, thread)
     run_next_thread(run, core_id)
     wake_thread_on_core(run, thread_id, core_index)

@@ -197,6 +197,17 @@ def dequeue_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
     if core.last_waiting_thread_id == thread_id:
         core.last_waiting_thread_id = previous_id
     core.waiting_thread_count -= 1
+
+
+def dequeue_next_thread(run: RunState, core: CpuCore) -> int:
+    """Remove the thread that runs next from the nonempty run queue of a core. Return its ID."""
+    thread_id = pick_next_thread(run, core, 0)
+    dequeue_thread(run, core, thread_id)
+    return thread_id
+
+
+def rebase_vruntimes(core: CpuCore, thread: CpuThread) -> None:
+    """Make a core's sum of virtual runtimes relative to a thread's, so that it stays small."""
     core.vruntime_sum_ps -= core.runnable_thread_count * (
         thread.vruntime_ps - core.base_vruntime_ps
     )

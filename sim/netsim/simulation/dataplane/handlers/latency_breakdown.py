@@ -4,7 +4,7 @@ This takes about a quarter of the event loop's time, so a busy run does it for o
 requests. The breakdown of a request with `skips_latency_breakdown` holds arbitrary values.
 """
 
-from netsim.core.jit.compiled import always_inline, vector_range
+from netsim.core.jit.compiled import always_inline, rarely_called, vector_range
 from netsim.core.jit.records import IntView
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.handlers.skb import (
@@ -90,6 +90,7 @@ def add_cpu_time_to_latency(run: RunState, attempt_id: int, component: int, time
     return time_ps
 
 
+@rarely_called
 def compute_and_record_stage_costs_ps(
     run: RunState,
     attempt_id: int,
@@ -114,6 +115,7 @@ def compute_and_record_stage_costs_ps(
     return total_ps
 
 
+@always_inline
 def compute_and_record_message_cpu_ps(
     run: RunState, attempt_id: int, route_id: int, size_bytes: int, *, is_sender: bool
 ) -> int:
@@ -129,6 +131,21 @@ def compute_and_record_message_cpu_ps(
         packets = 1 if size_bytes <= mss_bytes else -(-size_bytes // mss_bytes)
         sums = sum_stage_costs(run, first_stage_id, stage_count, size_bytes, packets)
         return sums.processing_time_ps + sums.cold_start_ps
+    return compute_and_record_cpu_by_stage_ps(
+        run, attempt_id, first_stage_id, stage_count, size_bytes, mss_bytes
+    )
+
+
+def compute_and_record_cpu_by_stage_ps(
+    run: RunState,
+    attempt_id: int,
+    first_stage_id: int,
+    stage_count: int,
+    size_bytes: int,
+    mss_bytes: int,
+) -> int:
+    """Return the CPU time of consecutive stages for a whole message, and record that of each."""
+    skb_bytes = run.max_skb_bytes
     full_skb_count, last_skb_bytes = size_bytes // skb_bytes, size_bytes % skb_bytes
     full_skb_packets = max(1, -(-skb_bytes // mss_bytes)) if full_skb_count else 0
     last_skb_packets = 1 if last_skb_bytes <= mss_bytes else (last_skb_bytes - 1) // mss_bytes + 1

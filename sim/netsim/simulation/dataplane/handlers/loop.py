@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import always_inline, call_at, entry_point, releases_gil
+from netsim.core.jit.compiled import (
+    always_inline,
+    call_at,
+    entry_point,
+    rarely_called,
+    releases_gil,
+)
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
@@ -84,7 +90,7 @@ from netsim.simulation.dataplane.tables import NEVER, TCP, UNSET, AttemptKind, R
 
 #: How long a closed-loop user waits before trying again while its client is not running.
 CLIENT_DOWN_RETRY_PS = 10**12
-#: The tables grow before they are full, because checking them at every event is slow.
+#: The tables grow before they are full, because checking all of them at every event is slow.
 MIN_EVENTS_BETWEEN_TABLE_CHECKS = 4
 
 
@@ -216,6 +222,7 @@ def dispatch_request_step(
         dispatch_connection_setup_step(run, op, attempt_id, first_operand, second_operand)
 
 
+@rarely_called
 def dispatch_connection_setup_step(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
 ) -> None:
@@ -261,6 +268,7 @@ def dispatch_connection_setup_step(
         call_at(run.udp_handler_address, run, op, attempt_id, first_operand)
 
 
+@rarely_called
 def dispatch_tcp_transfer_step(
     run: RunState, op: int, transfer_id: int, first_operand: int, second_operand: int
 ) -> None:
@@ -289,6 +297,7 @@ def dispatch_tcp_transfer_step(
         messages.release_worker_blocked_on_write(run, transfer_id)
 
 
+@rarely_called
 def dispatch_infrequent_event(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> None:
@@ -366,6 +375,7 @@ def start_closed_loop_user_request(
         )
 
 
+@rarely_called
 def handle_timeout_timer(run: RunState, queue_id: int, deadline_ps: int, key: int) -> None:
     """Handle the timer of a queue of request timeouts, and set the timer for the next deadline.
 
@@ -454,7 +464,7 @@ def run_events_until(
     """
     if run.notifications.head == NULL_ROW_INDEX:  # Otherwise the batch is about to end.
         run.advance_until_ps = until_ps
-    spare_rows = 0  # Every table has at least this many free rows.
+    run.spare_rows = 0
     while True:
         if run.operation_stack_depth > 0:
             run.operation_stack_depth -= 1
@@ -468,18 +478,18 @@ def run_events_until(
                 return LoopStatus.DONE
             if max_events == 0:
                 return LoopStatus.EVENT_BATCH_FINISHED
-            if spare_rows < reserve_rows:
+            free_records = conntrack_state_at(run.conntrack_tables_address).free_record_count
+            if min(run.spare_rows, free_records) < reserve_rows:
                 spare_rows = count_free_rows_in_fullest_table(run)
                 if spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
                     return LoopStatus.NEEDS_LARGER_TABLES
-                spare_rows = min(spare_rows, max_finished - run.finished_request_count)
-                if spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
+                run.spare_rows = min(spare_rows, max_finished - run.finished_request_count)
+                if run.spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
                     return LoopStatus.NEEDS_STATISTICS_FLUSH
-                if run.events_until_wheel_resize <= 0:
-                    resize_timing_wheel_buckets(run)
-                    continue
+            if run.events_until_wheel_resize <= 0:
+                resize_timing_wheel_buckets(run)
+                continue
             max_events -= 1
-            spare_rows -= reserve_rows
             run.events_until_wheel_resize -= 1
             event = pop_event(run, event_id)
             run.now_ps = event.time_ps
@@ -491,14 +501,17 @@ def run_events_until(
                 call_at(run.prefetch_handler_address, run, 0, 0, 0)
         if op == Opcode.LINK_ARRIVAL:
             handle_link_arrival(run, skb_id=operated_on_row_id, hop_id=first_operand)
-        elif op == Opcode.RX_RING_ARRIVAL:
-            handle_rx_ring_arrival(run, skb_id=operated_on_row_id, hop_id=first_operand)
-        elif op == Opcode.RUNNING_THREAD_STOP:
+            continue  # It needs no new route and holds no reference, like the next two.
+        if op == Opcode.RUNNING_THREAD_STOP:
             handle_running_thread_stop(
                 run, core_id=operated_on_row_id, scheduling_decision_count=first_operand
             )
-        elif op == Opcode.SEND_STREAM_PACKET:
+            continue
+        if op == Opcode.SEND_STREAM_PACKET:
             send_stream_packet(run, stream_id=operated_on_row_id, number=first_operand)
+            continue
+        if op == Opcode.RX_RING_ARRIVAL:
+            handle_rx_ring_arrival(run, skb_id=operated_on_row_id, hop_id=first_operand)
         else:
             dispatch_protocol_or_app_event(
                 run, op, operated_on_row_id, first_operand, second_operand

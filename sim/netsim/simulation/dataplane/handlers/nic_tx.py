@@ -5,7 +5,7 @@ been sent. The link stays busy until the last packet has been sent, which cannot
 packet has arrived. All packets but the last are full.
 """
 
-from netsim.core.jit.compiled import always_inline
+from netsim.core.jit.compiled import always_inline, rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.network.linux import shaping
 from netsim.network.linux.gro import (
@@ -80,6 +80,7 @@ def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
         run.switch_buffers[link.switch_buffer_id].used_bytes += link.backlog_bytes - previous_bytes
 
 
+@rarely_called
 def can_switch_buffer_admit(run: RunState, link: LinkTransmitQueue, wire_bytes: int) -> bool:
     """Return whether the buffer that a switch's ports share has space for an skb."""
     buffer, backlog_bytes = run.switch_buffers[link.switch_buffer_id], link.backlog_bytes
@@ -118,6 +119,7 @@ def is_tx_ring_full(link: LinkTransmitQueue, packets: int) -> bool:
     )
 
 
+@rarely_called
 def spend_burst_credit(link: LinkTransmitQueue, start_ps: int, wire_bytes: int) -> int:
     """Charge `wire_bytes` to the token bucket of a link with burstable bandwidth.
 
@@ -147,6 +149,7 @@ def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
     return hop.fragment_count if skb.payload_bytes > hop.max_payload_bytes else 1
 
 
+@rarely_called
 def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
     """Draw how many of the packets in a packet buffer (skb) a lossy link loses.
 
@@ -164,6 +167,7 @@ def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragm
     return lost
 
 
+@rarely_called
 def drop_tail_packets(run: RunState, skb: Skb, link: LinkTransmitQueue, overhead_bytes: int) -> int:
     """Drop the last packets of a packet buffer (skb) that only partly fits in a link's queue.
 
@@ -193,6 +197,7 @@ def shrink_skb_by_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
     skb.data_or_acked_bytes -= packets * mss_bytes
 
 
+@rarely_called
 def record_flows_sharing_link_in_skb(
     run: RunState, skb: Skb, link: LinkTransmitQueue, until_ps: int, first_packet_ps: int
 ) -> None:
@@ -211,6 +216,7 @@ def record_flows_sharing_link_in_skb(
     )
 
 
+@rarely_called
 def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
     """Return when a link would send an skb whose flow has nothing else queued there.
 
@@ -228,6 +234,7 @@ def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
     return min(link.busy_until_ps, max(ring_free_at_ps, link.fq_codel_new_flows_sent_at_ps))
 
 
+@rarely_called
 def send_sparse_flow_skb_ahead_of_backlog(
     run: RunState, link: LinkTransmitQueue, start_ps: int, transmit_ps: int
 ) -> None:
@@ -303,15 +310,12 @@ def enqueue_at_link(
     if is_overflow or is_ring_overflow:
         count_drop_at_resource(run, resource_counters_id)
         return DropCause.RESOURCE, 0, 0
-    # Sizes repeat, and the division costs as much as the rest of this function.
-    if wire_bytes != link.last_skb_wire_bytes:
-        link.last_skb_wire_bytes = wire_bytes
-        link.last_skb_transmit_time_ps = (
-            max(1, wire_bytes * BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps)
-            if link.rate_bps > 0
-            else 1
-        )
-    transmit_ps, credit_wait_ps = link.last_skb_transmit_time_ps, 0
+    transmit_ps, credit_wait_ps = max(1, wire_bytes * link.byte_transmit_ps), 0
+    if link.byte_transmit_ps == 0 and link.rate_bps > 0:
+        transmit_ps = max(1, wire_bytes * BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps)
+        # Common rates need a whole number of picoseconds for each byte, which saves the division.
+        if BYTE_TRANSMIT_TIME_AT_1_BPS_PS % link.rate_bps == 0:
+            link.byte_transmit_ps = BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps
     if features:
         transmit_ps = max(transmit_ps, packets * fragments * link.min_packet_interval_ps)
     start_ps, flow_queue_cell, sparse_start_ps = max(now_ps, link.busy_until_ps), 0, 0

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from netsim.core.jit.compiled import always_inline, entry_point
+from netsim.core.jit.compiled import always_inline, entry_point, rarely_called
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     IntView,
@@ -31,6 +31,7 @@ def allocate_row(run: RunState, table: Table[Any]) -> int:
     mark_row_allocated(table, row_id)
     table.free = view_as_int64_array(run)[table.first + row_id * table.width]
     table.left -= 1
+    run.spare_rows -= 1
     return row_id
 
 
@@ -80,12 +81,18 @@ def release_operation_attempt_or_transfer(run: RunState, op: int, operated_on_ro
         release_transfer(run, operated_on_row_id)
 
 
+@always_inline
 def release_attempt(run: RunState, attempt_id: int) -> None:
     """Decrement an attempt's reference count, and free the attempt when it reaches 0."""
     attempt = run.attempts[attempt_id]
     attempt.reference_count -= 1
-    if attempt.reference_count > 0:
-        return
+    if attempt.reference_count <= 0:
+        free_attempt(run, attempt_id)
+
+
+def free_attempt(run: RunState, attempt_id: int) -> None:
+    """Free an attempt that has no references left, and the rows that only it refers to."""
+    attempt = run.attempts[attempt_id]
     slot_id = attempt.abandoned_pool_slot_id
     if slot_id != NULL_ROW_INDEX:
         slot = run.pool_slots[slot_id]
@@ -212,6 +219,7 @@ def append_queue_entry(
     entry = run.queue_entries[entry_id]
     run.queue_entries.free = entry.next_id
     run.queue_entries.left -= 1
+    run.spare_rows -= 1
     init_row(entry, first=first, second=second, third=third, next_id=NULL_ROW_INDEX)
     if queue.head == NULL_ROW_INDEX:
         queue.head = entry_id
@@ -239,6 +247,7 @@ def clear_queue(run: RunState, queue: LinkedQueueHeadAndTail) -> None:
         pop_linked_queue_front(run, queue)
 
 
+@rarely_called
 def notify(run: RunState, kind: int, subject: int, value: int) -> None:
     """Queue a report for a SimPy process, and make the event loop return after the current instant.
 
@@ -277,6 +286,7 @@ def record_busy_time(run: RunState, resource_counters_id: int, start_ps: int, en
         spread_busy_time_over_time_slices(run, resource_counters_id, start_ps, end_ps, 1)
 
 
+@rarely_called
 def spread_busy_time_over_time_slices(
     run: RunState, resource_counters_id: int, start_ps: int, end_ps: int, sign: int
 ) -> None:
@@ -321,6 +331,7 @@ def flush_busy_time_to_time_series(run: RunState) -> None:
             resource.busy_ps_already_in_time_series = resource.busy_ps
 
 
+@rarely_called
 def advance_utilization_time_slice(run: RunState) -> None:
     """Move the utilization time series on to the interval that contains the current time."""
     flush_busy_time_to_time_series(run)
@@ -358,6 +369,7 @@ def record_queueing_delay(
                 flush_wait_histograms(run)
 
 
+@rarely_called
 def flush_wait_histograms(run: RunState) -> None:
     """Add 1 to each of the `pending_histogram_cells` of the waiting-time histograms.
 
@@ -368,6 +380,7 @@ def flush_wait_histograms(run: RunState) -> None:
     run.pending_histogram_cell_count = 0
 
 
+@rarely_called
 def count_drop_at_resource(run: RunState, resource_counters_id: int) -> None:
     """Count a packet or job that a resource, such as a link or a worker pool, has dropped.
 

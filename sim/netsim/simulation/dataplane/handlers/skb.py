@@ -1,6 +1,6 @@
 """Creates skbs, moves them from hop to hop, and records where their time goes."""
 
-from netsim.core.jit.compiled import always_inline, entry_point
+from netsim.core.jit.compiled import always_inline, entry_point, find_lowest_set_bit
 from netsim.core.jit.records import (
     init_row,
     mark_row_allocated,
@@ -84,6 +84,7 @@ def create_skb(
     skb = run.skbs[skb_id]
     run.skbs.free = skb.route_id
     run.skbs.left -= 1
+    run.spare_rows -= 1
     mss_bytes = run.routes[route_id].mss_bytes
     # Only the packets that a request waits for contribute to its latency breakdown.
     tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP) or (
@@ -219,9 +220,12 @@ def sum_stage_costs(
     ):
         sums.first_stage_id, sums.stage_count = first_stage_id, stage_count
         sums.payload_bytes, sums.packet_count = payload_bytes, packets
-        sums.processing_time_ps = sums.cold_start_ps = 0
+        sums.processing_time_ps = sums.cold_start_ps = sums.contended_stage_mask = 0
         for stage_id in range(first_stage_id, first_stage_id + stage_count):
-            sums.cold_start_ps += run.stages[stage_id].cold_start_ps
+            stage = run.stages[stage_id]
+            if stage.per_core_slowdown_per_mille or stage.conntrack_collision_cost_ps:
+                sums.contended_stage_mask |= 1 << (stage_id - first_stage_id)
+            sums.cold_start_ps += stage.cold_start_ps
             sums.processing_time_ps += compute_stage_processing_time_ps(
                 run, stage_id, payload_bytes, packets
             )
@@ -270,19 +274,18 @@ def compute_hop_contention_ps(
     `extra_ps` is additional work, such as the interrupt, which is slowed down too.
     """
     total_ps, first = 0, hop.first_stage_id
-    for stage_id in range(first, first + hop.stage_count):
-        stage = run.stages[stage_id]
-        is_slowed = other_cores * stage.per_core_slowdown_per_mille != 0
-        if is_slowed or stage.conntrack_collision_cost_ps:
-            cost_ps = 0  # The time for hash collisions does not depend on it.
-            if is_slowed:
-                cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
-                cost_ps += extra_ps
-            contended_ps = compute_stage_time_with_contention_ps(
-                run, hop.link_or_node_id, stage_id, cost_ps, other_cores
-            )
-            total_ps += contended_ps - cost_ps
-        extra_ps = 0
+    mask = sum_stage_costs(run, first, hop.stage_count, payload_bytes, packets).contended_stage_mask
+    while mask != 0:
+        stage_id = first + find_lowest_set_bit(mask)
+        mask &= mask - 1
+        cost_ps = 0  # The time for hash collisions does not depend on it.
+        if other_cores > 0:
+            cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
+            cost_ps += extra_ps if stage_id == first else 0
+        contended_ps = compute_stage_time_with_contention_ps(
+            run, hop.link_or_node_id, stage_id, cost_ps, other_cores
+        )
+        total_ps += contended_ps - cost_ps
     return total_ps
 
 

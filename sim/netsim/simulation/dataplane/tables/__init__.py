@@ -183,6 +183,9 @@ class RunState(Row):
     event_heap_size: int
     handled_resource_event_count: int  # Events that resources have handled so far.
     operation_stack_depth: int
+    spare_rows: int  # A lower bound for each table's free rows. Every allocation decrements it.
+    front_event_id: int  # The head of the front list; see `events.queue`.
+    front_list_end_ps: int
     duration_ps: int  # The length of the measured period, which starts at time 0.
 
     # The measured period is divided into equal time slices for the timeline.

@@ -48,8 +48,7 @@ class LinkTransmitQueue(Row):
     backlog_packets: int
     newest_skb_packet_count: int  # 0 once the newest skb has left.
     newest_skb_bytes: int
-    last_skb_wire_bytes: int  # The last skb size, whose transmission time is the next field.
-    last_skb_transmit_time_ps: int
+    byte_transmit_ps: int  # The time to send one byte, or 0 if it is unknown or not an integer.
     older_queued_skbs: LinkedQueueHeadAndTail  # Entries: departure time, bytes, packets.
     rate_bps: int  # 0: unlimited.
     fault_delay_ps: int
