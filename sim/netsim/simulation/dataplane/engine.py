@@ -15,7 +15,7 @@ from netsim.core.jit.checked.build import BoundsCheckingRunner
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.run_record import RunRecord
+from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 
 # Importing these modules registers their command handlers.
 from netsim.simulation.dataplane import (  # noqa: F401
@@ -39,6 +39,8 @@ from netsim.simulation.dataplane.setup.topology import Topology
 
 MAX_REQUEST_DRAIN_TIME_PS = 30 * PS_PER_S  # The extra time that measured requests get to finish.
 REQUEST_DRAIN_STEP_PS = PS_PER_S // 10
+#: A row for each column of `RequestAggregator.outcomes`. Only the first one is a success.
+_IS_FINISHED_AND_FAILED_BY_OUTCOME = np.array([(1, 0)] + [(1, 1)] * len(REQUEST_OUTCOMES), np.int64)
 
 #: Receives the simulation time in picoseconds, and returns True to stop the run.
 StopCallback = Callable[[int], bool]
@@ -223,8 +225,8 @@ class DataPlane:
         Requests that started in the warm-up are left out.
         """
         self.memory.flush_finished_requests()
-        by_outcome = self.topology.request_stats.outcomes.sum(axis=1)
-        return np.column_stack((by_outcome.sum(axis=1), by_outcome[:, 1:].sum(axis=1)))
+        by_outcome: npt.NDArray[np.int64] = self.topology.request_stats.outcomes.sum(axis=1)
+        return by_outcome @ _IS_FINISHED_AND_FAILED_BY_OUTCOME
 
     def count_open_requests(self) -> int:
         """Return the number of requests in flight, not counting those of the warm-up."""

@@ -208,7 +208,8 @@ def _extrapolate_latency_breakdowns(sums_ps: Float64Array, used: Int64Array) -> 
         return known_ps
     sampled = used[known_ps[used].any(axis=1)]
     if len(sampled):
-        nearest = np.abs(sampled - buckets[:, np.newaxis]).min(axis=1)
+        neighbors = sampled.take(sampled.searchsorted(buckets) - [[0], [1]], mode="clip")
+        nearest = np.abs(neighbors - buckets).min(axis=0)
         radii = np.maximum(BREAKDOWN_ESTIMATE_RADIUS_BUCKETS, nearest)
         first, end = sampled.searchsorted([buckets - radii, buckets + radii + 1])
         cumulative_ps = np.pad(known_ps[sampled].cumsum(axis=0), ((1, 0), (0, 0)))

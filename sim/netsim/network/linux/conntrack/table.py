@@ -324,6 +324,25 @@ class FlowTable:
             start_virtual_service(self.memory, virtual_service_id, first, listed[:, 1].copy())
         return balancer_id
 
+    def read_newest_balancer(self, balancer_id: int) -> Int64Array:
+        """Return the records that `add_balancer` has just created, for `copy_balancer`."""
+        return self.memory[balancer_id : self._used].copy()
+
+    def copy_balancer(self, records: Int64Array, key: int, node: int) -> int:
+        """Create a balancer like an earlier one, but with another key and node, and return its ID.
+
+        This is much faster than `add_balancer`. The original must allocate its destinations lazily.
+        """
+        balancer_id = self._allocate_zeroed_integers(len(records))
+        service_id, fields = balancer_id + layout.IpvsBalancer.WIDTH, layout.IpvsBalancer.PLACES
+        memory = self.memory
+        memory[balancer_id : self._used] = records
+        memory[balancer_id + fields["random_key"]] = key
+        memory[balancer_id + fields["node_id"]] = node
+        memory[balancer_id + fields["virtual_service_id"]] = service_id
+        memory[service_id + VirtualService.PLACES["sched_data"]] = service_id + VirtualService.WIDTH
+        return balancer_id
+
     def _build_destination_linked_list(
         self, virtual_service_id: int, first: int, rows: Any, weights: Int64Array
     ) -> None:

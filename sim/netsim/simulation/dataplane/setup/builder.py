@@ -121,6 +121,7 @@ class TableBuilder:
         self.client_and_network_by_row: list[tuple[SimulatedClient, str]] = []
         self.client_ids_by_network: dict[tuple[SimulatedClient, str], int] = {}
         self.client_ids: dict[SimulatedClient, int] = {}
+        self._backend_list_fields: dict[BackendSet, dict[str, int]] = {}
         self._client_templates: dict[RequestSettings, Int64RowValues] = {}
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
         self.max_calls_per_request = 1
@@ -426,14 +427,16 @@ class TableBuilder:
         Returns the `ClientRow` values with which a caller finds the lists: their length and
         offsets.
         """
-        fields = {"backend_count": len(backends.names)}
-        for field, encode in (
-            ("backend_list_offset", self.encode_destination_name_as_int),
-            ("ingress_node_list_offset", self._get_node_id),
-        ):
-            start = self.int_lists.get_length(key := (field, backends))
-            fields[field] = self.int_lists.store(key, [*map(encode, backends.names[start:])], start)
-        return fields
+        fields = self._backend_list_fields.setdefault(backends, {})
+        if fields.get("backend_count") != len(backends.names):
+            start, fields["backend_count"] = fields.get("backend_count", 0), len(backends.names)
+            for field, encode in (
+                ("backend_list_offset", self.encode_destination_name_as_int),
+                ("ingress_node_list_offset", self._get_node_id),
+            ):
+                values = [*map(encode, backends.names[start:])]
+                fields[field] = self.int_lists.store((field, backends), values, start)
+        return fields.copy()
 
     def encode_destination_name_as_int(self, name: str) -> int:
         """Encode the name of a request's destination as one integer for compiled code.

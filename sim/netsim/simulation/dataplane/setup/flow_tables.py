@@ -124,6 +124,7 @@ class ReplicatedBackendList:
         backend_addresses_and_weights: The backends' addresses and initial weights, or None until
             they are first needed.
         initial_count: How many of those backends were in the list at the start.
+        initial_records_by_node_group: For round-robin IPVS, the records of a new copy.
     """
 
     kind: BackendListKind
@@ -135,6 +136,7 @@ class ReplicatedBackendList:
     poll_interval_and_start_ps: list[tuple[int, int]] = field(default_factory=list)
     backend_addresses_and_weights: Int64Array | None = None
     initial_count: int = 0
+    initial_records_by_node_group: dict[str, Int64Array] = field(default_factory=dict)
 
 
 def _compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -> Int64Array:
@@ -226,36 +228,46 @@ class ConntrackAndIpvsRegistry:
         """
         if reach.balancer is None:
             return NULL_ROW_INDEX
-        target = backends.target
-        key = (owner, target, reach.network)
+        key = (owner, backends.target, reach.network)
         if key not in self._balancer_ids:
-            endpoint = target.partition(":")[0]
-            service = self.model.scenario.services.get(endpoint)
+            service = self.model.scenario.services.get(backends.target.partition(":")[0])
             scheduler = "rr" if service is None else service.ipvs.scheduler
-            flags = 0 if service is None else sum(_IPVS_FLAGS[flag] for flag in service.ipvs.flags)
-            vip = self.model.networks[reach.network].vips.get(endpoint, "")
-            kernel = self.model.get_kernel_settings(owner)
             copies = self._get_or_create_replicated_list(
                 BackendListKind.NODE, backends, reach, None if scheduler == "rr" else scheduler
             )
-            row = self.table.add_balancer(
-                hash_name(_make_backend_list_name(owner, target, reach)),
-                scheduler,
-                flags,
-                address_to_int(vip) if vip else 0,
-                self._get_initial_destinations(copies),
-                reuse_mode=int(kernel["conn_reuse_mode"]),
-                drops_syn_with_reused_port=sysctls.drops_syn_on_port_reuse(kernel["version"]),
-                expire_nodest=bool(kernel["expire_nodest_conn"]),
-                persistence=_build_persistence_settings(service, kernel),
-                drops_entries_at_random=kernel["drop_entry"] == sysctls.IPVS_DROP_ENTRY_ALWAYS,
-                node=self.node_ids[owner],
-                keeps_entries_of_removed_backends=sysctls.keeps_orphaned_ipvs_entries(
-                    kernel["version"]
-                ),
-            )
+            random_key = hash_name(_make_backend_list_name(owner, backends.target, reach))
+            group, known = self.model.nodes[owner].group, copies.initial_records_by_node_group
+            if group in known:
+                row = self.table.copy_balancer(known[group], random_key, self.node_ids[owner])
+            else:
+                row = self._add_ipvs_service(owner, copies, random_key)
+                if copies.scheduler is None:
+                    known[group] = self.table.read_newest_balancer(row)
             self._register_backend_list(key, row, copies, owner)
         return self._balancer_ids[key]
+
+    def _add_ipvs_service(self, owner: str, copies: ReplicatedBackendList, random_key: int) -> int:
+        """Create the records of an IPVS service with the kernel settings of node `owner`."""
+        endpoint = copies.backends.target.partition(":")[0]
+        service = self.model.scenario.services.get(endpoint)
+        vip = self.model.networks[copies.reach.network].vips.get(endpoint, "")
+        kernel = self.model.get_kernel_settings(owner)
+        return self.table.add_balancer(
+            random_key,
+            copies.scheduler or "rr",
+            0 if service is None else sum(_IPVS_FLAGS[flag] for flag in service.ipvs.flags),
+            address_to_int(vip) if vip else 0,
+            self._get_initial_destinations(copies),
+            reuse_mode=int(kernel["conn_reuse_mode"]),
+            drops_syn_with_reused_port=sysctls.drops_syn_on_port_reuse(kernel["version"]),
+            expire_nodest=bool(kernel["expire_nodest_conn"]),
+            persistence=_build_persistence_settings(service, kernel),
+            drops_entries_at_random=kernel["drop_entry"] == sysctls.IPVS_DROP_ENTRY_ALWAYS,
+            node=self.node_ids[owner],
+            keeps_entries_of_removed_backends=sysctls.keeps_orphaned_ipvs_entries(
+                kernel["version"]
+            ),
+        )
 
     def get_or_create_dns_backend_list_id(
         self, owner: str, backends: BackendSet, reach: Reachability
