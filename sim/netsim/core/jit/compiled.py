@@ -12,7 +12,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable
 from functools import cached_property, update_wrapper
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -35,8 +35,6 @@ from netsim.core.jit.statements import (
     translate_function,
 )
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
-
-_FunctionT = TypeVar("_FunctionT", bound=Callable[..., Any])
 
 #: The directory of the code cache, or None if there is no private, writable one.
 CODE_CACHE_DIR = get_or_create_cache_dir("code")
@@ -297,17 +295,7 @@ def always_inline(function: Callable[..., Any]) -> Callable[..., Any]:
 
     Use this for functions whose main cost is passing the arguments.
     """
-    function.llvm_attributes = "alwaysinline"  # type: ignore[attr-defined]
-    return function
-
-
-def rarely_called(function: _FunctionT) -> _FunctionT:
-    """Mark a compiled function that most events do not call, such as one for lost packets.
-
-    It is never inlined, and the branches that lead to it are moved out of the frequent path. That
-    path then needs fewer jumps, registers and lines of the CPU's instruction cache.
-    """
-    function.llvm_attributes = "cold noinline"  # type: ignore[attr-defined]
+    function.always_inline = True  # type: ignore[attr-defined]
     return function
 
 

@@ -27,12 +27,14 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any
 
+from netsim.core.data_files import load_data_table
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.expressions import INTRINSIC_EMITTER_BY_FUNCTION, ExpressionEmitter
 from netsim.core.jit.types import BOOL, INT, VOID, CompileError, IrValue, JitType, make_constant
 
 #: The functions that a `for` loop can count with, and the LLVM metadata that each adds to the loop.
 _LLVM_LOOP_METADATA_BY_RANGE_FUNCTION = {"range": "", "vector_range": ", !llvm.loop !1"}
+_BRANCH_WEIGHT_SCALE = 10_000  # LLVM's branch weights are integers.
 #: The functions whose calls are being translated, to detect recursion.
 _callers: ContextVar[tuple[FunctionType, ...]] = ContextVar("callers", default=())
 #: `FunctionEmitter`, or its subclass for the checked build.
@@ -157,6 +159,7 @@ class FunctionEmitter(ExpressionEmitter):
 
     Attributes:
         function: The Python function.
+        profile_name: Its name in the branch profile.
         attributes: The LLVM attributes of its definition.
         variable_types: The types inferred so far for the locals and, under "return", for the
             result. The dictionary is shared between attempts at translating the function.
@@ -181,7 +184,8 @@ class FunctionEmitter(ExpressionEmitter):
         self.parameters = [arg.arg for arg in (*node.args.args, *node.args.kwonlyargs)]
         super().__init__(function.__globals__, self.assigned_names | set(self.parameters))
         self.function = function
-        self.attributes = getattr(function, "llvm_attributes", "")
+        self.profile_name = f"{function.__module__.rpartition('.')[2]}.{function.__name__}"
+        self.attributes = "alwaysinline" if hasattr(function, "always_inline") else ""
         self.variable_types = variable_types
         self.allocas: list[str] = []
         self.assigned_locals_by_label: dict[str, frozenset[str]] = {}
@@ -323,7 +327,8 @@ class FunctionEmitter(ExpressionEmitter):
             for number, (op, right) in enumerate(zip(node.ops, node.comparators, strict=True)):
                 value = self.emit_expression(right)
                 next_label = if_true if number == len(node.ops) - 1 else self.new_label()
-                self.branch(self.emit_comparison(type(op), left, value), next_label, if_false)
+                condition = self.emit_comparison(type(op), left, value)
+                self.branch(condition, next_label, if_false, right)
                 if next_label != if_true:
                     self.start_block(next_label)
                 left = value
@@ -332,13 +337,22 @@ class FunctionEmitter(ExpressionEmitter):
             if value.known is not None:
                 self.jump(if_true if value.known else if_false)
             else:
-                self.branch(self.to_bool(value), if_true, if_false)
+                self.branch(self.to_bool(value), if_true, if_false, node)
 
-    def branch(self, condition: str, if_true: str, if_false: str) -> None:
-        """Emit a jump to one of two labels, depending on the LLVM boolean operand `condition`."""
-        self.terminate_block(
-            f"br i1 {condition}, label %{if_true}, label %{if_false}", if_true, if_false
-        )
+    def branch(
+        self, condition: str, if_true: str, if_false: str, source: ast.expr | None = None
+    ) -> None:
+        """Emit a jump to one of two labels, depending on the LLVM boolean operand `condition`.
+
+        `source` is the expression under which the branch profile lists how often it is true. LLVM
+        then keeps the frequent path straight, and gives it the registers and the inlined calls.
+        """
+        text = f"br i1 {condition}, label %{if_true}, label %{if_false}"
+        conditions = load_data_table("branch_profile.yaml").get(self.profile_name, {})
+        if source is not None and (share := conditions.get(ast.unparse(source))) is not None:
+            weights = (round(_BRANCH_WEIGHT_SCALE * x) + 1 for x in (share, 1 - share))
+            text += ', !prof !{{!"branch_weights", i32 {}, i32 {}}}'.format(*weights)
+        self.terminate_block(text, if_true, if_false)
 
     # Expressions that contain branches
 
@@ -413,6 +427,7 @@ class FunctionEmitter(ExpressionEmitter):
                     if isinstance(node.op, ast.And)
                     else (exit_label, next_label)
                 ),
+                item,
             )
             self.start_block(exit_label)
             incoming.append(self.emit_jump_to_merge_block(value, end_label))
@@ -586,6 +601,7 @@ class FunctionEmitter(ExpressionEmitter):
             self.emit(f"icmp {'slt' if step > 0 else 'sgt'} i64 {counter}, {last.text}"),
             inside,
             end_label,
+            node.iter,
         )
         self.start_block(inside)
         self.emit_assignment_to_target(node.target, IrValue(INT, counter))

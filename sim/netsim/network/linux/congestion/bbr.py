@@ -7,7 +7,6 @@ Policer detection is not modeled. Gains are in 256ths, and rates in packets per 
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import init_row
 from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.congestion.bbr_model import (
@@ -137,7 +136,6 @@ def init_pacing_rate(flow: CongestionState) -> None:
     )
 
 
-@rarely_called
 def on_ack(
     flow: CongestionState, now_ps: int, packets: int, in_flight: int, sent_ps: int, rtt_ps: int
 ) -> None:
@@ -330,7 +328,6 @@ def on_recovery_start(flow: CongestionState, in_flight: int) -> None:
     flow.cwnd = max(in_flight + 1, 1)
 
 
-@rarely_called
 def on_recovery_end(flow: CongestionState) -> None:
     """Restore the congestion window to the size it had before loss recovery began."""
     flow.bbr.is_in_packet_conservation_phase = 0
@@ -347,7 +344,6 @@ def on_timeout(flow: CongestionState) -> None:
     flow.bbr.is_in_packet_conservation_phase = 0
 
 
-@rarely_called
 def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     """Prepare BBR to send again after an idle period, without probing for more bandwidth.
 

@@ -6,7 +6,6 @@ Estimation).
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.network.linux.congestion.window import CongestionState, RateSample
 
 GAIN_FIXED_POINT_SCALE = 256
@@ -25,7 +24,6 @@ MAX_DELIVERY_RATE, MAX_ACK_EPOCH_NS = 1 << 32, 1 << 30
 NO_RATE_SAMPLE = -1
 
 
-@rarely_called
 def pack_delivery_snapshot(flow: CongestionState) -> int:
     """Encode the sender's delivery state in one integer, to be stored with the data being sent.
 

@@ -7,7 +7,6 @@ of the earlier packets then says nothing about them, but the ACK of any later sk
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.congestion import bbr, cubic, reno
 from netsim.network.linux.congestion.bbr_model import (
@@ -202,7 +201,6 @@ def on_ack(
         _grow_window(flow, now_ps, packets)
 
 
-@rarely_called
 def _grow_window(flow: CongestionState, now_ps: int, packets: int) -> None:
     """Grow the window of CUBIC or Reno after an ACK of `packets` packets."""
     if flow.cwnd < flow.ssthresh:
@@ -215,7 +213,6 @@ def _grow_window(flow: CongestionState, now_ps: int, packets: int) -> None:
         reno.on_ack(flow, packets)
 
 
-@rarely_called
 def _update_loss_recovery_state(flow: CongestionState, packets: int, in_flight: int) -> None:
     """Count `packets` retransmissions as acknowledged, and end loss recovery if it is complete.
 
@@ -317,7 +314,6 @@ def compute_loss_probe_time(
     )
 
 
-@rarely_called
 def on_loss_probe_ack(flow: CongestionState, in_flight: int) -> None:
     """Start loss recovery when an ACK shows that a tail loss probe replaced a lost packet.
 

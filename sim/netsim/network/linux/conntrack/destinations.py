@@ -5,7 +5,6 @@ Callers identify a destination by its number, which stays the same while the lis
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row, view_ints_at
 from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
 from netsim.network.linux.conntrack.layout import (
@@ -98,7 +97,6 @@ def schedule_destination_change(
     insert_by_due_time(tables, balancer_at(tables, balancer_id).changes, change_id, due_ps)
 
 
-@rarely_called
 def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_ps: int) -> None:
     """Apply an IPVS balancer's backend additions, removals and weight changes due by `now_ps`."""
     changes = balancer_at(tables, balancer_id).changes

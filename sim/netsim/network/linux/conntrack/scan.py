@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.linux.conntrack.keys import draw_random
@@ -41,7 +40,6 @@ RANDOM_DROP_SCAN_PROBABILITY = int(0.030766766 * (1 << 62))
 RANDOM_DROP_MIN_IDLE_PS, RANDOM_DROP_MAX_PACKETS = 60 * PS_PER_S, 8
 
 
-@rarely_called
 def run_gc_scan(tables: ConntrackState) -> None:
     """Run conntrack's garbage collector on every node whose scheduled scan time has come."""
     due_ps, tables.next_gc_scan_ps = tables.next_gc_scan_ps, NEVER_PS
@@ -84,7 +82,6 @@ def _evict_entries_in_state(tables: ConntrackState, node_id: int, state: int) ->
         flow_id = after_id
 
 
-@rarely_called
 def drop_random_ipvs_entries(tables: ConntrackState) -> None:
     """Drop randomly chosen IPVS entries, as the `drop_entry` overload defense does once per second.
 

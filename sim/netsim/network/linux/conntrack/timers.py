@@ -5,7 +5,6 @@ Each state has one timeout, so appending to its list keeps the list sorted by ex
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.free_rows import free_record
 from netsim.network.linux.conntrack.keys import (
@@ -60,7 +59,6 @@ def cancel_flow_timeout(tables: ConntrackState, flow_id: int) -> None:
         remove_from_list(tables, flow_expiry_queue_at(tables, state).flows, flow_id)
 
 
-@rarely_called
 def expire_flows(tables: ConntrackState, now_ps: int) -> None:
     """Remove the conntrack and IPVS entries whose timeout has passed by `now_ps`."""
     for state in range(TIMED_STATE_COUNT):
@@ -167,7 +165,6 @@ def evict_flow(tables: ConntrackState, flow_id: int) -> None:
         remove_all_flow_entries(tables, flow_id)
 
 
-@rarely_called
 def drop_established_entry(tables: ConntrackState, flow_id: int) -> None:
     """Remove the IPVS entry of an open connection without notifying either end.
 

@@ -1,11 +1,9 @@
 """A 4-ary min-heap for the events that the timing wheel cannot hold, such as distant ones."""
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import IntView, view_as_int64_array
 from netsim.simulation.dataplane.tables import INTS_PER_EVENT_HEAP_ENTRY, RunState
 
 
-@rarely_called
 def heap_push(run: RunState, time_ps: int, tiebreak_order: int, event_id: int) -> None:
     """Add an event to the min-heap of events, which is ordered by time, then `tiebreak_order`."""
     memory = view_as_int64_array(run)

@@ -15,7 +15,7 @@ A bucket is sorted by time only. `ties` orders simultaneous events when their ti
 
 import numpy as np
 
-from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, rarely_called
+from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
 from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.simulation.dataplane.events.heap import heap_pop, heap_push
 from netsim.simulation.dataplane.events.ties import (
@@ -245,7 +245,6 @@ def move_heap_events_to_wheel(run: RunState, until_ps: int) -> None:
             return
 
 
-@rarely_called
 def resize_timing_wheel_buckets(run: RunState) -> None:
     """Adapt the time span of the timing wheel's buckets to the recent rate of events.
 

@@ -6,7 +6,7 @@ the number of smaller keys, counted with SIMD instructions. For a few dozen even
 times faster than a heap. The heap takes any beyond `MAX_SIMULTANEOUS_EVENTS`.
 """
 
-from netsim.core.jit.compiled import rarely_called, vector_range
+from netsim.core.jit.compiled import vector_range
 from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.simulation.dataplane.events.heap import heap_push
 from netsim.simulation.dataplane.tables import (
@@ -109,7 +109,6 @@ def rank_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
     pad_tiebreak_keys_for_simd(run, buffer_cell + SORTED_TIEBREAK_KEYS_OFFSET, count)
 
 
-@rarely_called
 def try_insert_tied_event(
     run: RunState, event_id: int, event: QueuedEvent, tiebreak_order: int
 ) -> bool:

@@ -4,7 +4,6 @@ A server does not start such a request, and checks again after each step. A hand
 computing learns of the disconnect only when its runtime interrupts it, as in Go.
 """
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import get_server_id
 from netsim.simulation.dataplane.tables import CpuThread, RunState
@@ -25,7 +24,6 @@ def cancel_if_client_left(run: RunState, attempt_id: int) -> bool:
     return False
 
 
-@rarely_called
 def check_disconnect_and_limit_run_ps(run: RunState, thread: CpuThread) -> int:
     """Return how long a server thread may run before it checks whether its client has disconnected.
 
@@ -40,7 +38,6 @@ def check_disconnect_and_limit_run_ps(run: RunState, thread: CpuThread) -> int:
     return min(thread.remaining_ps, PREEMPTION_INTERVAL_PS)
 
 
-@rarely_called
 def shorten_wait_to_client_timeout_ps(run: RunState, attempt_id: int, wait_ps: int) -> int:
     """Return the I/O wait `wait_ps` of a request, shortened to end when its client times out.
 

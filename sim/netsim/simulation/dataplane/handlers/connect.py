@@ -1,6 +1,6 @@
 """Reuses or opens the connection for an attempt, and chooses its ingress node and routes."""
 
-from netsim.core.jit.compiled import call_at, rarely_called
+from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.congestion.steps import init_congestion_state
 from netsim.network.linux.conntrack import steps
@@ -242,7 +242,6 @@ def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int
     return is_traffic_blocked(run, node_id, node_id, TrafficKind.IPVS)
 
 
-@rarely_called
 def open_connection(run: RunState, attempt_id: int) -> None:
     """Start to open a connection for a request, or fail it if no backend or port is left."""
     attempt = run.attempts[attempt_id]

@@ -1,6 +1,5 @@
 """A client's connection pool. Each slot holds at most one connection and the thread using it."""
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.simulation.dataplane.handlers.cpu import create_thread
 from netsim.simulation.dataplane.handlers.opcodes import (
@@ -84,7 +83,6 @@ def create_client_thread(run: RunState, client_id: int) -> int:
     )
 
 
-@rarely_called
 def create_non_worker_thread(run: RunState, server_id: int) -> int:
     """Create a thread of a task outside its worker pool, such as for TLS, and return its ID."""
     server = run.servers[server_id]
@@ -95,7 +93,6 @@ def create_non_worker_thread(run: RunState, server_id: int) -> int:
     return create_thread(run, key, server.node_id, server.quota_id, server_id)
 
 
-@rarely_called
 def create_connection_pool_slot(run: RunState, client_id: int, number: int) -> int:
     """Create an empty place for one connection in a client's pool, and return its ID.
 
@@ -167,7 +164,6 @@ def record_connection_error(run: RunState, attempt: RequestAttempt) -> None:
         run.servers[conn.server_id].dead_connection_used_at_ps = run.now_ps
 
 
-@rarely_called
 def close_and_retire_pool_slot(run: RunState, attempt: RequestAttempt) -> None:
     """Close the pooled connection of a request attempt that no longer needs it.
 
@@ -181,7 +177,6 @@ def close_and_retire_pool_slot(run: RunState, attempt: RequestAttempt) -> None:
         close_connection(run, conn_id)
 
 
-@rarely_called
 def close_pooled_connection(run: RunState, slot: ConnectionPoolSlot) -> None:
     """Close the connection in a connection pool slot, and leave the slot empty."""
     close_connection(run, slot.connection_id)

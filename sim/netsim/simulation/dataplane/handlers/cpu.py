@@ -10,7 +10,7 @@ is scheduled again. If the thread has lost the core, `CpuCore.scheduling_decisio
 the event as stale.
 """
 
-from netsim.core.jit.compiled import always_inline, entry_point, rarely_called
+from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.cpu_speed import (
     MILLION,
@@ -59,7 +59,6 @@ def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int)
     return start_ps
 
 
-@rarely_called
 def compute_slowed_duration_ps(cost_ps: int, slowdown_ppm: int) -> int:
     """Return how long `cost_ps` of work takes on a core that has lost part of its speed.
 
@@ -69,7 +68,6 @@ def compute_slowed_duration_ps(cost_ps: int, slowdown_ppm: int) -> int:
     return cost_ps // speed_ppm * MILLION + cost_ps % speed_ppm * MILLION // speed_ppm
 
 
-@rarely_called
 def count_busy_cores(run: RunState, node_id: int) -> int:
     """Count the cores of a node that are running a thread or softirq."""
     count = 0
@@ -99,7 +97,6 @@ def compute_duration_with_steal_and_smt_ps(run: RunState, node_id: int, cost_ps:
     )
 
 
-@rarely_called
 def create_thread(
     run: RunState,
     key: int,

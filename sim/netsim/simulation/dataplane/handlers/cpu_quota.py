@@ -1,6 +1,5 @@
 """Enforces the CPU limit of a task, as CFS bandwidth control does (kernel/sched/fair.c)."""
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS, CPU_QUOTA_SLICE_PS
 from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
@@ -25,7 +24,6 @@ def take_cpu_quota_ps(run: RunState, quota: CpuQuota, wanted_ps: int) -> int:
     return taken_ps
 
 
-@rarely_called
 def throttle_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
     """Suspend a thread until the next quota period because its task has used up its CPU limit.
 

@@ -1,6 +1,6 @@
 """Simulates the DNS lookup before a connection: on the client, in dockerd and upstream."""
 
-from netsim.core.jit.compiled import call_at, rarely_called
+from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import (
@@ -59,7 +59,6 @@ def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
     )
 
 
-@rarely_called
 def start_dns_lookup(run: RunState, attempt_id: int) -> None:
     """Start the CPU work with which a client thread sends the DNS query for a request.
 
@@ -195,7 +194,6 @@ def pick_service_with_shared_name(run: RunState, client: ClientRow, key: int) ->
     client.client_row_id_after_next_dns_lookup = chosen_id
 
 
-@rarely_called
 def pick_dns_address(run: RunState, attempt_id: int) -> bool:
     """Choose the address from a DNS answer that the client will connect to, and cache it.
 

@@ -4,7 +4,7 @@ This takes about a quarter of the event loop's time, so a busy run does it for o
 requests. The breakdown of a request with `skips_latency_breakdown` holds arbitrary values.
 """
 
-from netsim.core.jit.compiled import always_inline, rarely_called, vector_range
+from netsim.core.jit.compiled import always_inline, vector_range
 from netsim.core.jit.records import IntView
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.simulation.dataplane.handlers.skb import (
@@ -90,7 +90,6 @@ def add_cpu_time_to_latency(run: RunState, attempt_id: int, component: int, time
     return time_ps
 
 
-@rarely_called
 def compute_and_record_stage_costs_ps(
     run: RunState,
     attempt_id: int,

@@ -6,7 +6,6 @@ from netsim.core.jit.compiled import (
     always_inline,
     call_at,
     entry_point,
-    rarely_called,
     releases_gil,
 )
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -222,7 +221,6 @@ def dispatch_request_step(
         dispatch_connection_setup_step(run, op, attempt_id, first_operand, second_operand)
 
 
-@rarely_called
 def dispatch_connection_setup_step(
     run: RunState, op: int, attempt_id: int, first_operand: int, second_operand: int
 ) -> None:
@@ -268,7 +266,6 @@ def dispatch_connection_setup_step(
         call_at(run.udp_handler_address, run, op, attempt_id, first_operand)
 
 
-@rarely_called
 def dispatch_tcp_transfer_step(
     run: RunState, op: int, transfer_id: int, first_operand: int, second_operand: int
 ) -> None:
@@ -297,7 +294,6 @@ def dispatch_tcp_transfer_step(
         messages.release_worker_blocked_on_write(run, transfer_id)
 
 
-@rarely_called
 def dispatch_infrequent_event(
     run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
 ) -> None:
@@ -375,7 +371,6 @@ def start_closed_loop_user_request(
         )
 
 
-@rarely_called
 def handle_timeout_timer(run: RunState, queue_id: int, deadline_ps: int, key: int) -> None:
     """Handle the timer of a queue of request timeouts, and set the timer for the next deadline.
 

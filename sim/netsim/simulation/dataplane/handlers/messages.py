@@ -1,6 +1,6 @@
 """Handles skbs that arrive or are dropped, and continues a request once a message is complete."""
 
-from netsim.core.jit.compiled import call_at, rarely_called
+from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.steps import send_request_on_connection
@@ -155,7 +155,6 @@ def send_request(run: RunState, attempt_id: int) -> None:
     start_cpu_work(run, thread_id, cost_ps, Opcode.REQUEST_WRITE_DONE, attempt_id)
 
 
-@rarely_called
 def compute_and_record_tls_cpu_ps(
     run: RunState, attempt_id: int, node_id: int, size_bytes: int
 ) -> int:
@@ -270,7 +269,6 @@ def update_conntrack_on_server_reset(run: RunState, conn_id: int) -> None:
         reset_connection(conntrack_state_at(run.conntrack_tables_address), flow_id, run.now_ps)
 
 
-@rarely_called
 def send_reset(run: RunState, conn_id: int, key: int) -> None:
     """Send an RST from the server's kernel to the client.
 
@@ -282,7 +280,6 @@ def send_reset(run: RunState, conn_id: int, key: int) -> None:
     forward_skb(run, skb_id, run.now_ps)
 
 
-@rarely_called
 def handle_reset(run: RunState, conn_id: int) -> None:
     """Close a connection whose client has received an RST, and fail the attempt that uses it."""
     conn = run.connections[conn_id]
@@ -324,7 +321,6 @@ def try_deliver_segment(run: RunState, skb: Skb) -> bool:
     return False
 
 
-@rarely_called
 def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
     """React to a dropped packet, for example by scheduling a retransmission, and free it."""
     skb = run.skbs[skb_id]

@@ -2,7 +2,6 @@
 
 import numpy as np
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.gro import (
     count_merged_packets,
@@ -77,7 +76,6 @@ def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
         resource.served_count += 1
 
 
-@rarely_called
 def select_rfs_core(run: RunState, skb: Skb, node_id: int, core_index: int) -> int:
     """Return the index of the core on which Receive Flow Steering (RFS) processes an skb.
 
@@ -112,7 +110,6 @@ def raise_interrupt_and_get_cost_ps(
     return interrupt_ps
 
 
-@rarely_called
 def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -> int:
     """Count the distinct flows whose packets the next NAPI poll of a receive ring will process.
 

@@ -5,7 +5,7 @@ been sent. The link stays busy until the last packet has been sent, which cannot
 packet has arrived. All packets but the last are full.
 """
 
-from netsim.core.jit.compiled import always_inline, rarely_called
+from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
 from netsim.network.linux import shaping
 from netsim.network.linux.gro import (
@@ -80,7 +80,6 @@ def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
         run.switch_buffers[link.switch_buffer_id].used_bytes += link.backlog_bytes - previous_bytes
 
 
-@rarely_called
 def can_switch_buffer_admit(run: RunState, link: LinkTransmitQueue, wire_bytes: int) -> bool:
     """Return whether the buffer that a switch's ports share has space for an skb."""
     buffer, backlog_bytes = run.switch_buffers[link.switch_buffer_id], link.backlog_bytes
@@ -119,7 +118,6 @@ def is_tx_ring_full(link: LinkTransmitQueue, packets: int) -> bool:
     )
 
 
-@rarely_called
 def spend_burst_credit(link: LinkTransmitQueue, start_ps: int, wire_bytes: int) -> int:
     """Charge `wire_bytes` to the token bucket of a link with burstable bandwidth.
 
@@ -149,7 +147,6 @@ def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
     return hop.fragment_count if skb.payload_bytes > hop.max_payload_bytes else 1
 
 
-@rarely_called
 def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
     """Draw how many of the packets in a packet buffer (skb) a lossy link loses.
 
@@ -167,7 +164,6 @@ def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragm
     return lost
 
 
-@rarely_called
 def drop_tail_packets(run: RunState, skb: Skb, link: LinkTransmitQueue, overhead_bytes: int) -> int:
     """Drop the last packets of a packet buffer (skb) that only partly fits in a link's queue.
 
@@ -197,7 +193,6 @@ def shrink_skb_by_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
     skb.data_or_acked_bytes -= packets * mss_bytes
 
 
-@rarely_called
 def record_flows_sharing_link_in_skb(
     run: RunState, skb: Skb, link: LinkTransmitQueue, until_ps: int, first_packet_ps: int
 ) -> None:
@@ -216,7 +211,6 @@ def record_flows_sharing_link_in_skb(
     )
 
 
-@rarely_called
 def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
     """Return when a link would send an skb whose flow has nothing else queued there.
 
@@ -234,7 +228,6 @@ def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
     return min(link.busy_until_ps, max(ring_free_at_ps, link.fq_codel_new_flows_sent_at_ps))
 
 
-@rarely_called
 def send_sparse_flow_skb_ahead_of_backlog(
     run: RunState, link: LinkTransmitQueue, start_ps: int, transmit_ps: int
 ) -> None:

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from netsim.core.jit.compiled import always_inline, entry_point, rarely_called
+from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     IntView,
@@ -247,7 +247,6 @@ def clear_queue(run: RunState, queue: LinkedQueueHeadAndTail) -> None:
         pop_linked_queue_front(run, queue)
 
 
-@rarely_called
 def notify(run: RunState, kind: int, subject: int, value: int) -> None:
     """Queue a report for a SimPy process, and make the event loop return after the current instant.
 
@@ -286,7 +285,6 @@ def record_busy_time(run: RunState, resource_counters_id: int, start_ps: int, en
         spread_busy_time_over_time_slices(run, resource_counters_id, start_ps, end_ps, 1)
 
 
-@rarely_called
 def spread_busy_time_over_time_slices(
     run: RunState, resource_counters_id: int, start_ps: int, end_ps: int, sign: int
 ) -> None:
@@ -331,7 +329,6 @@ def flush_busy_time_to_time_series(run: RunState) -> None:
             resource.busy_ps_already_in_time_series = resource.busy_ps
 
 
-@rarely_called
 def advance_utilization_time_slice(run: RunState) -> None:
     """Move the utilization time series on to the interval that contains the current time."""
     flush_busy_time_to_time_series(run)
@@ -369,7 +366,6 @@ def record_queueing_delay(
                 flush_wait_histograms(run)
 
 
-@rarely_called
 def flush_wait_histograms(run: RunState) -> None:
     """Add 1 to each of the `pending_histogram_cells` of the waiting-time histograms.
 
@@ -380,7 +376,6 @@ def flush_wait_histograms(run: RunState) -> None:
     run.pending_histogram_cell_count = 0
 
 
-@rarely_called
 def count_drop_at_resource(run: RunState, resource_counters_id: int) -> None:
     """Count a packet or job that a resource, such as a link or a worker pool, has dropped.
 

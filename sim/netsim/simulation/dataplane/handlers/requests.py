@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from netsim.core.jit.compiled import call_at, entry_point, rarely_called
+from netsim.core.jit.compiled import call_at, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at, init_row
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -220,7 +220,6 @@ def retry_request(run: RunState, request_id: int) -> None:
         start_attempt(run, request_id)
 
 
-@rarely_called
 def fail_attempt_that_cannot_connect(run: RunState, attempt_id: int, outcome: int) -> None:
     """Fail a request attempt that cannot connect, with the error `outcome`.
 
@@ -266,7 +265,6 @@ def add_attempt_to_timeout_queue(run: RunState, queue_id: int, attempt_id: int) 
     arm_timeout_timer(run, queue_id)
 
 
-@rarely_called
 def arm_timeout_timer(run: RunState, queue_id: int) -> None:
     """Make sure that a timer fires by the earliest deadline in a queue of request timeouts."""
     timeouts = run.timeout_queues[queue_id]
@@ -334,7 +332,6 @@ def end_attempt(
     primitives.release_attempt(run, attempt_id)
 
 
-@rarely_called
 def add_retry_time_to_latency(run: RunState, request_id: int) -> int:
     """Record the time spent on a failed attempt or a backoff as retry time in a request's latency.
 

@@ -1,6 +1,5 @@
 """Locates cores, measures their load, and chooses the core for a waking thread."""
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail
 from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.tables import NEVER, CpuCore, RunState
@@ -71,7 +70,6 @@ def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
     return best
 
 
-@rarely_called
 def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
     """Choose the core of a node for a new background thread, and return the core's index.
 

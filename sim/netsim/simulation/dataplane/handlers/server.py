@@ -1,6 +1,6 @@
 """Serves a request in a task: get a worker, use CPU time, wait, call other services, respond."""
 
-from netsim.core.jit.compiled import call_at, rarely_called
+from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -106,7 +106,6 @@ def assign_worker(
     primitives.push_operation(run, op, attempt_id, worker_id)
 
 
-@rarely_called
 def assign_worker_to_health_check(
     run: RunState, worker_id: int, deadline_ps: int, check_id: int
 ) -> None:
@@ -285,7 +284,6 @@ def get_url_route_handler(run: RunState, attempt_id: int) -> UrlRouteHandlerRow:
     ]
 
 
-@rarely_called
 def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
     """Return whether a server makes a call to another service and must wait for its response.
 
@@ -359,7 +357,6 @@ def start_next_downstream_calls(run: RunState, attempt_id: int) -> None:
     attempt.pending_call_count = pending_count
 
 
-@rarely_called
 def finish_datagram(run: RunState, attempt_id: int, outcome: int) -> None:
     """Finish a datagram that its receiver has processed, and update the jitter statistics."""
     attempt = run.attempts[attempt_id]

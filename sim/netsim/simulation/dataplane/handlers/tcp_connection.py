@@ -1,6 +1,5 @@
 """The state of a TCP connection as a whole: its routes, its accept queue entry and its closing."""
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import (
@@ -92,7 +91,6 @@ def remove_connection_from_server_counts(run: RunState, conn: ConnectionRow) -> 
             run.task_limits[server.connection_and_dns_limits_id].open_connections -= 1
 
 
-@rarely_called
 def close_gracefully(run: RunState, conn_id: int) -> None:
     """Close an idle connection from the client's side, with an exchange of FINs."""
     conn = run.connections[conn_id]
@@ -106,7 +104,6 @@ def close_gracefully(run: RunState, conn_id: int) -> None:
     close_connection(run, conn_id)
 
 
-@rarely_called
 def send_fin(run: RunState, conn_id: int, side: int) -> None:
     """Send a TCP FIN from the client or the server: `side` is `CLIENT_FIN` or `SERVER_FIN`.
 

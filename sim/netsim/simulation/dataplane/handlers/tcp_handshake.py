@@ -1,6 +1,5 @@
 """The TCP handshake: IPVS picks a backend, conntrack adds entries, and the server replies."""
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack import steps, timers
 from netsim.network.linux.conntrack.layout import (
@@ -113,7 +112,6 @@ def select_backend(run: RunState, conn_id: int) -> int:
     return RESULT_ACCEPTED
 
 
-@rarely_called
 def choose_backend_and_reroute_syn(run: RunState, skb: Skb) -> int:
     """Let IPVS on the ingress node choose a SYN's backend, and send the SYN there.
 
@@ -267,7 +265,6 @@ def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: 
     return not server.is_listening or has_port_moved
 
 
-@rarely_called
 def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) -> None:
     """Handle a TCP SYN that has reached its server.
 
@@ -331,7 +328,6 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
     forward_skb(run, syn_ack, run.now_ps)
 
 
-@rarely_called
 def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
     """Complete the handshake at the client, then start TLS or send the request."""
     attempt = run.attempts[attempt_id]

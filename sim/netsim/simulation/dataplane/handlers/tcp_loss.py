@@ -4,7 +4,6 @@ The sender detects a loss when data sent later is acknowledged. If there is none
 loss probe, and finally falls back to the retransmission timeout.
 """
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at
@@ -118,7 +117,6 @@ def handle_lost_ack(run: RunState, ack: Skb) -> None:
     )
 
 
-@rarely_called
 def record_lost_segment(
     run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
 ) -> None:
@@ -134,7 +132,6 @@ def record_lost_segment(
     arm_retransmit_timer(run, transfer_id)
 
 
-@rarely_called
 def record_partial_loss(run: RunState, skb_id: int, packets: int, *, is_tail: bool) -> None:
     """Record that some packets of an skb were lost, so that TCP later retransmits them.
 

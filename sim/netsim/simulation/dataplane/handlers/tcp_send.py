@@ -5,7 +5,6 @@ retransmitted before new data. The receiver sends ACKs only while the sender has
 because the next message carries the final ones.
 """
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
@@ -259,7 +258,6 @@ def clamp_bytes_to_send_window(
     return size_bytes
 
 
-@rarely_called
 def retransmit(run: RunState, transfer_id: int, size_bytes: int) -> None:
     """Retransmit the first `size_bytes` of a TCP message's oldest lost segment.
 
@@ -309,7 +307,6 @@ def compute_skb_thread_cpu_time_ps(
     return cost_ps
 
 
-@rarely_called
 def start_skb_write(
     run: RunState, transfer_id: int, size_bytes: int, gso_bytes: int, *, is_split_tail: bool
 ) -> None:
@@ -449,7 +446,6 @@ def update_window_on_ack(
         steps.on_loss_probe_ack(window, -(-(transfer.in_flight_bytes - size_bytes) // mss_bytes))
 
 
-@rarely_called
 def load_bbr_delivery_rate_snapshot(
     run: RunState, window: CongestionState, sent_at_ps: int, rtt_ps: int
 ) -> None:

@@ -4,7 +4,6 @@ Above the limit, the next skb waits until enough has left the NIC (`tcp_small_qu
 net/ipv4/tcp_output.c).
 """
 
-from netsim.core.jit.compiled import rarely_called
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
@@ -22,7 +21,6 @@ from netsim.simulation.dataplane.keys import (
 from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY, RunState
 
 
-@rarely_called
 def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
     """Stop sending a TCP message until `until_ps`, as pacing or TCP small queues require.
 
@@ -54,7 +52,6 @@ def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -
         pause_transfer(run, transfer_id, time_ps)
 
 
-@rarely_called
 def is_throttled_by_tsq(
     run: RunState, transfer_id: int, window: CongestionState, size_bytes: int, mss_bytes: int
 ) -> bool:
@@ -89,7 +86,6 @@ def is_throttled_by_tsq(
     return True
 
 
-@rarely_called
 def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
     """Note that a packet buffer (skb) in its sender's NIC queue will have left at `time_ps`.
 
