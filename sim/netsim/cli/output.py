@@ -5,7 +5,9 @@ from __future__ import annotations
 import errno
 import os
 from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
@@ -63,6 +65,25 @@ def print_warnings(warnings: Iterable[Message]) -> None:
 
     for warning in warnings:
         print_warning(render(warning))
+
+
+@contextmanager
+def prepare_report_in_background(
+    directory: Path | None, template: str
+) -> Iterator[Callable[[], object]]:
+    """Yield a function that starts to load Plotly and a page `template`, if a report is wanted.
+
+    Loading takes long, but can overlap with the event loop, which releases the GIL. Call the
+    function only after any workers have been forked. Further calls do nothing.
+    """
+
+    def load() -> None:
+        from netsim.report.html.page import preload_page
+
+        preload_page(template)
+
+    with ThreadPoolExecutor(1) as loader:
+        yield cache(lambda: directory and loader.submit(load))
 
 
 def save_report(result: SavableResult, directory: Path | None) -> str | None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Annotated
 
@@ -12,7 +11,13 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import ExitCode, UsageError
 from netsim.cli.options import OutputFormat, declare_option
-from netsim.cli.output import create_output_directory, print_result, print_warnings, save_report
+from netsim.cli.output import (
+    create_output_directory,
+    prepare_report_in_background,
+    print_result,
+    print_warnings,
+    save_report,
+)
 from netsim.cli.progress import CompileProgress, show_search_progress
 
 PLANNING_HELP_HEADING = "Planning options"
@@ -137,17 +142,24 @@ def plan_capacity(
         netsim plan scenario.yaml --cheapest worker --catalog hetzner --n-plus 1
     """
     from netsim.analysis.plan.planner import SearchOptions
+    from netsim.analysis.plan.result import PlanPoint
     from netsim.analysis.run import Execution, ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
-    from netsim.report.html.charts import create_figure
     from netsim.report.text.plan import render_plan_text
 
     margin = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
-    with show_search_progress(margin, quiet=quiet) as on_point, ThreadPoolExecutor(1) as loader:
-        if out is not None:
-            loader.submit(create_figure)  # Plotly is slow to import, which can overlap with runs.
+    with (
+        show_search_progress(margin, quiet=quiet) as show_point,
+        prepare_report_in_background(out, "plan.html.j2") as prepare_report,
+    ):
+
+        def on_point(point: PlanPoint) -> None:
+            prepare_report()
+            if show_point:
+                show_point(point)
+
         result = plan(
             file,
             max_load=max_load,

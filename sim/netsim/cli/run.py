@@ -14,6 +14,7 @@ from netsim.cli.export import ExportFormat, write_exports
 from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import (
     create_output_directory,
+    prepare_report_in_background,
     print_result,
     print_warnings,
     save_report,
@@ -178,8 +179,16 @@ def run_scenario(
     create_output_directory(out)
     text = IncrementalRunText(verbose=verbose)
     shows_text = output_format is OutputFormat.TEXT and not quiet
-    render_partial = text.render_finished_sections if shows_text else None
-    with show_progress(quiet=quiet, render_partial=render_partial) as progress:
+
+    def render_partial(partial: ResultData) -> str:
+        if partial.summary.capacity:
+            prepare_report()
+        return text.render_finished_sections(partial) if shows_text else ""
+
+    with (
+        prepare_report_in_background(out, "run/page.html.j2") as prepare_report,
+        show_progress(quiet=quiet, render_partial=render_partial) as progress,
+    ):
         result = run(
             model,
             seed=seed,

@@ -50,6 +50,8 @@ MIN_EVENT_BUDGET_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO = 25e6, 4
 MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 5e6, 2
 #: A typical case simulates this long: detecting a dead node alone takes 15 to 20 s.
 TYPICAL_FAILURE_CASE_DURATION_S = 35
+#: A node failure takes about as long as a rolling update that replaces this many tasks in turn.
+NODE_FAILURE_DURATION_IN_UPDATE_STEPS = 2.5
 #: The riskiest node failure and update are simulated whatever the budget, unless they need more
 #: work than this, which takes about two minutes.
 REQUIRED_FAILURE_CASE_COUNT, MAX_SIM_EVENTS_PER_REQUIRED_CASE = 2, 200e6
@@ -322,7 +324,8 @@ class _FailureMatrixBuilder:
         left = self.first_runs_budget - self.observer.work
         share = max(left / (len(batch) or 1), MIN_CASE_BUDGET_TO_TYPICAL_RATIO * self.typical_work)
         calls = []
-        for position, series in enumerate(batch):
+        # A long update that started last would keep one core busy while the others have no work.
+        for position, series in sorted(enumerate(batch), key=self._count_steps, reverse=True):
             allowance, last_resort = min(left, share), 0.0
             if position < required_count:
                 # An update can be cut down to a typical length, but a node failure cannot.
@@ -333,6 +336,14 @@ class _FailureMatrixBuilder:
             add_run = partial(self._add_run, series, allowance, last_resort)
             calls.append(self.observer.runner.pool.start(add_run))
         return calls
+
+    def _count_steps(self, item: tuple[int, _FailureCaseRuns]) -> float:
+        """Return roughly how long a numbered case takes, in batches of a rolling update."""
+        model, case = self.observer.model, item[1].case
+        if case.description.kind == "node":
+            return NODE_FAILURE_DURATION_IN_UPDATE_STEPS
+        tasks = len(model.services[case.subject])
+        return tasks / (model.scenario.services[case.subject].update_config.parallelism or tasks)
 
     def simulate_failure_cases(self) -> None:
         """Simulate each node failure and update once, then repeat them while the budget lasts."""

@@ -364,9 +364,15 @@ class CapacityPlanner:
 
     def _screen(self, scenario: Scenario, at: float | None) -> TrialOutcome | None:
         """Return the outcome of short runs at the load `at`, if it can guide the search."""
-        undecided = (point.at for point in self.evaluated_points if point.status == "inconclusive")
-        if any(math.isclose(x or 0, at or 0, rel_tol=self.options.tolerance) for x in undecided):
+        nearby = {
+            point.status
+            for point in self.evaluated_points
+            if math.isclose(point.at or 0, at or 0, rel_tol=self.options.tolerance)
+        }
+        if "inconclusive" in nearby:
             return None  # Even all runs could not decide a similar load.
+        if nearby == {"pass", "fail"}:
+            return None  # With either verdict, this load ends the search and needs all its runs.
         rates = get_peak_rates(scenario)
         requests = SCREENING_LENGTH_FRACTION * sum(rates.values()) * scenario.duration / PS_PER_S
         length = TrialDurationPolicy(rates, max(requests, MIN_TRIAL_REQUESTS))

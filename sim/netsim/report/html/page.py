@@ -11,7 +11,7 @@ import jinja2
 from markupsafe import Markup
 
 from netsim.report import messages
-from netsim.report.html.charts import list_data_points
+from netsim.report.html.charts import create_figure, list_data_points
 from netsim.report.html.utilization import format_resource_label, format_utilization
 from netsim.report.template_cache import open_template_cache
 from netsim.results.io import format_csv
@@ -42,6 +42,14 @@ def render_page(template: str, charts: Mapping[str, Figure], **context: object) 
         version=get_versions()["netsim"],
         plotly_js=Markup(get_plotlyjs().replace("</script", "<\\/script")),
     )
+
+
+def preload_page(template: str) -> None:
+    """Do the slow imports and loading that the first `render_page` of a template would do."""
+    import plotly.offline  # noqa: F401
+
+    create_figure().to_json()
+    load_template(template)
 
 
 def load_template(name: str) -> jinja2.Template:
