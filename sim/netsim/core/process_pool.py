@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from functools import partial
 from multiprocessing.context import SpawnContext, SpawnProcess
 from typing import Any
@@ -94,10 +94,12 @@ def fork_background_workers(
     """
     shared_stop_flag = mmap.mmap(-1, 1)
     inherited = (_init_forked_worker, (partial(function, lambda: bool(shared_stop_flag[0])),))
-    context = multiprocessing.get_context("fork")
+    context, turn = multiprocessing.get_context("fork"), threading.Lock()
 
     def call(*args: Any) -> Any:
-        with slots or nullcontext(), suppress(BrokenProcessPool):
+        with ExitStack() as stack, suppress(BrokenProcessPool):
+            with turn:  # Otherwise the thread that has just freed a slot would take it again.
+                stack.enter_context(slots or nullcontext())
             future = executor.submit(_call_inherited_function, *args)
             while wait([future], STOP_POLL_INTERVAL_S).not_done:
                 shared_stop_flag[0] = stop()
