@@ -183,7 +183,7 @@ def test_further_runs_go_to_the_rows_that_matter(monkeypatch: pytest.MonkeyPatch
 
     quick, thorough = (simulate_matrix(PINNED_DB | each) for each in ({}, threshold))
 
-    # The crash of the pinned database fails 1,200 requests, its update 70 and that of web none.
+    # Only the update of web fails no request.
     runs = {row.target: len(row.failed_requests.samples) for row in quick.failure_matrix}
     assert runs == {"worker-1": 3, "worker-2": 3, "leader": 3, "manager-1": 3, "db": 3, "web": 1}
     assert {len(row.failed_requests.samples) for row in thorough.failure_matrix} == {3}

@@ -16,7 +16,7 @@ from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.docker_releases import list_failures_during_upgrade
 from netsim.results.result import ResultData
-from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.failure_matrix import MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.scenario.findings import Finding, find_new_findings
 
@@ -27,8 +27,6 @@ MIN_CAPACITY_CHANGE_FACTOR = 1.05
 CONCLUSIVE_CAPACITY_CHANGE_FACTOR = 1.5
 #: The same for the impact of a failure. The time to detect a dead node varies by a factor of two.
 MIN_OUTAGE_CHANGE_FACTOR, CONCLUSIVE_OUTAGE_CHANGE_FACTOR = 2.0, 4.0
-#: A smaller impact counts as this many seconds of errors, or as the requests of that time.
-MIN_COMPARED_OUTAGE_S = 0.25
 #: Shorter outages come from a handful of requests, so only intervals that do not overlap count.
 MIN_OUTAGE_FOR_CONCLUSIVE_CHANGE_S = 3.0
 _JOB_AND_SESSION_METRICS: dict[str, tuple[str, Callable[[FailureImpact], float]]] = {

@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import partial
 from itertools import chain, count, islice, product
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
@@ -35,7 +35,7 @@ from netsim.network.build import build_model
 from netsim.results.metrics.recovery import find_message_backlogs
 from netsim.results.metrics.sessions import measure_session_disconnections
 from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureImpact
+from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.summary import Recommendation, Summary
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.fault_spec import FaultSpec
@@ -62,9 +62,6 @@ THOROUGH_BUDGET_FACTOR = 10
 #: Node failures get this many runs before an update gets a second one, because the time to detect
 #: a failure is random, while one update already stops several tasks.
 MIN_RUNS_PER_CASE = 3
-#: One run of an update is precise enough if its confidence interval ends below this fraction of the
-#: worst row's failed requests.
-MINOR_UPDATE_TO_WORST_ROW_RATIO = 0.1
 #: The number of rows for which fixes are tried, by advice level, and the fixes for each.
 MAX_ROWS_WITH_FIXES = {"quick": 2, "full": 6}
 MAX_FIXES_TRIED_PER_ROW = 2
@@ -257,15 +254,12 @@ class _FailureCaseRuns:
     work: float = 0.0  # Of the last run, in events.
     simulation_count: int = 0  # Includes those without load.
     attempt_count: int = 0  # Includes the runs that were interrupted or over budget.
-
-    @cached_property
-    def row(self) -> FailureImpact:
-        return build_failure_matrix_row(self.case, self.runs)
+    row: FailureImpact = field(init=False)  # It exists once there is a run.
 
     def add(self, run: FailureCaseRun, work: float) -> None:
         self.runs.append(run)
         self.case, self.work = run.case, work
-        vars(self).pop("row", None)
+        self.row = build_failure_matrix_row(self.case, self.runs)
 
 
 class _FailureMatrixBuilder:
@@ -375,22 +369,21 @@ class _FailureMatrixBuilder:
     def _list_cases_worth_repeating(self) -> list[_FailureCaseRuns]:
         """Return the simulated cases whose precision matters, the worst first.
 
-        Unless the matrix must be thorough, that leaves out minor updates, and the crashes of the
-        Raft leader that the matrix does not show because another manager's is worse.
+        Unless the matrix must be thorough, that leaves out updates that clearly fail too few
+        requests to count in a comparison, and the crashes of the Raft leader that the matrix does
+        not show because another manager's is worse.
         """
         if self._is_thorough:
             simulated = (series for series in self.series if series.runs)
             return sorted(simulated, key=lambda series: series.row.severity, reverse=True)
-        rows = self.list_rows_worst_first()
-        most_failed = max((row.failed_requests.value or 0 for row, _ in rows), default=0)
         return [
             series
-            for row, series in rows
+            for row, series in self.list_rows_worst_first()
             if row.kind == "node"
             or row.outcome not in ("recovered", "unaffected")
             or row.jobs
             or row.sessions
-            or (row.failed_requests.high or 0) >= MINOR_UPDATE_TO_WORST_ROW_RATIO * most_failed
+            or (row.failed_requests.high or 0) >= MIN_COMPARED_OUTAGE_S * self.observer.load_rps
         ]
 
     def _add_run(self, series: _FailureCaseRuns, *budgets: float) -> float:

@@ -21,6 +21,9 @@ MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
 LEADER_TARGET = "leader"
 #: Fewer runs show too little of their spread for a confidence interval.
 MIN_RUNS_FOR_T_INTERVAL = 3
+#: In a comparison, a smaller impact counts as this many seconds of errors, or as the requests of
+#: that time.
+MIN_COMPARED_OUTAGE_S = 0.25
 
 
 class FailureCase(ResultModel):
