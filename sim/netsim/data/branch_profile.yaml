@@ -4,14 +4,14 @@ arrival_process.invert_rate_integral:
   abs(slope) < 1e-12: 1.0
   at_s + step <= end: 1.0
   end > at_s: 1.0
-  last: 0.869
+  last: 0.868
   rate > 0: 1.0
   segment == 0: 0.149
-  segment > 0: 0.145
+  segment > 0: 0.152
   step < math.inf: 1.0
   t1 <= t0: 0.0
 arrivals.count_request_if_after_warmup:
-  request.start_ps: 0.851
+  request.start_ps: 0.852
   run.duration_ps: 0.998
 arrivals.draw_arrival_time_ps:
   is_reached: 1.0
@@ -22,39 +22,39 @@ arrivals.start_request_and_schedule_next:
   client_id != NULL_ROW_INDEX: 1.0
   profile_version != workload.rate_profile_version: 0.0
   request_id != NULL_ROW_INDEX: 1.0
-  workload.socket_list_offset >= 0: 0.136
+  workload.socket_list_offset >= 0: 0.144
 attempt.create_attempt:
-  attempt.skips_latency_breakdown: 0.697
+  attempt.skips_latency_breakdown: 0.69
   request_id != NULL_ROW_INDEX: 1.0
 attempt.draw_duration_ps:
-  kind == DistributionKind.CONSTANT: 0.556
+  kind == DistributionKind.CONSTANT: 0.557
   value > MAX_DRAWN_DURATION_PS: 0.0
 attempt.get_blocked_caller_thread_id:
   attempt.is_finished: 0.0
-  attempt.kind != AttemptKind.REQUEST: 0.014
-  request.parent_attempt_id == NULL_ROW_INDEX: 0.319
+  attempt.kind != AttemptKind.REQUEST: 0.015
+  request.parent_attempt_id == NULL_ROW_INDEX: 0.321
   run.clients[request.client_id].is_parallel_call: 0.0
   worker_id == NULL_ROW_INDEX: 0.0
 attempt.get_client_thread_id:
-  caller_thread_id == NULL_ROW_INDEX: 0.325
+  caller_thread_id == NULL_ROW_INDEX: 0.327
 attempt.get_server_id:
-  attempt.kind == AttemptKind.DATAGRAM: 0.034
+  attempt.kind == AttemptKind.DATAGRAM: 0.037
 attempt.has_server_exited:
-  attempt.kind == AttemptKind.DATAGRAM: 0.026
+  attempt.kind == AttemptKind.DATAGRAM: 0.028
 batches.rehash_records:
-  flow.nat_source_port: 0.428
-  flow.port: 0.429
+  flow.nat_source_port: 0.43
+  flow.port: 0.431
   flow.state == layout.STATE_PERSISTENCE_TEMPLATE: 0.0
   range(rows): 1.0
 broadcasts.fill_packet_from_broadcast_queue:
-  is_included: 0.51
-  remaining_transmit_counts == cutoff: 0.49
-  size < packet_size: 0.583
+  is_included: 0.511
+  remaining_transmit_counts == cutoff: 0.489
+  size < packet_size: 0.582
 broadcasts.has_room_for_messages:
   message_count <= queues.remaining_transmit_counts.shape[1]: 0.994
 broadcasts.remove_arrived_messages:
   old.arrival_ps > now_ps: 0.995
-  range(queues.counters.delayed_message_count): 0.712
+  range(queues.counters.delayed_message_count): 0.709
 bulk.acknowledge_bulk_data:
   acknowledge_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps): 0.0
 bulk.finish_skb_read:
@@ -76,7 +76,7 @@ cancellation.cancel_if_client_left:
 changes.break_server_connections:
   are_tables_nearly_full(run, reserve_rows, max_finished): 0.0
   conn.is_closed: 0.033
-  conn.reference_count <= 0: 0.752
+  conn.reference_count <= 0: 0.753
   conn.server_id != server_id: 0.89
   range(run.connections.rows): 1.0
   server_socket_state == ServerSocketState.SILENT: 0.853
@@ -88,15 +88,15 @@ changes.stop_client:
   range(run.attempts.rows): 1.0
 connect.allocate_source_port_and_flow:
   client.ipvs_mode: 1.0
-  owner_key < 0: 0.499
+  owner_key < 0: 0.503
 connect.choose_ingress_node:
   available_count: 1.0
   dns_address_list_id == NULL_ROW_INDEX: 1.0
-  range(listed_count): 0.906
-  remaining < 0: 0.286
+  range(listed_count): 0.907
+  remaining < 0: 0.284
   run.nodes_out_of_lb_rotation_count == 0: 0.775
 connect.create_connection:
-  busy_ports > 0: 0.061
+  busy_ports > 0: 0.062
   client.node_id != NULL_ROW_INDEX: 0.0
   direction: 0.5
   range(2): 0.667
@@ -118,15 +118,15 @@ connect.open_connection:
   ingress_node_index >= 0: 1.0
   is_refused_by_node(run, network_row, ingress_node_index): 0.0
   network_row.backend_count > 0: 1.0
-  network_row.ingress_node_count > 0: 0.499
+  network_row.ingress_node_count > 0: 0.503
   network_row.uses_host_port: 0.0
 connect.pick_node_index_by_lb_policy:
   run.external_lb_policy == ExternalLbPolicy.ROUND_ROBIN: 1.0
 connect.send_or_connect_on_pool_slot:
   attempt.kind != AttemptKind.REQUEST: 0.0
-  client.dns_mode == DNS_MODE_NONE: 0.471
+  client.dns_mode == DNS_MODE_NONE: 0.475
   client.idle_timeout_ps >= 0: 0.0
-  conn_id != NULL_ROW_INDEX: 0.877
+  conn_id != NULL_ROW_INDEX: 0.878
   now_ps < client.dns_valid_until_ps: 0.0
   run.connection_manager_handler_address: 0.0
   run.connections[conn_id].is_closed: 0.0
@@ -139,14 +139,14 @@ connection_pool.acquire_connection_pool_slot:
   client.first_idle_pool_slot_id != NULL_ROW_INDEX: 0.97
   connection_pool_mode: 0.957
   connection_pool_mode != POOL_ROUND_ROBIN: 0.957
-  is_pool_full: 0.347
+  is_pool_full: 0.348
 connection_pool.close_and_retire_pool_slot:
   conn_id != NULL_ROW_INDEX: 1.0
 connection_pool.create_client_thread:
   client.is_cpu_time_modeled: 0.176
   client.server_id != NULL_ROW_INDEX: 1.0
 connection_pool.free_pool_slot:
-  client.connection_pool_mode == POOL_ON_DEMAND: 0.643
+  client.connection_pool_mode == POOL_ON_DEMAND: 0.642
   client.first_idle_pool_slot_id == NULL_ROW_INDEX: 0.057
   client.idle_connection_count >= client.max_idle_connections: 0.0
   client.is_lifo_pool: 0.0
@@ -155,31 +155,31 @@ connection_pool.free_pool_slot:
 connection_pool.hand_over_or_free_pool_slot:
   client.connection_pool_mode: 1.0
   client.max_requests_per_connection >= 0: 0.078
-  client.waiting_attempts.head != NULL_ROW_INDEX: 0.015
+  client.waiting_attempts.head != NULL_ROW_INDEX: 0.014
   conn.server_socket_state != ServerSocketState.ALIVE: 0.0
-  conn_id != NULL_ROW_INDEX: 0.987
+  conn_id != NULL_ROW_INDEX: 0.988
   is_exhausted: 0.078
   keep_alive: 1.0
   run.attempts[attempt_id].is_finished: 0.0
 connection_pool.record_connection_error:
   attempt.connection_id == NULL_ROW_INDEX: 0.0
-  conn.server_id != NULL_ROW_INDEX: 0.651
-  conn.server_socket_state == ServerSocketState.SILENT: 0.619
+  conn.server_id != NULL_ROW_INDEX: 0.65
+  conn.server_socket_state == ServerSocketState.SILENT: 0.618
   manager_id != NULL_ROW_INDEX: 0.0
 connection_pool.return_attempt_slot_to_pool:
   attempt.connection_id != NULL_ROW_INDEX: 0.0
   attempt.is_resolving: 0.0
   client.connection_pool_mode: 0.922
-  client.server_id != NULL_ROW_INDEX: 0.696
+  client.server_id != NULL_ROW_INDEX: 0.695
   conn_id != NULL_ROW_INDEX: 0.993
   conn_id == NULL_ROW_INDEX: 0.007
-  has_response: 0.987
+  has_response: 0.988
   is_stream: 0.0
-  keep_alive: 0.987
+  keep_alive: 0.988
 contention.compute_cpu_time_with_contention_ps:
-  chain_ps: 0.344
+  chain_ps: 0.342
 cpu.add_softirq_work:
-  core.running_thread_id != NULL_ROW_INDEX: 0.443
+  core.running_thread_id != NULL_ROW_INDEX: 0.442
 cpu.compute_duration_with_steal_and_smt_ps:
   node.cpu_steal_ppm == 0: 1.0
   node.speed_with_busy_sibling_ppm > 0: 0.0
@@ -197,37 +197,37 @@ cpu.handle_running_thread_stop:
   thread.completion_opcode == Opcode.SKB_WRITE_DONE: 0.0
   thread.completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE: 0.999
   thread.remaining_ps > 0: 0.164
-  thread_limit.applies_to(run, thread): 0.035
+  thread_limit.applies_to(run, thread): 0.034
   try_migrate_starved_thread(run, core_id): 0.001
 cpu.run_next_thread:
   core.waiting_thread_count > 0: 0.305
 cpu.run_thread:
   core.runnable_thread_count > 1: 0.278
   run.servers[thread.server_id].cancels_on_disconnect: 0.0
-  thread.completion_opcode == Opcode.APP_WORK_DONE: 0.442
+  thread.completion_opcode == Opcode.APP_WORK_DONE: 0.443
   thread.quota_id == NULL_ROW_INDEX: 1.0
 cpu.should_preempt:
-  eevdf.is_eligible(core, vruntime_ps, ran_ps): 0.616
+  eevdf.is_eligible(core, vruntime_ps, ran_ps): 0.615
   ran_ps >= core.running_thread_allotted_cpu_ps: 0.0
-  vruntime_ps < core.no_preempt_until_vruntime_ps: 0.71
+  vruntime_ps < core.no_preempt_until_vruntime_ps: 0.709
   waking_thread.deadline_ps > eevdf.compute_deadline_ps(thread, vruntime_ps): 1.0
 cpu.start_cpu_work:
   cost_ps == 0: 0.0
   thread_limit.admit_or_enqueue(run, thread_id): 0.916
-  thread_limit.applies_to(run, thread): 0.035
+  thread_limit.applies_to(run, thread): 0.034
 cpu.start_waiting_threads:
   is_dead: 0.0
   server.busy_thread_count < server.max_threads: 0.364
   server.waiting_threads.head != NULL_ROW_INDEX: 0.922
 cpu.stop_running_thread_at_slice_end:
-  turn_ps >= core.running_thread_allotted_cpu_ps: 0.518
+  turn_ps >= core.running_thread_allotted_cpu_ps: 0.517
 cpu.try_keep_thread_on_core:
   core.last_finished_thread_id != thread_id: 0.348
-  core.last_thread_finished_at_ps != run.now_ps: 0.406
+  core.last_thread_finished_at_ps != run.now_ps: 0.407
   core.running_thread_id != NULL_ROW_INDEX: 0.229
-  thread.core_index < 0: 0.021
+  thread.core_index < 0: 0.02
 cpu.try_migrate_starved_thread:
-  core.softirq_until_ps > now_ps: 0.053
+  core.softirq_until_ps > now_ps: 0.052
   is_starved: 0.002
 cpu.wake_thread:
   thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE: 0.0
@@ -238,10 +238,10 @@ cpu_quota.refund_unused_cpu_quota:
 cubic.on_idle_restart:
   flow.cubic.growth_epoch_start_ps != -NEVER_PS: 0.0
 cubic.on_rtt_sample:
-  flow.cubic.growth_epoch_start_ps != -NEVER_PS: 0.434
-  flow.cubic.min_rtt_ps == 0: 0.024
-  flow.cwnd < flow.ssthresh: 0.754
-  flow.cwnd >= HYSTART_MIN_CWND_PACKETS: 0.892
+  flow.cubic.growth_epoch_start_ps != -NEVER_PS: 0.433
+  flow.cubic.min_rtt_ps == 0: 0.027
+  flow.cwnd < flow.ssthresh: 0.755
+  flow.cwnd >= HYSTART_MIN_CWND_PACKETS: 0.889
   now_ps - flow.cubic.growth_epoch_start_ps < 1000 * PS_PER_MS: 0.264
   rtt_ps < flow.cubic.min_rtt_ps: 0.001
 cubic.update_growth_rate:
@@ -286,71 +286,71 @@ draws.draw_datagram_delivery_success:
 eevdf.compute_cpu_time_since_dispatch_ps:
   core.running_thread_id == NULL_ROW_INDEX: 0.782
 eevdf.compute_deadline_ps:
-  vruntime_ps < deadline_ps: 0.75
+  vruntime_ps < deadline_ps: 0.749
 eevdf.decay_negative_lag:
   core.runnable_thread_count > 0: 0.875
   thread.lag_ps < 0: 0.048
 eevdf.dequeue_thread:
   core.last_waiting_thread_id == thread_id: 0.319
-  current_id != thread_id: 0.083
-  previous_id == NULL_ROW_INDEX: 0.935
+  current_id != thread_id: 0.082
+  previous_id == NULL_ROW_INDEX: 0.936
 eevdf.insert_by_deadline:
   core.waiting_thread_count > 0: 0.711
-  next_id == NULL_ROW_INDEX: 0.821
+  next_id == NULL_ROW_INDEX: 0.822
   previous_id == NULL_ROW_INDEX: 0.419
   run.threads[core.last_waiting_thread_id].deadline_ps < deadline_ps: 0.749
-  run.threads[next_id].deadline_ps < deadline_ps: 0.695
+  run.threads[next_id].deadline_ps < deadline_ps: 0.692
 eevdf.pick_next_thread:
-  is_eligible(core, thread.vruntime_ps, ran_ps): 0.939
+  is_eligible(core, thread.vruntime_ps, ran_ps): 0.94
   range(core.waiting_thread_count): 1.0
 eevdf.remove_thread_from_mean_vruntime:
-  core.runnable_thread_count == 0: 0.832
+  core.runnable_thread_count == 0: 0.831
 eevdf.set_waking_thread_vruntime_and_deadline:
   other_count > 0: 0.132
 growth.grow_additively:
   flow.acks_toward_cwnd_increment >= acks_per_cwnd_increment: 0.227
 heap.heap_pop:
-  index < last: 0.74
+  index < last: 0.742
 heap.heap_push:
-  index > 0: 0.788
-  memory[other_cell + 1] <= tiebreak_order: 0.443
-  memory[other_cell] < time_ps: 0.236
-  memory[other_cell] == time_ps: 0.07
+  index > 0: 0.793
+  memory[other_cell + 1] <= tiebreak_order: 0.442
+  memory[other_cell] < time_ps: 0.243
+  memory[other_cell] == time_ps: 0.092
 keys._find_record:
   _matches_key(tables, slots[i] & RECORD_ID_MASK, kind, first_part, second_part, port): 1.0
-  slots[i]: 0.317
-  slots[i] >> RECORD_ID_BITS == fingerprint: 0.287
+  slots[i]: 0.319
+  slots[i] >> RECORD_ID_BITS == fingerprint: 0.292
 keys._matches_key:
   flow.client == first_part: 1.0
   flow.server == second_part: 1.0
   kind == KEY_KIND_CLIENT_PORT: 0.99
 keys.insert_into_hash_table:
-  slots[i]: 0.188
+  slots[i]: 0.189
 keys.remove_from_hash_table:
-  j - home & mask >= j - i & mask: 0.407
+  j - home & mask >= j - i & mask: 0.408
   row_id == 0: 0.637
   slots[i] != slot: 0.07
 latency_breakdown.add_cpu_time_to_latency:
-  attempt.skips_latency_breakdown: 0.197
+  attempt.skips_latency_breakdown: 0.192
 latency_breakdown.add_cpu_wait_to_latency:
-  attempt.skips_latency_breakdown: 0.733
+  attempt.skips_latency_breakdown: 0.728
 latency_breakdown.add_elapsed_time_to_latency:
-  attempt.skips_latency_breakdown: 0.474
+  attempt.skips_latency_breakdown: 0.459
   now_ps > attempt.latency_recorded_until_ps: 0.03
 latency_breakdown.compute_and_record_cpu_by_stage_ps:
   full_skb_count: 0.0
   last_skb_bytes: 0.996
-  last_skb_bytes <= mss_bytes: 0.531
+  last_skb_bytes <= mss_bytes: 0.532
   range(first_stage_id, first_stage_id + stage_count): 0.818
 latency_breakdown.compute_and_record_message_cpu_ps:
   is_sender: 0.493
-  run.attempts[attempt_id].skips_latency_breakdown: 0.737
+  run.attempts[attempt_id].skips_latency_breakdown: 0.732
   size_bytes < skb_bytes: 1.0
   size_bytes <= mss_bytes: 0.508
 latency_breakdown.compute_and_record_stage_costs_ps:
   range(first_stage_id, first_stage_id + stage_count): 0.917
 latency_breakdown.merge_latency_breakdown:
-  owner.skips_latency_breakdown: 0.717
+  owner.skips_latency_breakdown: 0.711
 lazy_destinations.allocate_next_backend_record:
   dest_id == NULL_ROW_INDEX: 0.928
   service.next_unallocated_dest_number < service.initial_count: 0.078
@@ -358,9 +358,9 @@ lazy_destinations.allocate_next_backend_record:
 lazy_destinations.create_destination:
   number < service.backend_state_capacity: 0.045
 lazy_destinations.get_state:
-  number < service.backend_state_capacity: 0.133
+  number < service.backend_state_capacity: 0.134
   number < service.initial_count: 0.926
-  number < service.next_unallocated_dest_number: 0.046
+  number < service.next_unallocated_dest_number: 0.047
 lazy_units.dispatch_bulk_flow_operation:
   op == Opcode.END_ATTEMPT: 0.001
   op == Opcode.SEND_REQUEST: 0.001
@@ -388,15 +388,15 @@ link_faults.transmit_with_faults:
   run.external_loss_probability | run.external_reorder_probability: 0.0
   run.path_mtu_cache_size: 0.0
 linked_list.insert_after:
-  before_id != NULL_ROW_INDEX: 0.96
+  before_id != NULL_ROW_INDEX: 0.961
   row.next != NULL_ROW_INDEX: 0.0
 linked_list.remove_from_list:
   row.next != NULL_ROW_INDEX: 0.873
-  row.prev != NULL_ROW_INDEX: 0.876
+  row.prev != NULL_ROW_INDEX: 0.875
 lists.accepts_new_connections:
   dest.weight > 0: 0.993
 lists.get_next_destination:
-  dest_id == NULL_ROW_INDEX: 0.257
+  dest_id == NULL_ROW_INDEX: 0.256
   next_id == NULL_ROW_INDEX: 0.273
 loop.are_tables_nearly_full:
   count_free_rows_in_fullest_table(run) < reserve_rows: 0.0
@@ -405,17 +405,17 @@ loop.count_free_event_rows:
 loop.deliver_skb:
   is_bulk_flow_data_skb(run, skb_id): 0.002
 loop.dispatch_connection_setup_step:
-  is_connection_open(run, attempt_id): 0.934
+  is_connection_open(run, attempt_id): 0.935
   op == Opcode.CLIENT_HELLO_DONE: 0.0
   op == Opcode.CLIENT_TLS_DONE: 0.0
-  op == Opcode.CONNECTION_FAILED: 0.017
-  op == Opcode.DNS_ANSWER_DONE: 0.377
-  op == Opcode.DNS_QUERY_DONE: 0.274
-  op == Opcode.DNS_RESOLVED: 0.179
-  op == Opcode.SEND_SYN: 0.269
+  op == Opcode.CONNECTION_FAILED: 0.015
+  op == Opcode.DNS_ANSWER_DONE: 0.361
+  op == Opcode.DNS_QUERY_DONE: 0.265
+  op == Opcode.DNS_RESOLVED: 0.175
+  op == Opcode.SEND_SYN: 0.267
   op == Opcode.SERVER_TLS_DONE: 0.0
-  op == Opcode.SYN_RETRY: 0.177
-  op == Opcode.SYN_SEND_DONE: 0.203
+  op == Opcode.SYN_RETRY: 0.168
+  op == Opcode.SYN_SEND_DONE: 0.198
   op >= Opcode.CONNECTION_FAILED: 0.0
 loop.dispatch_infrequent_event:
   op == Opcode.RETRY_REQUEST: 0.0
@@ -425,50 +425,50 @@ loop.dispatch_infrequent_event:
   op == Opcode.UNTHROTTLE_TASK: 0.0
   op in (Opcode.BACKGROUND_WORK_DONE, Opcode.DOCKERD_WORK_DONE): 0.006
 loop.dispatch_protocol_or_app_event:
-  op == Opcode.RELEASE_POOL_SLOT: 0.716
+  op == Opcode.RELEASE_POOL_SLOT: 0.714
   op == Opcode.RELEASE_WORKER: 0.425
-  op == Opcode.REQUEST_ARRIVAL: 0.89
-  op == Opcode.SKB_DELIVERED: 0.315
-  op == Opcode.START_ATTEMPT: 0.292
-  op == Opcode.START_TRANSFER: 0.366
+  op == Opcode.REQUEST_ARRIVAL: 0.893
+  op == Opcode.SKB_DELIVERED: 0.314
+  op == Opcode.START_ATTEMPT: 0.291
+  op == Opcode.START_TRANSFER: 0.365
   op == Opcode.TIMEOUT: 0.09
   op >= FIRST_REQUEST_ATTEMPT_OPCODE: 0.636
-  op >= FIRST_TCP_TRANSFER_OPCODE: 0.467
+  op >= FIRST_TCP_TRANSFER_OPCODE: 0.466
 loop.dispatch_request_step:
   is_connection_open(run, attempt_id): 1.0
   op == Opcode.ACQUIRE_WORKER: 0.088
   op == Opcode.APP_WAIT_END: 0.119
-  op == Opcode.APP_WORK_DONE: 0.106
+  op == Opcode.APP_WORK_DONE: 0.107
   op == Opcode.DOWNSTREAM_CALLS_FINISHED: 0.197
-  op == Opcode.REQUEST_WRITE_DONE: 0.271
+  op == Opcode.REQUEST_WRITE_DONE: 0.27
   op == Opcode.RESPONSE_READ_DONE: 0.213
-  op == Opcode.RESPONSE_WRITE_DONE: 0.235
+  op == Opcode.RESPONSE_WRITE_DONE: 0.234
   op == Opcode.RETRY_OR_FINISH_REQUEST: 0.678
   op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT: 0.073
-  op == Opcode.SEND_REQUEST: 0.078
+  op == Opcode.SEND_REQUEST: 0.077
   op == Opcode.SEND_RESPONSE: 0.0
-  op == Opcode.START_DOWNSTREAM_CALL: 0.117
+  op == Opcode.START_DOWNSTREAM_CALL: 0.116
   op == Opcode.START_NEXT_DOWNSTREAM_CALLS: 0.223
   op == Opcode.START_REQUEST_PROCESSING: 0.096
-  op in (Opcode.END_ATTEMPT, Opcode.CONNECT_REFUSED): 0.163
+  op in (Opcode.END_ATTEMPT, Opcode.CONNECT_REFUSED): 0.164
   op in (Opcode.SEND_REQUEST, Opcode.END_ATTEMPT): 0.101
   run.attempts[attempt_id].kind >= AttemptKind.BULK: 0.0
   run.attempts[attempt_id].worker_id == NULL_ROW_INDEX: 0.0
   run.request_tracer_callback_address: 0.0
 loop.dispatch_tcp_transfer_step:
   op == Opcode.RESUME_TRANSFER: 0.0
-  op == Opcode.RETRANSMIT_TIMER: 0.8
+  op == Opcode.RETRANSMIT_TIMER: 0.801
   op == Opcode.SKB_READ_DONE: 1.0
   op == Opcode.SKB_WRITE_DONE: 0.0
   op in (Opcode.ACK_REPLACING_LOST_ACK, Opcode.ACK_REPLACING_LOST_RETRANSMIT_ACK): 0.0
 loop.handle_link_arrival:
   cause != DropCause.NONE: 0.004
-  run.link_fault_count: 0.12
+  run.link_fault_count: 0.114
 loop.handle_rx_ring_arrival:
   hop.selects_backend: 0.027
   receive_skb(run, skb_id, hop): 1.0
   run.nodes[hop.link_or_node_id].is_down: 0.0
-  skb.kind == PacketKind.SYN: 0.876
+  skb.kind == PacketKind.SYN: 0.869
   skb.kind in (PacketKind.SYN, PacketKind.UDP): 1.0
   verdict < 0: 0.002
   verdict == RESULT_NO_DESTINATION: 0.0
@@ -477,42 +477,44 @@ loop.handle_timeout_timer:
   attempt_id != NULL_ROW_INDEX: 0.998
   deadline_ps != timeouts.timer_at_ps: 0.0
   key != timeouts.timer_tiebreak_key: 0.0
-  run.attempts[attempt_id].deadline_ps == deadline_ps: 0.925
+  run.attempts[attempt_id].deadline_ps == deadline_ps: 0.924
   run.attempts[attempt_id].timeout_tiebreak_key == key: 1.0
 loop.run_events_until:
   event_id == NULL_ROW_INDEX: 0.0
   is_route_missing(run): 0.0
   max_events == 0: 0.0
   min(run.spare_rows, free_records) < reserve_rows: 0.001
-  op == Opcode.LINK_ARRIVAL: 0.172
-  op == Opcode.RUNNING_THREAD_STOP: 0.176
+  op == Opcode.LINK_ARRIVAL: 0.178
+  op == Opcode.RUNNING_THREAD_STOP: 0.175
   op == Opcode.RX_RING_ARRIVAL: 0.114
-  op == Opcode.SEND_STREAM_PACKET: 0.017
+  op == Opcode.SEND_STREAM_PACKET: 0.023
   run.events[event_id].time_ps >= run.advance_until_ps: 0.0
   run.events_until_wheel_resize <= 0: 0.0
   run.notifications.head == NULL_ROW_INDEX: 1.0
-  run.now_ps >= run.prefetched_until_ps: 0.038
+  run.now_ps >= run.prefetched_until_ps: 0.037
   run.now_ps >= run.timeline_slice_end_ps: 0.0
-  run.operation_stack_depth > 0: 0.513
+  run.operation_stack_depth > 0: 0.507
   run.spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows: 0.002
   spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows: 0.002
 loop.time_out_attempt:
   attempt.slot_id != NULL_ROW_INDEX: 1.0
   conn.exceeded_mtu: 0.0
-  conn.server_id == NULL_ROW_INDEX: 0.409
+  conn.server_id == NULL_ROW_INDEX: 0.411
   conn_id != NULL_ROW_INDEX: 1.0
   outcome == RequestOutcome.TIMEOUT: 1.0
 memberlist.count_member_belief_rows_needed:
-  range(len(state.nodes)): 0.847
+  range(len(state.nodes)): 0.848
 memberlist.deliver_delayed_messages:
-  range(state.queues.counters.delayed_message_count): 0.758
+  range(state.queues.counters.delayed_message_count): 0.755
   sent.arrival_ps <= now_ps: 0.005
+memberlist.is_quiescent:
+  range(len(state.nodes)): 0.814
 memberlist.run_due_timers:
   local.next_suspicion_expiry_ps <= now_ps: 0.005
   local.push_pull.next_stage_at_ps <= now_ps: 0.001
   local.reconnect.next_stage_at_ps <= now_ps: 0.004
   range(len(state.nodes)): 0.848
-  range(state.queues.counters.message_count): 0.714
+  range(state.queues.counters.message_count): 0.713
   state.has_unprocessed_belief_changes[slot]: 0.006
 memberlist.run_memberlist_step:
   live[due_nodes[index]]: 0.807
@@ -521,16 +523,21 @@ memberlist.run_memberlist_step:
   range(len(due_nodes)): 0.561
   range(len(nodes)): 0.848
 message_queues.pick_free_consumer:
+  client.free_consumer_workers + client.free_prefetch_slots > 0: 0.332
   range(queue.consumer_count): 0.783
+message_queues.try_unblock_publisher_or_deliver:
+  client_id == NULL_ROW_INDEX: 0.666
+  queue.blocked_publishers.head != NULL_ROW_INDEX: 0.0
+  queue.depth: 0.612
 messages.handle_arrived_skb:
-  acknowledge_segment(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps): 0.98
-  kind == PacketKind.ACK: 0.068
+  acknowledge_segment(run, owner_id, size_bytes, transmission_id, skb.sent_at_ps): 0.981
+  kind == PacketKind.ACK: 0.066
   kind == PacketKind.DATA: 0.813
-  kind == PacketKind.FIN: 0.763
+  kind == PacketKind.FIN: 0.749
   kind == PacketKind.RESET: 0.005
   kind == PacketKind.STREAM: 0.0
-  kind == PacketKind.SYN: 0.264
-  kind == PacketKind.SYN_ACK: 0.359
+  kind == PacketKind.SYN: 0.261
+  kind == PacketKind.SYN_ACK: 0.354
   kind == PacketKind.UDP: 1.0
   transmission_id == CLIENT_FIN: 0.5
   try_deliver_segment(run, skb): 1.0
@@ -542,24 +549,24 @@ messages.handle_complete_message:
   conn.server_id != NULL_ROW_INDEX: 1.0
   kind == MessageKind.REQUEST: 0.5
   kind == MessageKind.RESPONSE: 0.667
-  thread_id == NULL_ROW_INDEX: 0.304
+  thread_id == NULL_ROW_INDEX: 0.306
 messages.handle_dropped_skb:
   cause == DropCause.NO_BACKEND: 0.0
   kind == PacketKind.DATA: 1.0
-  kind == PacketKind.SYN: 0.565
+  kind == PacketKind.SYN: 0.568
   kind == PacketKind.SYN_ACK: 0.0
-  kind in (PacketKind.SYN, PacketKind.SYN_RESET): 0.565
+  kind in (PacketKind.SYN, PacketKind.SYN_RESET): 0.568
   skb.accounting == SKB_TRACKS_LATENCY_AND_TSQ: 0.0
 messages.release_worker_blocked_on_write:
   transfer.blocks_server_worker: 0.0
 messages.send_request:
   client.request_bytes > TCP.send_buffer_bytes: 0.0
-  thread_id == NULL_ROW_INDEX: 0.305
+  thread_id == NULL_ROW_INDEX: 0.307
 messages.try_deliver_segment:
   peer < ServerSocketState.RESET: 1.0
-  transfer.is_server_to_client: 0.489
+  transfer.is_server_to_client: 0.49
 meters.update_utilization_counters_to_now:
-  worker_id != NULL_ROW_INDEX: 0.934
+  worker_id != NULL_ROW_INDEX: 0.933
 meters.write_core_usage_samples:
   completion_opcode == Opcode.BACKGROUND_WORK_DONE: 0.004
   completion_opcode == Opcode.DOCKERD_WORK_DONE: 0.0
@@ -571,27 +578,27 @@ meters.write_link_queue_samples:
 names.has_vip_record:
   virtual_service_at(tables, balancer_at(tables, balancer_id).virtual_service_id).num_dests > 0: 0.892
 namespaces.add_conntrack_entries:
-  ids[i]: 0.497
+  ids[i]: 0.499
   range(MAX_NAMESPACES_PER_FLOW): 0.8
 namespaces.mark_entries_assured:
-  flow.namespaces_with_entry_bitmask >> i & 1: 0.497
+  flow.namespaces_with_entry_bitmask >> i & 1: 0.499
   range(MAX_NAMESPACES_PER_FLOW): 0.8
 namespaces.remove_conntrack_entries:
-  flow.namespaces_with_entry_bitmask >> i & 1: 0.55
+  flow.namespaces_with_entry_bitmask >> i & 1: 0.553
   get_flow_namespace(tables, flow, i).has_ipvs: 0.348
-  only_ipvs_namespaces: 0.149
+  only_ipvs_namespaces: 0.145
   range(MAX_NAMESPACES_PER_FLOW): 0.8
 nat.choose_nat_port:
   find_flow_by_nat_tuple(tables, nat_port_pool_id, port) == NULL_ROW_INDEX: 0.997
 networkdb.gossip_updates:
-  range(size if draw_datagram_delivery_success(members.links, queues.rng, node, peer) else 0): 0.56
+  range(size if draw_datagram_delivery_success(members.links, queues.rng, node, peer) else 0): 0.559
 nic_rx.compute_unmerged_gro_extra_cost_ps:
   backlog_ps > 0: 0.002
   hop.interrupt_ps > 0: 1.0
   hop.rps_mode: 0.0
   per_skb_ps > 0: 1.0
-  skb.interleaving > 0: 0.037
-  skb.payload_bytes == 0: 0.238
+  skb.interleaving > 0: 0.036
+  skb.payload_bytes == 0: 0.237
 nic_rx.count_other_softirq_cores:
   node.shares_cores_with_other_vms: 0.0
   node.softirq_until_ps > run.now_ps: 0.195
@@ -603,56 +610,57 @@ nic_rx.dequeue_processed_skbs:
   run.queue_entries[ring.waiting_skbs.head].first <= run.now_ps: 0.993
 nic_rx.raise_interrupt_and_get_cost_ps:
   get_core(run, node_id, core_index).softirq_until_ps > now_ps: 0.007
-  now_ps < ring.last_interrupt_ps + ring.interrupt_moderation_ps: 0.062
+  now_ps < ring.last_interrupt_ps + ring.interrupt_moderation_ps: 0.061
 nic_rx.receive_skb:
   cost_ps == 0: 0.0
-  hop.has_contention_cost: 0.649
+  hop.has_contention_cost: 0.65
   hop.interrupt_ps > 0: 1.0
   hop.rps_mode: 0.0
   node.uses_rfs: 0.0
-  payload_bytes: 0.762
+  payload_bytes: 0.763
   payload_bytes > hop.max_payload_bytes: 0.0
   ring.backlog_packets + ring_slots > ring.size_packets: 0.0
   ring.backlog_packets > 0: 0.007
-  skb.accounting: 0.371
+  skb.accounting: 0.376
 nic_tx.compute_sparse_flow_start_ps:
   link.feature_flags & tables.HAS_FAIR_QUEUEING: 0.0
+nic_tx.compute_transmit_ps:
+  link.byte_transmit_ps == 0: 0.0
+  link.rate_bps <= 0: 0.063
+  rest: 0.658
 nic_tx.count_fragments_per_packet:
   skb.payload_bytes > hop.max_payload_bytes: 0.0
 nic_tx.dequeue_transmitted_skbs:
-  link.busy_until_ps <= now_ps: 0.981
+  link.busy_until_ps <= now_ps: 0.982
   link.feature_flags & tables.HAS_SHARED_BUFFER: 0.0
   link.newest_skb_packet_count == 0: 0.007
-  link.older_queued_skbs.head != NULL_ROW_INDEX: 0.026
-  run.queue_entries[link.older_queued_skbs.head].first <= now_ps: 0.727
+  link.older_queued_skbs.head != NULL_ROW_INDEX: 0.024
+  run.queue_entries[link.older_queued_skbs.head].first <= now_ps: 0.728
 nic_tx.enqueue_at_link:
-  BYTE_TRANSMIT_TIME_AT_1_BPS_PS % link.rate_bps == 0: 0.0
-  features: 0.041
+  features: 0.039
   features & tables.HAS_BURST_CREDIT: 0.0
   features & tables.HAS_FAIR_QUEUEING: 0.0
   features & tables.HAS_SHARED_BUFFER: 0.0
-  features & tables.LINK_TRACKS_FLOW_INTERLEAVING: 0.041
+  features & tables.LINK_TRACKS_FLOW_INTERLEAVING: 0.039
   flow_queue_cell > 0: 0.0
   is_overflow: 0.0
   is_ring_overflow: 0.0
-  link.byte_transmit_ps == 0: 0.711
-  link.newest_skb_packet_count: 0.019
-  link.rate_bps > 0: 0.907
+  link.newest_skb_packet_count: 0.018
   loss_probability > 0: 0.0
-  packets > 1: 0.399
+  packets > 1: 0.381
   run.duration_ps: 0.995
-  run.link_fault_count: 0.116
-  skb.accounting: 0.313
+  run.link_fault_count: 0.111
+  skb.accounting: 0.303
   skb.accounting == tables.SKB_TRACKS_LATENCY_AND_TSQ: 0.0
   skb.packet_count > 1: 0.459
-  skb.payload_bytes: 0.947
-  start_ps: 0.854
+  skb.payload_bytes: 0.946
+  start_ps: 0.86
 nic_tx.is_buffer_full:
-  link.buffer_bytes >= 0: 0.469
+  link.buffer_bytes >= 0: 0.47
   link.feature_flags & tables.HAS_SHARED_BUFFER: 0.0
 nic_tx.is_tx_ring_full:
-  link.backlog_packets > 0: 0.012
-  link.ring_packets >= 0: 0.465
+  link.backlog_packets > 0: 0.011
+  link.ring_packets >= 0: 0.467
 nic_tx.record_flows_sharing_link_in_skb:
   range(CONCURRENT_FLOW_HASH_BUCKETS): 0.985
 nic_tx.select_link_id:
@@ -667,7 +675,7 @@ ports.find_ephemeral_port:
   _is_port_reusable(tables, tracked_flow_at(tables, old_id), now_ps): 0.206
   full[cursor] == pair: 0.0
   full[cursor] == ~pair: 0.0
-  old_id == NULL_ROW_INDEX: 0.787
+  old_id == NULL_ROW_INDEX: 0.782
   port >= first + ports: 0.0
   range(0, ports - parity, 2): 1.0
   range(1 if full[cursor] == pair else 0, 2): 1.0
@@ -704,7 +712,7 @@ prefetch.prefetch_event_rows:
   step == PrefetchStep.TRANSFER: 0.038
   step == PrefetchStep.WAKING_THREAD: 0.608
 prefetch.prefetch_if_due_soon:
-  run.prefetch_handler_address: 0.254
+  run.prefetch_handler_address: 0.249
   wait_ps >> run.wheel_bucket_width_ps_log2 < LOOKAHEAD_BUCKETS + BUCKETS_PER_STEP: 0.166
 prefetch.prefetch_message_rows:
   conn.reference_count == 0: 0.0
@@ -740,43 +748,43 @@ primitives.count_drop_at_resource:
   is_in_measured_period(run): 0.998
 primitives.flush_busy_time_to_time_series:
   range(run.resources.rows): 0.99
-  resource.busy_ps != resource.busy_ps_already_in_time_series: 0.722
+  resource.busy_ps != resource.busy_ps_already_in_time_series: 0.704
 primitives.flush_wait_histograms:
   range(run.pending_histogram_cell_count): 1.0
 primitives.free_attempt:
   attempt.connection_id != NULL_ROW_INDEX: 0.993
   slot.connection_id != NULL_ROW_INDEX: 1.0
-  slot.thread_id != NULL_ROW_INDEX: 0.1
+  slot.thread_id != NULL_ROW_INDEX: 0.099
   slot_id != NULL_ROW_INDEX: 0.005
 primitives.is_in_measured_period:
   run.duration_ps: 0.994
-  run.now_ps: 0.84
+  run.now_ps: 0.844
 primitives.record_busy_time:
-  end_ps <= start_ps: 0.161
+  end_ps <= start_ps: 0.158
   end_ps > run.timeline_slice_end_ps: 0.0
   start_ps < run.timeline_slice_start_ps: 0.006
 primitives.record_queueing_delay:
-  arrived_at_ps: 0.847
+  arrived_at_ps: 0.85
   run.duration_ps: 0.994
   run.pending_histogram_cell_count == MAX_PENDING_HISTOGRAM_CELLS: 0.0
-  wait_ps > 0: 0.122
+  wait_ps > 0: 0.119
 primitives.release_attempt:
   attempt.reference_count <= 0: 0.059
 primitives.release_connection:
   conn.reference_count == 0: 0.065
 primitives.release_operation_attempt_or_transfer:
-  op >= FIRST_REQUEST_ATTEMPT_OPCODE: 0.563
+  op >= FIRST_REQUEST_ATTEMPT_OPCODE: 0.564
   op >= FIRST_TCP_TRANSFER_OPCODE: 0.187
 primitives.release_transfer:
   transfer.reader_thread_id != NULL_ROW_INDEX: 0.0
   transfer.reference_count == 0: 0.487
 primitives.retain_operation_attempt_or_transfer:
-  op >= FIRST_REQUEST_ATTEMPT_OPCODE: 0.377
-  op >= FIRST_TCP_TRANSFER_OPCODE: 0.088
+  op >= FIRST_REQUEST_ATTEMPT_OPCODE: 0.373
+  op >= FIRST_TCP_TRANSFER_OPCODE: 0.086
 primitives.schedule_after:
   wait_ps <= 0: 0.931
 primitives.spread_busy_time_over_time_slices:
-  range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1): 0.718
+  range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1): 0.717
 probes.continue_probe:
   now_ps: 0.053
   probe.ack_arrival_ps <= min(now_ps, probe.deadline_ps): 0.001
@@ -785,52 +793,52 @@ probes.continue_probe:
 push_pull.is_push_pull_in_progress:
   connection.next_stage_at_ps == NEVER_PS: 0.99
 queue.advance_front_list:
-  bits == 0: 0.04
+  bits == 0: 0.042
 queue.insert_event:
-  try_insert_in_wheel(run, event_id, event, time_ps, tiebreak_order): 0.989
+  try_insert_in_wheel(run, event_id, event, time_ps, tiebreak_order): 0.988
 queue.is_wheel_due:
   end_ps < run.advance_until_ps: 0.999
-  run.event_heap_size == 0: 0.362
-  run.occupied_wheel_bucket_count > 0: 0.58
+  run.event_heap_size == 0: 0.401
+  run.occupied_wheel_bucket_count > 0: 0.587
 queue.move_heap_events_to_wheel:
   memory[heap_cell] < until_ps: 0.018
   run.event_heap_size > 0: 1.0
   run.events[event_id].location == EVENT_IN_HEAP: 0.0
 queue.peek_next_event:
-  event_id != NULL_ROW_INDEX: 0.991
-  event_id == NULL_ROW_INDEX: 0.581
-  is_wheel_due(run): 0.577
-  memory[heap_cell + 1] < event.tiebreak_order: 0.786
+  event_id != NULL_ROW_INDEX: 0.99
+  event_id == NULL_ROW_INDEX: 0.574
+  is_wheel_due(run): 0.585
+  memory[heap_cell + 1] < event.tiebreak_order: 0.789
   memory[heap_cell] < event.time_ps: 0.001
   memory[heap_cell] == event.time_ps: 0.002
-  next_id != NULL_ROW_INDEX: 0.67
-  run.event_heap_size == 0: 0.387
-  run.events[next_id].time_ps == run.events[event_id].time_ps: 0.004
-  run.front_event_id == NULL_ROW_INDEX: 0.022
+  next_id != NULL_ROW_INDEX: 0.672
+  run.event_heap_size == 0: 0.405
+  run.events[next_id].time_ps == run.events[event_id].time_ps: 0.005
+  run.front_event_id == NULL_ROW_INDEX: 0.023
 queue.pop_event:
-  event.location == EVENT_IN_SIMULTANEOUS_BATCH: 0.879
-  event.location == EVENT_IN_WHEEL: 0.917
-  event.next_id == NULL_ROW_INDEX: 0.33
+  event.location == EVENT_IN_SIMULTANEOUS_BATCH: 0.903
+  event.location == EVENT_IN_WHEEL: 0.895
+  event.next_id == NULL_ROW_INDEX: 0.329
   is_last_bucket: 0.898
 queue.resize_timing_wheel_buckets:
   abs(shift - run.wheel_bucket_width_ps_log2) < 2: 0.979
   chain >= 0: 0.986
   event_id != NULL_ROW_INDEX: 0.523
-  memory[word_cell] != 0: 0.112
+  memory[word_cell] != 0: 0.109
   range(TIMING_WHEEL_BUCKET_COUNT >> 6): 0.998
 queue.try_insert_in_wheel:
-  next_id == NULL_ROW_INDEX: 0.147
+  next_id == NULL_ROW_INDEX: 0.145
   np.uint64(bucket - (run.now_ps >> run.wheel_bucket_width_ps_log2)) >= np.uint64(TIMING_WHEEL_BUCKET_COUNT): 0.026
   range(MAX_EVENTS_SCANNED_PER_BUCKET_INSERT): 0.999
-  time_ps <= following.time_ps: 0.486
-  time_ps <= previous.time_ps: 0.814
-  time_ps <= run.simultaneous_events_time_ps: 0.024
+  time_ps <= following.time_ps: 0.485
+  time_ps <= previous.time_ps: 0.819
+  time_ps <= run.simultaneous_events_time_ps: 0.031
   time_ps == run.simultaneous_events_time_ps: 0.998
-  time_ps >= run.front_list_end_ps: 0.429
-  word & bit == 0: 0.667
+  time_ps >= run.front_list_end_ps: 0.437
+  word & bit == 0: 0.642
 random_streams.sample_distribution:
   kind == DistributionKind.CONSTANT: 0.017
-  kind == DistributionKind.EXPONENTIAL: 0.609
+  kind == DistributionKind.EXPONENTIAL: 0.613
   kind == DistributionKind.UNIFORM: 0.0
 reachability.can_deliver:
   links.fabric.switch_up: 1.0
@@ -840,7 +848,7 @@ reachability.can_deliver:
   links.powered[src]: 1.0
   links.rx_up[dst]: 1.0
   links.tx_up[src]: 1.0
-  src == dst: 0.009
+  src == dst: 0.008
 reachability.can_reach_daemon:
   links.live[dst]: 0.844
   links.live[src]: 1.0
@@ -855,18 +863,18 @@ reachability.get_delivery_probability:
   range(len(layers)): 0.5
 reachability.get_one_way_delay_ps:
   links.rack_ids[src] != links.rack_ids[dst]: 0.0
-  src == dst: 0.029
+  src == dst: 0.028
 request_stats.aggregate_requests:
   finish_ps - start_ps >= STALLED_REQUEST_AGE_PS: 0.01
   finish_ps < duration_ps: 0.994
-  outcome != 0: 0.049
+  outcome != 0: 0.048
   outcome != IN_FLIGHT_SENTINEL: 1.0
-  outcome == 0: 0.951
+  outcome == 0: 0.952
   outcome == IN_FLIGHT_SENTINEL: 0.0
-  outcome > 0: 0.049
+  outcome > 0: 0.048
   range(COMPONENT_COUNT): 0.985
-  range(requests.shape[0]): 0.997
-  requests[i, COLUMN_SKIPS_BREAKDOWN]: 0.522
+  range(requests.shape[0]): 0.998
+  requests[i, COLUMN_SKIPS_BREAKDOWN]: 0.51
   start_ps < 0: 0.0
   start_ps >= duration_ps: 0.0
 requests.add_attempt_to_timeout_queue:
@@ -885,14 +893,14 @@ requests.cancel_timeout:
   next_id != NULL_ROW_INDEX: 0.919
   previous_id != NULL_ROW_INDEX: 0.771
 requests.create_request:
-  client.url_route_count: 0.014
-  request.skips_latency_breakdown: 0.767
-  workload_id >= 0: 0.337
+  client.url_route_count: 0.015
+  request.skips_latency_breakdown: 0.759
+  workload_id >= 0: 0.341
 requests.end_attempt:
   attempt.has_deadline: 0.358
   attempt.is_finished: 0.0
-  attempt.slot_id != NULL_ROW_INDEX: 0.954
-  caller_thread_id != NULL_ROW_INDEX: 0.662
+  attempt.slot_id != NULL_ROW_INDEX: 0.951
+  caller_thread_id != NULL_ROW_INDEX: 0.658
   run.session_handler_address: 0.0
   run.threads[caller_thread_id].remaining_ps > 0: 0.0
 requests.finish_or_retry_request:
@@ -900,22 +908,22 @@ requests.finish_or_retry_request:
   outcome == RequestOutcome.COMPLETED: 0.971
   request.attempt_count > retries: 1.0
 requests.finish_request:
-  first_url_route_stats_row_id != NULL_ROW_INDEX: 0.042
+  first_url_route_stats_row_id != NULL_ROW_INDEX: 0.045
   request.is_awaited: 0.0
-  request.parent_attempt_id != NULL_ROW_INDEX: 0.662
+  request.parent_attempt_id != NULL_ROW_INDEX: 0.658
   request.user_index >= 0: 0.0
-  request.workload_id != NULL_ROW_INDEX: 0.996
+  request.workload_id != NULL_ROW_INDEX: 0.995
 requests.record_finished_request:
-  outcome == RequestOutcome.COMPLETED: 0.951
-  range(0 if request.skips_latency_breakdown else COMPONENT_COUNT): 0.968
-  request.skips_latency_breakdown: 0.531
+  outcome == RequestOutcome.COMPLETED: 0.952
+  range(0 if request.skips_latency_breakdown else COMPONENT_COUNT): 0.969
+  request.skips_latency_breakdown: 0.519
 requests.resume_caller_after_downstream_call:
   cancel_if_client_left(run, attempt_id): 0.0
   client.is_optional_call: 0.0
   client.is_parallel_call: 0.0
   has_failed: 0.022
   has_server_exited(run, attempt_id): 0.0
-  request.call_repetition_index + 1 < client.calls_per_request: 0.005
+  request.call_repetition_index + 1 < client.calls_per_request: 0.006
 requests.select_workload_client:
   has_exited(run.clients[client_id].process_epoch): 0.0
   workload.client_count == 0: 0.0
@@ -925,7 +933,7 @@ requests.start_attempt:
   client_id != NULL_ROW_INDEX: 1.0
 requests.start_downstream_call:
   attempt.skips_latency_breakdown: 0.881
-  request.skips_latency_breakdown: 0.88
+  request.skips_latency_breakdown: 0.876
   run.request_tracer_callback_address: 0.0
   waits_for_response: 0.999
 route_cache.are_route_tables_full:
@@ -948,9 +956,9 @@ route_cache.get_destination_hash:
   target == NULL_ROW_INDEX: 0.0
   target >= 0: 1.0
 route_cache.get_first_node:
-  client.ingress_node_count: 0.499
+  client.ingress_node_count: 0.503
 route_cache.get_ingress_node:
-  client.ingress_node_count: 0.595
+  client.ingress_node_count: 0.598
 route_cache.get_or_create_conntrack_namespace_id:
   kind == TASK_NAMESPACE: 0.256
   namespace_id == NULL_ROW_INDEX: 0.11
@@ -960,11 +968,11 @@ route_cache.insert_into_route_cache:
   entry.key_high == 0: 1.0
 route_cache.instantiate_connection_routes:
   are_route_tables_full(run): 0.0
-  existing_id == NULL_ROW_INDEX: 0.592
+  existing_id == NULL_ROW_INDEX: 0.594
   range(RouteIdsByPacketKind.WIDTH): 0.857
   template.are_ports_hidden_by_ipsec: 0.0
   template.nat_port_pool_id >= FIRST_PER_NODE_SNAT_POOL_CODE: 0.0
-  template_id == NULL_ROW_INDEX: 0.188
+  template_id == NULL_ROW_INDEX: 0.187
 route_cache.instantiate_route:
   range(RouteRow.WIDTH, RouteRow.WIDTH + hop_count): 0.893
 route_cache.instantiate_template_hop:
@@ -981,7 +989,7 @@ route_cache.resolve_template_node_placeholder:
   role == 1: 0.459
   role >= TEMPLATE_NODE_PLACEHOLDER_COUNT: 0.0
 route_cache.store_syn_conntrack_namespaces:
-  kind: 0.512
+  kind: 0.513
   range(MAX_NAMESPACES_PER_FLOW): 0.8
 route_choice.decide_conditional_call:
   client.is_async: 0.057
@@ -1000,12 +1008,12 @@ rr.schedule:
 run_queue.append_thread:
   queue.head == NULL_ROW_INDEX: 0.228
 run_queue.choose_core:
-  core.running_thread_id == NULL_ROW_INDEX: 0.692
+  core.running_thread_id == NULL_ROW_INDEX: 0.694
   core.softirq_until_ps <= now_ps: 0.998
-  length < best_length: 0.352
-  length == 0: 0.325
-  previous_index >= 0: 0.966
-  range(run.nodes[node_id].core_count): 0.93
+  length < best_length: 0.353
+  length == 0: 0.324
+  previous_index >= 0: 0.967
+  range(run.nodes[node_id].core_count): 0.929
   run.nodes[node_id].uses_rfs: 0.0
 run_queue.compute_core_load_score:
   core.running_thread_id == NULL_ROW_INDEX: 0.119
@@ -1026,9 +1034,9 @@ segmentation.is_rest_of_write_split_in_two_skbs:
   remaining_bytes: 1.0
   write_bytes > 0: 0.0
 server.acquire_worker:
-  worker_id != NULL_ROW_INDEX: 0.952
+  worker_id != NULL_ROW_INDEX: 0.95
 server.finish_app_non_cpu_wait:
-  get_url_route_handler(run, attempt_id).downstream_call_count: 0.543
+  get_url_route_handler(run, attempt_id).downstream_call_count: 0.541
   has_server_exited(run, attempt_id): 0.0
   run.servers[get_server_id(run, attempt_id)].holds_worker_during_calls: 1.0
 server.finish_datagram:
@@ -1037,10 +1045,10 @@ server.finish_datagram:
   socket.last_latency_ps >= 0: 0.999
 server.release_worker:
   op == Opcode.START_HEALTH_CHECK_REQUEST: 0.0
-  server.waiting_attempts.head != NULL_ROW_INDEX: 0.048
+  server.waiting_attempts.head != NULL_ROW_INDEX: 0.05
 server.send_response:
   attempt.downstream_calls_outcome == RequestOutcome.COMPLETED: 0.985
-  attempt.kind == AttemptKind.DATAGRAM: 0.044
+  attempt.kind == AttemptKind.DATAGRAM: 0.047
   run.connections[conn_id].is_closed: 0.0
   size_bytes > TCP.send_buffer_bytes: 0.0
 server.start_app_non_cpu_wait:
@@ -1049,23 +1057,23 @@ server.start_next_downstream_calls:
   attempt.downstream_calls_outcome != RequestOutcome.COMPLETED: 0.0
   cancel_if_client_left(run, attempt_id): 0.0
   first < count: 0.674
-  first >= count: 0.596
+  first >= count: 0.598
   is_blocking_call(run, attempt_id, first): 0.561
   run.clients[first_downstream_call_client_id + first].is_parallel_call: 0.0
-  work.has_conditional_calls: 0.014
+  work.has_conditional_calls: 0.015
   work.publish_queue_id != NULL_ROW_INDEX: 0.0
 server.start_request_processing:
-  accept_connection(run, conn): 0.11
-  attempt.kind == AttemptKind.DATAGRAM: 0.044
+  accept_connection(run, conn): 0.109
+  attempt.kind == AttemptKind.DATAGRAM: 0.047
   cancel_if_client_left(run, attempt_id): 0.0
   client.uses_tls: 0.0
   server.wakeup_cpu_ps: 0.0
 server.take_idle_worker:
   has_exited(server.process_epoch): 0.0
-  server.worker_count >= server.max_workers: 0.842
-  worker_id != NULL_ROW_INDEX: 0.943
+  server.worker_count >= server.max_workers: 0.848
+  worker_id != NULL_ROW_INDEX: 0.942
 service._adjust_connection_count:
-  active: 0.899
+  active: 0.896
 service.bind_connection:
   dest.u_threshold: 0.0
 service.set_connection_active:
@@ -1073,43 +1081,43 @@ service.set_connection_active:
 service.unbind_connection:
   dest.u_threshold == 0: 1.0
 skb.add_elapsed_time_to_skb_latency:
-  skb.accounting: 0.678
+  skb.accounting: 0.682
   until_ps > skb.latency_recorded_until_ps: 0.304
 skb.add_hop_processing_to_skb_latency:
   hop.has_contention_cost: 0.618
   range(hop.first_stage_id, hop.first_stage_id + hop.stage_count): 0.769
   time_ps > latency_recorded_until_ps: 0.971
 skb.add_skb_to_hop_traffic_counters:
-  is_in_measured_period(run): 0.84
+  is_in_measured_period(run): 0.843
 skb.compute_hop_contention_ps:
   mask != 0: 0.596
-  other_cores > 0: 0.02
+  other_cores > 0: 0.019
   stage_id == first: 0.0
 skb.compute_hop_processing_time_ps:
-  hop.stage_count == 1: 0.723
+  hop.stage_count == 1: 0.73
 skb.compute_stage_processing_time_ps:
   payload_bytes <= stage.skip_up_to_payload_bytes: 0.014
 skb.create_skb:
-  kind <= PacketKind.ACK: 0.779
-  kind <= PacketKind.SYN_RESET: 0.1
-  kind == PacketKind.DATA: 0.767
-  kind >= PacketKind.RESET: 0.266
-  kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP): 0.1
-  payload_bytes <= mss_bytes: 0.657
-  tracks_latency: 0.297
+  kind <= PacketKind.ACK: 0.737
+  kind <= PacketKind.SYN_RESET: 0.096
+  kind == PacketKind.DATA: 0.726
+  kind >= PacketKind.RESET: 0.211
+  kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP): 0.096
+  payload_bytes <= mss_bytes: 0.674
+  tracks_latency: 0.287
 skb.forward_skb:
   context != StageExecutionContext.DELAY: 0.502
-  context == StageExecutionContext.LINK: 0.693
+  context == StageExecutionContext.LINK: 0.703
   cost_ps == 0: 0.0
-  skb.accounting: 0.333
-  skb.kind == PacketKind.STREAM: 0.148
+  skb.accounting: 0.327
+  skb.kind == PacketKind.STREAM: 0.189
   skb.last_packet_arrival_ps < run.advance_until_ps: 1.0
-  skb.next_hop_index < route.hop_count: 0.861
-  skb.next_hop_index == 0: 0.246
+  skb.next_hop_index < route.hop_count: 0.859
+  skb.next_hop_index == 0: 0.249
 skb.free_skb:
-  skb.kind <= PacketKind.ACK: 0.779
-  skb.kind <= PacketKind.SYN_RESET: 0.1
-  skb.kind >= PacketKind.RESET: 0.266
+  skb.kind <= PacketKind.ACK: 0.737
+  skb.kind <= PacketKind.SYN_RESET: 0.096
+  skb.kind >= PacketKind.RESET: 0.211
 skb.send_stream_packet:
   next_packet_ps < stream.end_ps: 0.999
 skb.sum_stage_costs:
@@ -1122,7 +1130,7 @@ skb.sum_stage_costs:
   sums.stage_count != stage_count: 0.0
 steps._grow_window:
   flow.algorithm == ALGORITHM_CUBIC: 1.0
-  flow.cwnd < flow.ssthresh: 0.815
+  flow.cwnd < flow.ssthresh: 0.817
   packets == 0: 0.999
 steps._handle_port_reuse:
   balancer.conn_reuse_mode: 1.0
@@ -1131,21 +1139,21 @@ steps._handle_port_reuse:
   flow.dest_id == NULL_ROW_INDEX: 1.0
   old.dest_id != NULL_ROW_INDEX: 1.0
 steps._unbind_replaced_ipvs_entry:
-  flow.backend_id_of_replaced_ipvs_entry: 0.052
+  flow.backend_id_of_replaced_ipvs_entry: 0.054
 steps.begin_connection:
-  old_id != NULL_ROW_INDEX: 0.053
+  old_id != NULL_ROW_INDEX: 0.054
   port == 0: 0.0
 steps.choose_destination:
   balancer.timeout_ps: 0.0
   dest.flags & DEST_FLAG_AVAILABLE: 0.697
   dest_id < 0: 0.004
-  flow.active == RESULT_SYN_DELAYED: 0.05
+  flow.active == RESULT_SYN_DELAYED: 0.051
   flow.dest_id != NULL_ROW_INDEX: 0.042
 steps.compute_loss_probe_time:
   flow.loss_recovery_state != CA_STATE_OPEN: 0.676
   flow.srtt_ps == 0: 0.0
-  last_probe_ps > flow.newest_acked_sent_ps: 0.461
-  packets > 1: 0.156
+  last_probe_ps > flow.newest_acked_sent_ps: 0.462
+  packets > 1: 0.154
 steps.compute_skb_packets:
   flow.algorithm == ALGORITHM_BBR: 0.0
   flow.srtt_ps == 0: 0.0
@@ -1156,16 +1164,16 @@ steps.create_conntrack_entries_for_syn:
   flow.dest_id != NULL_ROW_INDEX: 1.0
   flow.state == STATE_SYN_CONNTRACK_ONLY: 0.0
   flow.state in (STATE_SYN_RECV, STATE_SYN_SENT): 0.031
-  ids[i] == 0: 0.503
+  ids[i] == 0: 0.501
   namespace.count >= namespace.max_entries: 0.0
   nat_port_pool_id: 1.0
   nat_port_pool_id == NAT_PORT_POOL_PER_BACKEND: 1.0
   port == 0: 0.0
   range(MAX_NAMESPACES_PER_FLOW): 0.8
 steps.end_connection:
-  flow.state == STATE_NEW: 0.381
+  flow.state == STATE_NEW: 0.382
   flow.state in (STATE_ESTABLISHED, STATE_ESTABLISHED_NO_TIMEOUT): 0.959
-  flow.state in (STATE_UNTRACKED, STATE_NEW): 0.911
+  flow.state in (STATE_UNTRACKED, STATE_NEW): 0.909
 steps.expire_entries:
   tables.next_timeout_or_scan_ps <= now_ps: 0.0
 steps.init_congestion_state:
@@ -1177,8 +1185,8 @@ steps.on_ack:
   flow.loss_recovery_state != CA_STATE_OPEN: 0.001
   flow.loss_recovery_state == CA_STATE_RECOVERY: 0.001
   flow.min_rtt_ps == 0: 0.0
-  rtt_ps < flow.min_rtt_ps: 0.004
-  rtt_ps >= 0: 0.016
+  rtt_ps < flow.min_rtt_ps: 0.005
+  rtt_ps >= 0: 0.015
   sent_ps <= flow.recovery_point_ps: 0.0
   slow_start: 0.996
   srtt > 0: 1.0
@@ -1186,12 +1194,13 @@ steps.on_idle_restart:
   flow.algorithm == ALGORITHM_BBR: 0.0
   flow.algorithm == ALGORITHM_CUBIC: 1.0
   flow.loss_recovery_state != CA_STATE_OPEN: 0.0
-  idle_ps > rto_ps: 0.192
-  window > initial_cwnd: 0.039
+  idle_ps > rto_ps: 0.193
+  window > initial_cwnd: 0.038
 steps.on_loss:
   flow.algorithm == ALGORITHM_BBR: 0.0
   flow.loss_recovery_state != CA_STATE_OPEN: 0.999
   is_retransmission: 0.769
+  sent_ps > flow.recovery_point_ps: 0.008
 steps.on_send:
   flow.algorithm == ALGORITHM_BBR: 0.0
 steps.on_timeout:
@@ -1203,11 +1212,13 @@ steps.send_request_on_connection:
   flow.state == STATE_ESTABLISHED: 0.999
   flow.state == STATE_UNTRACKED: 0.001
   tables.has_destination_changes: 0.196
+suspicion.send_packet:
+  range(size if delay_ps < NEVER_PS else 0): 0.321
 tcp_connection.accept_connection:
-  conn.is_accepted: 0.89
+  conn.is_accepted: 0.891
 tcp_connection.close_connection:
   conn.flow_id >= 0: 1.0
-  conn.is_closed: 0.481
+  conn.is_closed: 0.482
   conn.server_socket_state in (ServerSocketState.CLOSING, ServerSocketState.RESET): 0.009
   counter_id != NULL_ROW_INDEX: 0.0
   transfer_id != NULL_ROW_INDEX: 0.0
@@ -1217,7 +1228,7 @@ tcp_connection.close_gracefully:
   conn.server_socket_state <= ServerSocketState.CLOSING: 1.0
   run.simulates_fin_packets: 1.0
 tcp_connection.leave_accept_queue:
-  conn.is_in_accept_queue: 0.577
+  conn.is_in_accept_queue: 0.576
 tcp_connection.remove_connection_from_server_counts:
   conn.server_request_phase == ServerRequestPhase.IDLE: 0.999
   run.task_limits.rows > 0: 0.0
@@ -1225,7 +1236,7 @@ tcp_connection.send_fin:
   side == SERVER_FIN: 0.5
 tcp_handshake.choose_backend_and_reroute_syn:
   run.clients[run.connections[conn_id].client_id].is_backend_chosen_by_sender: 0.0
-  verdict >= 0: 0.906
+  verdict >= 0: 0.904
 tcp_handshake.handle_syn:
   conn.is_closed: 0.0
   is_at_connection_limit(run, server): 0.0
@@ -1249,35 +1260,35 @@ tcp_handshake.is_port_closed:
   run.clients[conn.client_id].disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0: 0.0
 tcp_handshake.pass_syn_through_ipvs_and_conntrack:
   run.connections[conn_id].is_closed: 0.001
-  verdict != RESULT_ACCEPTED: 0.053
+  verdict != RESULT_ACCEPTED: 0.054
 tcp_handshake.schedule_syn_retry:
   client.connect_timeout_ps >= 0: 0.0
   conn.is_closed: 0.011
   gives_up: 0.0
 tcp_handshake.select_backend:
-  backend_index < 0: 0.052
+  backend_index < 0: 0.054
   client.ipvs_mode: 1.0
   connection_routes_id == NULL_ROW_INDEX: 0.0
   flow.dest_id != previous_dest_id: 0.969
-  is_in_measured_period(run): 0.698
+  is_in_measured_period(run): 0.697
   run.connection_routes_table[connection_routes_id].esp_flow_hash: 0.0
 tcp_handshake.send_syn:
-  get_client_thread_id(run, attempt_id) >= 0: 0.455
+  get_client_thread_id(run, attempt_id) >= 0: 0.451
   range(route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count): 0.923
   retry_count == 0: 0.957
 tcp_handshake.start_syn_send_cpu_work:
-  client.is_backend_chosen_by_sender: 0.457
+  client.is_backend_chosen_by_sender: 0.453
   conn.is_closed: 0.0
   range(route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count): 0.923
   retry_count: 0.043
-  retry_count > 0: 0.133
+  retry_count > 0: 0.134
   run.floating_vip_node_id != NO_FLOATING_VIP: 0.0
-  thread_id == NULL_ROW_INDEX: 0.545
+  thread_id == NULL_ROW_INDEX: 0.549
   verdict < 0: 0.0
   verdict == RESULT_NO_DESTINATION: 0.008
   verdict == VERDICT_ROUTES_NOT_CACHED: 0.001
 tcp_loss.arm_retransmit_timer:
-  time_ps >= transfer.timer_at_ps: 0.091
+  time_ps >= transfer.timer_at_ps: 0.09
   transfer.consecutive_rto_count > 0: 0.644
   transfer.is_server_to_client: 0.002
 tcp_loss.handle_ack:
@@ -1304,14 +1315,14 @@ tcp_loss.reset_if_backend_removed:
 tcp_send.acknowledge_segment:
   is_complete: 0.994
   transfer.arrived_bytes >= transfer.size_bytes: 0.994
-  transfer.is_server_to_client: 0.021
+  transfer.is_server_to_client: 0.023
   transfer.lost_unretransmitted_bytes > 0: 0.0
-  transfer.sent_bytes < transfer.size_bytes: 0.016
+  transfer.sent_bytes < transfer.size_bytes: 0.015
 tcp_send.clamp_bytes_to_send_window:
   size_bytes > free_bytes: 0.019
-  transfer.in_flight_bytes: 0.983
+  transfer.in_flight_bytes: 0.981
 tcp_send.compute_max_skb_bytes:
-  transfer.size_bytes <= tso_bytes: 0.966
+  transfer.size_bytes <= tso_bytes: 0.967
 tcp_send.compute_skb_thread_cpu_time_ps:
   continues_syscall: 0.0
   range(first_stage_id, first_stage_id + stage_count): 0.5
@@ -1323,8 +1334,8 @@ tcp_send.get_sender_congestion_state:
   transfer.is_server_to_client: 0.485
 tcp_send.get_socket_window_bytes:
   conn.server_id < 0: 0.0
-  receiver_id < 0: 0.147
-  sender_id < 0: 0.181
+  receiver_id < 0: 0.148
+  sender_id < 0: 0.182
   transfer.is_server_to_client: 0.483
 tcp_send.retransmit:
   size_bytes < entry.first: 0.004
@@ -1371,17 +1382,17 @@ thread_limit.release:
   server.waiting_threads.head != NULL_ROW_INDEX: 0.166
 ties.collect_simultaneous_events:
   count < MAX_SIMULTANEOUS_EVENTS: 1.0
-  event.time_ps != time_ps: 0.008
-  event_id != NULL_ROW_INDEX: 0.96
+  event.time_ps != time_ps: 0.006
+  event_id != NULL_ROW_INDEX: 0.962
 ties.pad_tiebreak_keys_for_simd:
   range(first_cell + length, first_cell + length + SIMD_WIDTH): 0.889
 ties.peek_tied_event:
-  run.next_simultaneous_event_index == run.tied_event_count: 0.927
+  run.next_simultaneous_event_index == run.tied_event_count: 0.904
 ties.pop_tied_event:
-  run.next_simultaneous_event_index == run.tied_event_count: 0.034
+  run.next_simultaneous_event_index == run.tied_event_count: 0.03
 ties.rank_sort_tied_events:
   memory[buffer_cell + SORTED_EVENT_IDS_OFFSET + rank] != NULL_ROW_INDEX: 0.0
-  range(count): 0.953
+  range(count): 0.957
 ties.try_insert_tied_event:
   head == 0: 0.016
   range(count): 0.867
@@ -1395,16 +1406,16 @@ timers.expire_flows:
   range(TIMED_STATE_COUNT): 0.889
   tracked_flow_at(tables, flows.head).due_ps <= now_ps: 0.394
 timers.free_nat_tuple:
-  flow.nat_source_port: 0.766
+  flow.nat_source_port: 0.77
 timers.move_flow_to_inactive_state:
   flow.active == 1: 1.0
   flow.dest_id != NULL_ROW_INDEX: 1.0
 timers.remove_all_flow_entries:
-  flow.closed_by != NOT_CLOSED: 0.866
+  flow.closed_by != NOT_CLOSED: 0.868
   flow.port: 1.0
-  flow.state in UNASSURED_STATES: 0.134
+  flow.state in UNASSURED_STATES: 0.132
 timers.remove_ipvs_entry:
-  flow.dest_id != NULL_ROW_INDEX: 0.766
+  flow.dest_id != NULL_ROW_INDEX: 0.77
   flow.template_id != NULL_ROW_INDEX: 0.0
 timers.set_flow_state_and_start_timeout:
   state == STATE_TIME_WAIT: 0.036
@@ -1449,15 +1460,15 @@ udp.start_datagram_send:
 udp.start_send_syscall:
   thread_id == NULL_ROW_INDEX: 0.191
 views.can_pick_member:
-  member == node: 0.375
-  member_set == PICK_FROM_NETWORKDB_PEERS: 0.474
-  range(picked_count): 0.618
-  state.randomly_picked_members[index] == member: 0.285
+  member == node: 0.373
+  member_set == PICK_FROM_NETWORKDB_PEERS: 0.476
+  range(picked_count): 0.617
+  state.randomly_picked_members[index] == member: 0.284
 views.has_consistent_membership:
   range(len(nodes)): 0.938
 views.pick_random_member:
-  can_pick_member(state, node, member, member_set, picked_count, now_ps): 0.338
+  can_pick_member(state, node, member, member_set, picked_count, now_ps): 0.34
   range(MAX_RANDOM_PICKS_BEFORE_SCAN): 0.952
 views.pick_random_members:
-  range(max_count): 0.809
-  state.randomly_picked_members[count] == NO_NODE: 0.113
+  range(max_count): 0.808
+  state.randomly_picked_members[count] == NO_NODE: 0.112

@@ -1,6 +1,6 @@
 """Handles skbs that arrive or are dropped, and continues a request once a message is complete."""
 
-from netsim.core.jit.compiled import call_at
+from netsim.core.jit.compiled import call_at, prefetch
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.steps import send_request_on_connection
@@ -144,6 +144,7 @@ def send_request(run: RunState, attempt_id: int) -> None:
         run.transfers[transfer_id].writer_thread_id = thread_id
         return
     conn_id = run.attempts[attempt_id].connection_id
+    prefetch(run.connections[conn_id].client_congestion_state, 2)  # Needed after the write.
     route_id = get_connection_routes(run, conn_id).request_route_id
     cost_ps = compute_and_record_message_cpu_ps(
         run,

@@ -142,6 +142,21 @@ def spend_burst_credit(link: LinkTransmitQueue, start_ps: int, wire_bytes: int) 
     return wait_ps
 
 
+def compute_transmit_ps(link: LinkTransmitQueue, wire_bytes: int) -> int:
+    """Return how long a link takes to send `wire_bytes` at its bit rate, and at least 1 ps.
+
+    The whole picoseconds per byte are kept in the link. Only the rest needs a division, and its
+    operands are small enough for a fast one.
+    """
+    if link.rate_bps <= 0:
+        return 1
+    if link.byte_transmit_ps == 0:
+        link.byte_transmit_ps = BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps
+    rest = BYTE_TRANSMIT_TIME_AT_1_BPS_PS - link.byte_transmit_ps * link.rate_bps
+    rest_ps = wire_bytes * rest // link.rate_bps if rest else 0
+    return max(1, wire_bytes * link.byte_transmit_ps + rest_ps)
+
+
 def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
     """Return the number of IP fragments that each packet of an skb has at this hop."""
     return hop.fragment_count if skb.payload_bytes > hop.max_payload_bytes else 1
@@ -303,12 +318,7 @@ def enqueue_at_link(
     if is_overflow or is_ring_overflow:
         count_drop_at_resource(run, resource_counters_id)
         return DropCause.RESOURCE, 0, 0
-    transmit_ps, credit_wait_ps = max(1, wire_bytes * link.byte_transmit_ps), 0
-    if link.byte_transmit_ps == 0 and link.rate_bps > 0:
-        transmit_ps = max(1, wire_bytes * BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps)
-        # Common rates need a whole number of picoseconds for each byte, which saves the division.
-        if BYTE_TRANSMIT_TIME_AT_1_BPS_PS % link.rate_bps == 0:
-            link.byte_transmit_ps = BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps
+    transmit_ps, credit_wait_ps = compute_transmit_ps(link, wire_bytes), 0
     if features:
         transmit_ps = max(transmit_ps, packets * fragments * link.min_packet_interval_ps)
     start_ps, flow_queue_cell, sparse_start_ps = max(now_ps, link.busy_until_ps), 0, 0

@@ -1,6 +1,6 @@
 """Serves a request in a task: get a worker, use CPU time, wait, call other services, respond."""
 
-from netsim.core.jit.compiled import call_at
+from netsim.core.jit.compiled import call_at, prefetch
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -404,6 +404,7 @@ def send_response(run: RunState, attempt_id: int) -> None:
         transfer.reference_count += 1  # Held by the connection, even while no skb is in flight.
         run.connections[conn_id].blocked_response_transfer_id = transfer_id
         return
+    prefetch(run.connections[conn_id].server_congestion_state, 2)  # Needed after the write.
     route_id = get_connection_routes(run, conn_id).response_route_id
     cost_ps = compute_and_record_message_cpu_ps(
         run,

@@ -48,7 +48,7 @@ class LinkTransmitQueue(Row):
     backlog_packets: int
     newest_skb_packet_count: int  # 0 once the newest skb has left.
     newest_skb_bytes: int
-    byte_transmit_ps: int  # The time to send one byte, or 0 if it is unknown or not an integer.
+    byte_transmit_ps: int  # The time to send one byte, rounded down. 0: not computed yet.
     older_queued_skbs: LinkedQueueHeadAndTail  # Entries: departure time, bytes, packets.
     rate_bps: int  # 0: unlimited.
     fault_delay_ps: int

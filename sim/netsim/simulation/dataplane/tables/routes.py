@@ -72,7 +72,7 @@ class StageSumCacheEntry(Row):
     packet_count: int
     processing_time_ps: int
     cold_start_ps: int
-    contended_stage_mask: int  # Bit i is set if contention can slow down the i-th stage.
+    contended_stage_mask: int  # Bit i: contention affects stage i. A hop has about 20 at most.
 
 
 class RouteIdsByPacketKind(Row, line=False):
