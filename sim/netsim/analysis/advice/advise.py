@@ -18,6 +18,7 @@ from netsim.analysis.advice.capacity import (
     find_capacity,
     list_capacity_caveats,
 )
+from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.fault_impact import (
     FaultRemedyExperiment,
     find_harmful_faults_and_operations,
@@ -57,6 +58,7 @@ from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
+from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.metrics.health_checks import (
     explain_health_check_timeouts,
@@ -73,6 +75,7 @@ from netsim.results.schema.summary import (
     Recommendation,
     Summary,
 )
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.threads import ThreadPool
 
@@ -194,6 +197,8 @@ class _SummaryBuilder:
     level: AdviceLevel
     runner: TrialRunner
     on_capacity: Callable[[Summary], None]
+    #: The first run of the scenario after each change, by the change's overrides.
+    _first_runs: dict[str, RunRecord] = field(default_factory=dict)
 
     @property
     def effort(self) -> _AdviceLimits:
@@ -264,6 +269,26 @@ class _SummaryBuilder:
     def _simulate_variant(self, scenario: Scenario, run_index: int) -> RunRecord | None:
         """Simulate one run of a variant exactly as `netsim run` would."""
         return self.runner.simulate(scenario, self.run.engine, run_index)
+
+    def _can_repeat_runs(self, scenario: Scenario) -> bool:
+        """Return whether all original runs are repeated with each change recommended for it."""
+        is_stable = self._is_original_scenario_with_stable_tasks(scenario)
+        return is_stable and is_cheap_to_repeat(self.run.records)
+
+    def _simulate_first_run(self, scenario: Scenario, change: ScenarioChange) -> Trial | None:
+        """Simulate the first run with a change, if a search and a recommendation can share it."""
+        if not self._can_repeat_runs(scenario) or has_load_ramp(scenario):
+            return None
+        variant = change.apply_to(scenario)
+        try:
+            model, record = build_model(variant), self._simulate_variant(variant, 0)
+        except ScenarioError:
+            return None
+        if record is None or list_unhealthy_services([record]):
+            return None
+        self._first_runs[repr(change.cli_overrides)] = record
+        objectives = select_load_sensitive_objectives(scenario)
+        return Trial(objectives.apply_to(to_steady_state(variant)), model, [record])
 
     def _is_original_scenario_with_stable_tasks(self, scenario: Scenario) -> bool:
         """Return whether `scenario` is the unmodified scenario and its tasks never change."""
@@ -350,7 +375,10 @@ class _SummaryBuilder:
         if search.max_load_factor.value and scenario is self.run.scenario:
             self.on_capacity(self._summarize_steady_state(findings))
         if findings.load_status != "ok" or self.level == "full":
-            experiment = CapacityExperiment(steady, search, objectives, user_tester, len(records))
+            first_run = partial(self._simulate_first_run, scenario)
+            experiment = CapacityExperiment(
+                steady, search, objectives, user_tester, len(records), first_run
+            )
             if current_cause and current_cause.bottleneck.is_on_load_generator:
                 # More client connections are no fix while the bottleneck is in the swarm.
                 is_swarm_limited = bottleneck and not bottleneck.bottleneck.is_on_load_generator
@@ -452,11 +480,11 @@ class _SummaryBuilder:
         run, change = self.run, simulated.change
         variant = change.apply_to(run.scenario)
         before = after = Performance()
-        if self._is_original_scenario_with_stable_tasks(run.scenario) and is_cheap_to_repeat(
-            run.records
-        ):
+        if self._can_repeat_runs(run.scenario):
+            first = self._first_runs.get(repr(change.cli_overrides))
             records = self.runner.pool.map(
-                partial(self._simulate_variant, variant), range(len(run.records))
+                lambda k: first if first and not k else self._simulate_variant(variant, k),
+                range(len(run.records)),
             )
             if all(records):
                 before = measure_p99_latency_and_error_rate(run.scenario, run.records, workload)

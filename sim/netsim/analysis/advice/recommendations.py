@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -12,6 +12,7 @@ from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester, fi
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.root_cause import RootCause, find_bottleneck
+from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import message
 from netsim.scenario.schema.root import Scenario
 
@@ -50,6 +51,8 @@ class CapacityExperiment:
         user_facing_load_tester: Simulates a load and checks the thresholds that users notice, which
             excludes those on utilization.
         original_run_count: The number of runs that the user's own simulation of the scenario had.
+        measure_current_load: Simulates the current load after a change, or returns None to leave
+            that to the search.
     """
 
     scenario: Scenario
@@ -57,6 +60,7 @@ class CapacityExperiment:
     objectives: ServiceLevelObjectives
     user_facing_load_tester: LoadTester
     original_run_count: int
+    measure_current_load: Callable[[ScenarioChange], Trial | None]
 
     def find_changes_that_raise_capacity(
         self, changes: Sequence[ScenarioChange], max_count: int
@@ -107,7 +111,8 @@ class CapacityExperiment:
             self.objectives,
             change.apply_to(self.scenario),
             self.original_run_count,
-            guide=guide,
+            self.measure_current_load(change),
+            guide,
         )
 
     def _add_changes_until_load_is_sustained(
