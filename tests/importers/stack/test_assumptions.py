@@ -14,6 +14,7 @@ from netsim.cli.main import main
 from netsim.core.messages import message
 from netsim.network.build import build_model
 from netsim.network.limits.open_files import check_open_files
+from netsim.results.schema.summary import Summary
 from netsim.scenario.schema.root import Scenario
 from tests.helpers import REPO_ROOT
 
@@ -255,3 +256,20 @@ def test_measured_capacity_lies_in_the_stated_range(
     assert stated is not None
     assert stated.low <= low_rps
     assert high_rps <= stated.high
+
+
+@pytest.mark.slow
+def test_range_of_each_input_agrees_with_a_search_at_its_ends() -> None:
+    """In this stack, the utilization law holds for the worst values but not for the best ones."""
+    file = DATA / "stack" / "files" / "001.yml"
+
+    def summarize(overrides: dict[str, str]) -> Summary:
+        scenario = netsim.load(file, overrides)
+        return netsim.run(scenario, advice="quick", failure_matrix=False).summary
+
+    inputs = [each for each in summarize({}).assumptions if each.at_low_per_s]
+
+    assert len(inputs) == 2
+    for each in inputs:
+        found = [summarize({each.path: end}).capacity.rps.value for end in (each.low, each.high)]
+        assert [each.at_low_per_s, each.at_high_per_s] == pytest.approx(found, rel=0.15)

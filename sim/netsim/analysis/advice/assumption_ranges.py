@@ -1,8 +1,9 @@
 """Measures how much the maximum load depends on the inputs that a stack file does not give.
 
 The utilization law (utilization = rate x time per request / servers) predicts the maximum load at
-each end of an input's range from a trial that already exists. For the inputs that matter most, one
-trial below the predicted load then confirms or corrects it.
+each end of an input's range from a trial that already exists. One trial with the inputs that
+matter most at their worst values, and one at their best, then confirm or correct it. Only if they
+contradict the law does each of those inputs get trials of its own.
 """
 
 from __future__ import annotations
@@ -34,6 +35,9 @@ MAX_INFLUENTIAL_ASSUMPTIONS = 3
 # A prediction is tested at this fraction of its load. If that fails, the load is halved.
 TESTED_FRACTION_OF_PREDICTED_LOAD = 0.7
 MAX_TRIALS_PER_CAPACITY_ESTIMATE = 3
+# A trial confirms a prediction if they differ by at most this fraction. The ends of a range
+# typically differ by a factor of ten or more.
+MAX_CONFIRMED_PREDICTION_ERROR = 0.2
 # The law is applied to the trial nearest to this fraction of the maximum load. At a higher load,
 # waiting inflates the utilization of workers. At a lower one, idle overhead inflates that of CPUs.
 EXTRAPOLATION_BASE_LOAD_FRACTION = 0.5
@@ -101,9 +105,8 @@ def estimate_capacity_range(
     def screen(assumption: Assumption) -> float:
         """Return the approximate maximum load at an input's worst value."""
         variant = vary([assumption], 0)
-        if variant is scenario or {"cpu", "cores"} & {*assumption.path}:
+        if variant is scenario or _is_covered_by_utilization_law(assumption):
             return predict(variant)
-        # The law does not cover this input.
         return _simulate_to_refine_max_load(tester, variant, capacity)
 
     worst = dict(zip(variable, tester.runner.pool.map(screen, variable), strict=True))
@@ -112,21 +115,34 @@ def estimate_capacity_range(
         (each for each in variable if ratios[each] < CAPACITY_FRACTION_TO_FLAG_ASSUMPTION),
         key=ratios.__getitem__,
     )[:MAX_INFLUENTIAL_ASSUMPTIONS]
-    groups = [[each] for each in influential]
-    if len(influential) != 1:  # Even inputs that matter little leave some uncertainty.
-        groups.append(influential or variable)
-    # The last variant has the highest load and takes longest, so it starts first.
-    ends = tester.runner.pool.map(
-        lambda variant: _simulate_to_refine_max_load(tester, variant, predict(variant)) * load_rps,
-        [vary(group, end) for group in groups for end in (0, 1)][::-1],
-    )[::-1]
+
+    def estimate_end(end: int) -> list[float]:
+        """Return the maximum loads with all influential inputs at one `end`, and with each."""
+        variant = vary(influential or variable, end)  # Minor inputs leave some uncertainty too.
+        together = _simulate_to_refine_max_load(tester, variant, predict(variant))
+        is_confirmed = abs(together / predict(variant) - 1) <= MAX_CONFIRMED_PREDICTION_ERROR
+
+        def estimate_alone(assumption: Assumption) -> float:
+            alone = vary([assumption], end)
+            if is_confirmed and _is_covered_by_utilization_law(assumption):
+                return (min if end else max)(predict(alone), together)
+            return _simulate_to_refine_max_load(tester, alone, predict(alone))
+
+        each = (
+            tester.runner.pool.map(estimate_alone, influential) if influential[1:] else [together]
+        )
+        return [load_rps * factor for factor in (together, *each)]
+
+    # The best case has the highest load and takes longest, so it starts first.
+    highs, lows = tester.runner.pool.map(estimate_end, (1, 0))
     rps, effects = capacity * load_rps, {}
-    for each, at_worst, at_best in zip(influential, ends[::2], ends[1::2], strict=False):
+    for each, at_worst, at_best in zip(influential, lows[1:], highs[1:], strict=False):
         effect = min(rps, at_worst), max(rps, at_best)
         is_rising = _get_worst_and_best_values(each)[0] == each.low
         effects[each] = effect if is_rising else (effect[1], effect[0])
     ranked = sorted(effects.items(), key=lambda item: min(item[1]) / max(item[1]))
-    return CapacityRange(low=min([rps, *ends]), high=max([rps, *ends])), dict(ranked)
+    ends = rps, *lows, *highs
+    return CapacityRange(low=min(ends), high=max(ends)), dict(ranked)
 
 
 def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) -> list[AssumedInput]:
@@ -149,6 +165,10 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
         )
         for each in dict.fromkeys((*effects, *scenario.assumptions))
     ]
+
+
+def _is_covered_by_utilization_law(assumption: Assumption) -> bool:
+    return bool({"cpu", "cores"} & {*assumption.path})
 
 
 def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:

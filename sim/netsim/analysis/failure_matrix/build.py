@@ -51,7 +51,7 @@ MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 5e6, 2
 #: A typical case simulates this long: detecting a dead node alone takes 15 to 20 s.
 TYPICAL_FAILURE_CASE_DURATION_S = 35
 #: A node failure takes about as long as a rolling update that replaces this many tasks in turn.
-NODE_FAILURE_DURATION_IN_UPDATE_STEPS = 2.5
+NODE_FAILURE_DURATION_IN_UPDATE_STEPS = 1.5
 #: The riskiest node failure and update are simulated whatever the budget, unless they need more
 #: work than this, which takes about two minutes.
 REQUIRED_FAILURE_CASE_COUNT, MAX_SIM_EVENTS_PER_REQUIRED_CASE = 2, 200e6
