@@ -7,12 +7,15 @@ from itertools import product
 import pytest
 
 from netsim.analysis.loading import load, loads
+from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.network.linux.conntrack.layout import MAX_NAMESPACES_PER_FLOW, namespace_at
+from netsim.network.stage import PacketStage, StageExecutionContext
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS
+from netsim.simulation.dataplane.setup.route import MAX_CONSECUTIVE_STAGES, RouteHop
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import RouteIdsByPacketKind
 from tests.helpers import REPO_ROOT
@@ -172,3 +175,13 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
                     namespaces.setdefault((node, kind, owner), set()).add(namespace_id)
     assert all(len(ids) == 1 for ids in namespaces.values())
     assert len(set.union(set(), *namespaces.values())) == len(namespaces)
+
+
+def test_hop_with_too_many_stages_is_refused() -> None:
+    stage = PacketStage("bridge", "node-1", StageExecutionContext.SOFTIRQ, None, fixed_ps=1)
+    hop = RouteHop(stage, 0, 1448)
+    for _ in range(MAX_CONSECUTIVE_STAGES):
+        hop.try_merge_stage(stage, 0)
+
+    with pytest.raises(EngineError):
+        _ = hop.packed_stages

@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import (
-    always_inline,
-    call_at,
-    entry_point,
-    releases_gil,
-)
+from netsim.core.jit.compiled import always_inline, call_at, entry_point, releases_gil
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,

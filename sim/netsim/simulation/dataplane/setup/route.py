@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from typing import NamedTuple
 
+from netsim.core.errors import EngineError
 from netsim.network.node import OUTSIDE_ENDPOINT
 from netsim.network.stage import (
     DeviceCounterKey,
@@ -19,6 +20,8 @@ from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONEN
 from netsim.simulation.dataplane.tables import StageRow
 
 FS_PER_PS = 1000
+#: Compiled code keeps one bit for each of the consecutive stages that run on one core.
+MAX_CONSECUTIVE_STAGES = 62
 BYTE_TRANSMIT_TIME_AT_1_BPS_PS = 8 * 10**12  # The transmission time of one byte at 1 bit/s.
 UNLIMITED_BYTES = 1 << 62
 #: The overhead of each further fragment: an IPv4 header (RFC 791) and Ethernet framing.
@@ -56,6 +59,11 @@ class PackedStages(NamedTuple):
 
 
 def _pack_stages(stages: Sequence[PacketStage]) -> PackedStages:
+    if len(stages) > MAX_CONSECUTIVE_STAGES:
+        raise EngineError(
+            f"a packet passes {len(stages)} processing stages on one core, but at most "
+            f"{MAX_CONSECUTIVE_STAGES} are supported: combine stages of your network devices"
+        )
     rows = (
         (
             COLUMN_BY_LATENCY_COMPONENT[s.stage],
