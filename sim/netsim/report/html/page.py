@@ -34,21 +34,18 @@ def render_page(template: str, charts: Mapping[str, Figure], **context: object) 
     Returns:
         The HTML document.
     """
-    from plotly.offline import get_plotlyjs
-
     return load_template(template).render(
         context,
         charts={name: figure for name, figure in charts.items() if figure.data},
         version=get_versions()["netsim"],
-        plotly_js=Markup(get_plotlyjs().replace("</script", "<\\/script")),
+        plotly_js=_load_plotly_script(),
     )
 
 
 def preload_page(template: str) -> None:
     """Do the slow imports and loading that the first `render_page` of a template would do."""
-    import plotly.offline  # noqa: F401
-
     create_figure().to_json()
+    _load_plotly_script()
     load_template(template)
 
 
@@ -61,6 +58,13 @@ def encode_csv_uri(rows: Iterable[Sequence[object]], columns: Sequence[str]) -> 
     """Return a table as a `data:` URI, so that a page can offer it as a CSV download."""
     text = format_csv(columns, rows, _CSV_SIGNIFICANT_DIGITS)
     return f"data:text/csv;base64,{base64.b64encode(text.encode()).decode()}"
+
+
+@cache
+def _load_plotly_script() -> Markup:
+    from plotly.offline import get_plotlyjs
+
+    return Markup(get_plotlyjs().replace("</script", "<\\/script"))
 
 
 @cache
