@@ -35,3 +35,13 @@ def test_rendering_works_after_the_cache_was_deleted(tmp_path: Path) -> None:
     shutil.rmtree(tmp_path / "netsim")
 
     assert environment.get_template("sum").render(x=1) == "2"
+
+
+def test_truncated_cache_file_is_replaced(tmp_path: Path) -> None:
+    create_environment("{{ x + 1 }}").get_template("sum")
+    (file,) = tmp_path.rglob("*.cache")
+    content = file.read_bytes()
+    file.write_bytes(content[:30])
+
+    assert create_environment("{{ x + 1 }}").get_template("sum").render(x=1) == "2"
+    assert file.stat().st_size == len(content)

@@ -13,7 +13,14 @@ from netsim.core.cache_dir import get_or_create_cache_dir
 
 
 class TemplateCache(jinja2.FileSystemBytecodeCache):
-    """A bytecode cache that lets rendering go on if the disk is full or the cache was deleted."""
+    """A bytecode cache that lets rendering go on if the cache is full, deleted or corrupt."""
+
+    def load_bytecode(self, bucket: Bucket) -> None:
+        """Load a compiled template if there is a readable one."""
+        try:
+            super().load_bytecode(bucket)
+        except Exception:  # Unpickling damaged data can raise almost any error.
+            bucket.reset()
 
     def dump_bytecode(self, bucket: Bucket) -> None:
         """Store a compiled template if that is possible."""
