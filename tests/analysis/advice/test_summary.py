@@ -109,6 +109,27 @@ def result() -> netsim.Result:
     return run(SMALL, NEAR_CAPACITY)
 
 
+def test_overload_that_starts_late_is_above_the_max_load() -> None:
+    """Four CPUs serve 800 req/s. The 0.1 s at 1,000 req/s are too short for a backlog."""
+    late = {"load.users.rate": "{poisson: 1000/s}", "load.users.start": "3.9s"}
+
+    summary = run(SMALL, late).summary
+
+    assert summary.load_status == "overloaded"
+    assert summary.capacity.rps.value == pytest.approx(800, rel=0.1)
+
+
+def test_late_workload_counts_in_full_in_the_max_load_after_a_change() -> None:
+    constant = run(SMALL, NEAR_CAPACITY).summary
+
+    late = run(SMALL, NEAR_CAPACITY | {"load.users.start": "3s"}).summary
+
+    # The runs are idle for three of their four seconds, which is no sampling noise.
+    after, expected = (each.recommendations[0].after.rps for each in (late, constant))
+    assert after.value == pytest.approx(expected.value, rel=0.05)
+    assert after.high - after.low < 1.5 * (expected.high - expected.low)
+
+
 class TestRecommendationFigures:
     """A result has one baseline, and a recommendation promises what the user will get."""
 

@@ -42,6 +42,7 @@ from netsim.analysis.advice.root_cause import (
 )
 from netsim.analysis.advice.steady_state import (
     compute_load_rps,
+    has_late_requests,
     has_load_ramp,
     has_only_users_without_think_time,
     list_non_bulk_transfer_workloads,
@@ -277,7 +278,8 @@ class _SummaryBuilder:
 
     def _simulate_first_run(self, scenario: Scenario, change: ScenarioChange) -> Trial | None:
         """Simulate the first run with a change, if a search and a recommendation can share it."""
-        if not self._can_repeat_runs(scenario) or has_load_ramp(scenario):
+        steady = to_steady_state(scenario)
+        if not self._can_repeat_runs(scenario) or steady.workloads != scenario.workloads:
             return None
         variant = change.apply_to(scenario)
         try:
@@ -288,7 +290,7 @@ class _SummaryBuilder:
             return None
         self._first_runs[repr(change.cli_overrides)] = record
         objectives = select_load_sensitive_objectives(scenario)
-        return Trial(objectives.apply_to(to_steady_state(variant)), model, [record])
+        return Trial(objectives.apply_to(change.apply_to(steady)), model, [record])
 
     def _is_original_scenario_with_stable_tasks(self, scenario: Scenario) -> bool:
         """Return whether `scenario` is the unmodified scenario and its tasks never change."""
@@ -319,6 +321,8 @@ class _SummaryBuilder:
                 has_load_ramp=has_load_ramp(scenario),
             )
         if self.level != "none":
+            if has_late_requests(scenario):  # The runs had the full load for only part of the time.
+                current = None
             findings.capacity_search = find_capacity(
                 self.runner, objectives, steady, len(records), current
             )
@@ -431,7 +435,8 @@ class _SummaryBuilder:
         The runs that the user asked for are used if their load was constant and no task was
         disturbed. Otherwise, the measurement at the current load is taken from `search`.
         """
-        if self._is_original_scenario_with_stable_tasks(scenario) and not has_load_ramp(scenario):
+        is_constant = not (has_load_ramp(scenario) or has_late_requests(scenario))
+        if self._is_original_scenario_with_stable_tasks(scenario) and is_constant:
             return self._trial_from_original_runs
         return search.outcome_by_load_factor[1.0].trial
 

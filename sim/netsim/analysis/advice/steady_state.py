@@ -243,6 +243,11 @@ def has_only_users_without_think_time(scenario: Scenario) -> bool:
     return all(load.users is not None and not load.think_time.mean for load in loads)
 
 
+def has_late_requests(scenario: Scenario) -> bool:
+    """Return whether any workload of requests starts after the beginning of the run."""
+    return any(scenario.load[name].start for name in list_non_bulk_transfer_workloads(scenario))
+
+
 def has_load_ramp(scenario: Scenario) -> bool:
     """Return whether the request rate of any workload changes over time."""
     return any(load.rate and len(load.rate.points) > 1 for load in scenario.load.values())
