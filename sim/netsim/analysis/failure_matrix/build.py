@@ -319,7 +319,8 @@ class _FailureMatrixBuilder:
         share = max(left / (len(batch) or 1), MIN_CASE_BUDGET_TO_TYPICAL_RATIO * self.typical_work)
         calls = []
         # A long update that started last would keep one core busy while the others have no work.
-        for position, series in sorted(enumerate(batch), key=self._count_steps, reverse=True):
+        steps = [self._estimate_duration_in_update_steps(series.case) for series in batch]
+        for position, series in sorted(enumerate(batch), key=lambda item: -steps[item[0]]):
             allowance, last_resort = min(left, share), 0.0
             if position < required_count:
                 # An update can be cut down to a typical length, but a node failure cannot.
@@ -331,9 +332,9 @@ class _FailureMatrixBuilder:
             calls.append(self.observer.runner.pool.start(add_run))
         return calls
 
-    def _count_steps(self, item: tuple[int, _FailureCaseRuns]) -> float:
-        """Return roughly how long a numbered case takes, in batches of a rolling update."""
-        model, case = self.observer.model, item[1].case
+    def _estimate_duration_in_update_steps(self, case: Case) -> float:
+        """Return roughly how long a case takes, as a number of batches of a rolling update."""
+        model = self.observer.model
         if case.description.kind == "node":
             return NODE_FAILURE_DURATION_IN_UPDATE_STEPS
         tasks = len(model.services[case.subject])

@@ -164,7 +164,7 @@ class WorkloadRecord:
 
     @cached_property
     def used_buckets(self) -> Int64Array:
-        """The few latency buckets that have requests. Reading the others would map their pages."""
+        """The few latency buckets that have requests. Reading the others causes page faults."""
         return np.flatnonzero(self.counts_by_bucket)
 
     def __getstate__(self) -> dict[str, Any]:

@@ -77,7 +77,8 @@ TASKS_PER_NODE_FOR_ROUTE_TABLES, MAX_NODES_ASSUMED_FOR_ROUTE_TABLES = 4, 511
 #: Up to this many tasks, the tables start almost without gaps, because zeroing the gaps would take
 #: a noticeable part of a run. A table that outgrows its space moves to the unused end of the array.
 MAX_TASKS_FOR_COMPACT_TABLES = 100
-#: The largest gap after a compact table, and the size of that end, whose untouched pages are free.
+#: The largest gap after a compact table, and the spare space at the end of the array. That space
+#: needs no memory until it is used.
 MAX_COMPACT_TABLE_GAP_INTS, SPARE_INTS_AFTER_COMPACT_TABLES = 1 << 12, 1 << 23
 #: Stands in the builder's tables for a row that compiled code has created.
 EMPTY_PLACEHOLDER_ROW = pack_int64_row(())

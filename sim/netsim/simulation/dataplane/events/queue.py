@@ -144,7 +144,8 @@ def try_insert_in_wheel(
 def advance_front_list(run: RunState) -> None:
     """Make the wheel's next occupied bucket the front list, which must be empty.
 
-    This searches one word of the bitmap. If that finds nothing, the list only ends later.
+    This searches one word of the bitmap. If none of its buckets is occupied, the list stays empty
+    and its time span is extended past them.
     """
     memory, shift = view_as_int64_array(run), run.wheel_bucket_width_ps_log2
     bucket = max(run.now_ps, run.front_list_end_ps) >> shift
@@ -218,10 +219,10 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
     event = run.events[event_id]
     if event.location == EVENT_IN_WHEEL:
         run.front_event_id = event.next_id
-        is_last_bucket = (
+        is_in_final_bucket_of_list = (
             run.front_list_end_ps - event.time_ps <= 1 << run.wheel_bucket_width_ps_log2
         )
-        if event.next_id == NULL_ROW_INDEX and is_last_bucket:
+        if event.next_id == NULL_ROW_INDEX and is_in_final_bucket_of_list:
             advance_front_list(run)  # The CPU overlaps this with the event's handler.
     elif event.location == EVENT_IN_SIMULTANEOUS_BATCH:
         pop_tied_event(run)
