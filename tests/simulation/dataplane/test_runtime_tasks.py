@@ -11,6 +11,7 @@ import pytest
 from netsim.core.jit.checked.build import BoundsCheckingRunner
 from netsim.network.build import TaskAddedDuringRun, build_model
 from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane import memory
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -197,20 +198,28 @@ load: {users: {from: box, to: db, rate: {constant: 10/s}, connection: new, timeo
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("has_spare_space", [True, False])
 @pytest.mark.parametrize(
     "settings", [*ACCESS_METHODS.values(), {"web": "ipvs: {scheduler: lblcr}"}]
 )
 def test_growth_under_load_passes_the_checked_build(
-    settings: dict[str, str], tmp_path: Path
+    settings: dict[str, str],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    *,
+    has_spare_space: bool,
 ) -> None:
-    """Eighty tasks start during the load, which moves the tables to a larger array."""
+    """Eighty tasks start during the load, which moves tables to the spare space or a new array."""
+    if not has_spare_space:
+        monkeypatch.setattr(memory, "SPARE_INTS_AFTER_COMPACT_TABLES", 0)
     scenario = load_scenario_text(format_scenario(1, **settings), tmp_path)
     topology = Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)
     plane = DataPlane(topology, interpreter=BoundsCheckingRunner())
     plane.advance(SECOND_PS)
-    cells = plane.memory.cells
+    cells, servers_offset = plane.memory.cells, plane.memory.run.servers.first
     for slot in range(2, 42):
         start_tasks(plane, "web", [slot])
         start_tasks(plane, "proxy", [slot])
-    assert plane.memory.cells is not cells
+    assert plane.memory.run.servers.first != servers_offset
+    assert (plane.memory.cells is cells) == has_spare_space
     assert count_outcomes(run_to_completion(plane).workloads["users"].log) == {"completed": 179}
