@@ -11,9 +11,7 @@ from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
 from netsim.results.result import ResultData
 
-_INVALID_XML_CHARACTER_PATTERN = re.compile(
-    "[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
-)
+_INVALID_XML_CHARACTER_PATTERN = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
 def render_junit(result: ResultData) -> str:
