@@ -306,6 +306,10 @@ risk:
     title: Packets are fragmented
     why: Encapsulated packets exceed the MTU and are fragmented. This costs CPU time, and one lost fragment loses the packet.
     fix: Lower the MTU of the overlay network.
+  cpu.limit:
+    title: CPU limit exceeds the CPUs of a node
+    why: The scheduler ignores limits, but dockerd rejects such a container with the error "range of CPUs is from 0.01 to N". The simulation assumes that it starts.
+    fix: Lower the CPU limit, or use larger nodes.
   hypervisor.cores:
     title: Hypervisor CPUs are overcommitted
     why: The nodes on a hypervisor have more vCPUs than it has CPUs, so busy nodes slow each other down.

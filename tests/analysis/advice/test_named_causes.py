@@ -46,6 +46,19 @@ load:
 thresholds: [users.latency.p99 < 350ms]
 """
 )
+LATENCY_BOUND = (
+    ONE_NODE
+    + """duration: 30s
+services:
+  web:
+    ports: ["80:80"]
+    resources: {limits: {cpus: 0.25}}
+    work: {cpu: {exponential: {mean: 15ms}}, workers: 2}
+load:
+  users: {from: outside, to: "web:80", rate: 15/s, timeout: 5s}
+thresholds: [users.latency.p99 < 200ms]
+"""
+)
 # The capacity is 50 req/s. After the peak, 30 req/s with three retries each are 120 attempts/s.
 PEAK = (
     ONE_NODE % 1
@@ -138,6 +151,18 @@ def test_throttling_at_low_utilization_is_blamed_on_the_cpu_limit() -> None:
     (fix,) = summary.recommendations
     assert list(fix.set) == ["services.web.resources.limits.cpus"]
     assert fix.after.p99_s < 0.25 < 0.35 < fix.before.p99_s
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("cores", "max_limit"), [(1, 1), (32, 2)])
+def test_recommended_cpu_limit_fits_the_node_and_the_demand(cores: int, max_limit: int) -> None:
+    """The demand is 0.23 CPUs, but throttling breaks the threshold at almost any load."""
+    summary = summarize(LATENCY_BOUND % cores)
+
+    assert summary.capacity.factor.value < 0.1
+    (fix,) = summary.recommendations
+    assert 0.5 <= float(fix.set["services.web.resources.limits.cpus"].strip('"')) <= max_limit
+    assert fix.after.p99_s < 0.2
 
 
 @pytest.mark.slow

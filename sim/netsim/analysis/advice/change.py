@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from netsim.core.messages import Message, message
+from netsim.network.limits.cpu_limits import find_smallest_node
+from netsim.network.model.entities import Model
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replace import replace_values
@@ -128,11 +130,18 @@ def change_node_count(group: str, old: int, new: int) -> ScenarioChange:
     return ScenarioChange.from_keys_and_value([("nodes", group, "count")], new, step)
 
 
-def change_cpu_limit(service: str, old: float, new: float) -> ScenarioChange:
-    """Return the change that raises a service's CPU limit from `old` to `new` CPUs."""
+def propose_cpu_limits(model: Model, service: str, *sizes: float) -> Iterator[ScenarioChange]:
+    """Yield a change for each size, in CPUs, to which a service's CPU limit can be raised.
+
+    A size is cut down to the CPUs of the service's smallest node, because Docker rejects more.
+    """
     path = ("services", service, "resources", "limits", "cpus")
-    step = message("change.cpu_limit", service=service, old=old, new=new)
-    return ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
+    old = model.scenario.services[service].resources.limits.cpus
+    if old and (node := find_smallest_node(model, service)):
+        for new in sorted({min(size, float(node.cores)) for size in sizes}):
+            if new > old:
+                step = message("change.cpu_limit", service=service, old=old, new=new)
+                yield ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
 
 
 def change_memory_limit(service: str, old_bytes: int, new_bytes: int) -> ScenarioChange:

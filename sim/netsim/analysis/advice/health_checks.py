@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.analysis.advice.change import ScenarioChange, change_cpu_limit
+from netsim.analysis.advice.change import ScenarioChange, propose_cpu_limits
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
@@ -42,7 +43,8 @@ def propose_fixes_for_check_timeouts(scenario: Scenario, where: str) -> Iterator
         spec = scenario.services[where]
         larger = change
         if old := spec.resources.limits.cpus:
-            larger = larger.combine(change_cpu_limit(where, old, 2 * old))
+            for limit in propose_cpu_limits(build_model(scenario), where, 2 * old):
+                larger = larger.combine(limit)
         if (old := spec.work.workers) < UNLIMITED_WORKERS:
             step = message("change.workers", service=where, old=old, new=2 * old)
             key = ("services", where, "work", "workers")

@@ -18,6 +18,7 @@ title: >-
     "client-ports": "Ephemeral ports",
     "connections": "Server connections",
     "conntrack": "Conntrack entries",
+    "cpu.limit": "Task CPU limit",
     "dns-lookups": "Concurrent DNS lookups",
     "dynamic-ports": "Auto-assigned ports",
     "encrypted-gso": "Encrypted overlay kernel bug",
@@ -210,6 +211,10 @@ heartbeats: >-
   Operators report that such nodes miss heartbeats and have all their tasks replaced. The simulation
   does not show this: in our measurements, CPU load alone did not delay heartbeats.
 fix_heartbeats: Set CPU limits that leave one CPU for dockerd, or raise swarm.dispatcher_heartbeat.
+task_cpus: >-
+  The CPU limit of {{ name }} is {{ limit | number }}, but {{ node }} has only {{ cpus | plural("CPU") }}.
+  Docker does not start the container there. The simulation assumes that it does.
+fix_task_cpus: Lower resources.limits.cpus to {{ cpus }}, or use larger nodes.
 task_memory: >-
   Each task of {{ name }} uses {{ used_bytes | bytes }} when idle, and its memory limit is
   {{ max_bytes | bytes }}.

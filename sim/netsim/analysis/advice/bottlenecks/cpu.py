@@ -16,9 +16,9 @@ from netsim.analysis.advice.bottlenecks.base import (
 from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
 from netsim.analysis.advice.change import (
     ScenarioChange,
-    change_cpu_limit,
     change_node_count,
     change_replicas,
+    propose_cpu_limits,
     round_up_to_odd,
 )
 from netsim.core.messages import message
@@ -251,8 +251,8 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         is_throttling = throttled >= MIN_THROTTLED_FRACTION and any(rates)
         if is_throttling and demand < TARGET_UTILIZATION:
             # Bursts are throttled, and a thread runs unhindered only with a whole CPU.
-            sizes = sorted({max(1.0, 2 * cpus), max(2.0, 4 * cpus)})
-        changes = [change_cpu_limit(name, cpus, new) for new in sizes]
+            sizes = [max(1.0, 2 * cpus), max(2.0, 4 * cpus)]
+        changes = propose_cpu_limits(trial.model, name, *sizes)
         yield BottleneckCandidate(
             "cpu_limit",
             name,
