@@ -10,6 +10,8 @@ import pytest
 import netsim
 from netsim.analysis.advice import advise, steady_state
 from netsim.analysis.advice.advise import CompletedSimulation, build_capacity_and_advice_summary
+from netsim.analysis.advice.objectives import select_load_sensitive_objectives
+from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.summary import Summary
@@ -267,6 +269,33 @@ def test_cpu_limit_is_recommended_for_background_threads() -> None:
 
     assert summary.capacity.cause.message.params["service"] == "batch"
     assert recommendation.before.factor.value < 1 <= recommendation.after.factor.value
+
+
+def test_cpu_limit_for_background_threads_fits_the_smallest_node() -> None:
+    scenario = loads(
+        """netsim: 1
+duration: 1s
+warmup: 0s
+nodes: {small: {role: manager, cores: 2}, large: {cores: 8}}
+services:
+  batch: {mode: global, work: {background_threads: 8}}
+  web: {ports: ["80:80"], work: {cpu: 1ms}, placement: {constraints: [node.role == worker]}}
+load:
+  users: {from: outside, to: "web:80", rate: 100/s}
+"""
+    )
+    objectives = select_load_sensitive_objectives(scenario)
+    with TrialRunner("fast", 1, [1], 1, lambda: False) as runner:
+        trial = runner.evaluate(objectives.apply_to(scenario), objectives).trial
+
+    (large,) = (
+        each
+        for each in trial.bottleneck_candidates
+        if (each.cause_code, each.owner_name) == ("cpu", "large")
+    )
+    assert large.proposed_changes[0].cli_overrides == {
+        "services.batch.resources.limits.cpus": '"2"'
+    }
 
 
 def test_recommendation_is_large_enough_for_a_threefold_overload() -> None:

@@ -46,6 +46,8 @@ MAX_LOAD_RATIO_FOR_UTILIZATION_LAW = 1.2
 # A calculated limit counts as the bottleneck unless trials fail this much earlier. A long trial
 # can run into that limit itself.
 ANALYTICAL_CAPACITY_MARGIN_FACTOR = 1.1
+# Below this utilization, requests rarely wait, so more of a resource would hardly help.
+MAX_UTILIZATION_WITHOUT_QUEUEING = 0.2
 
 
 @dataclass(slots=True)
@@ -89,11 +91,25 @@ class CapacitySearchResult:
         It is extrapolated from the highest passing load. The result falls back to 1 if the
         extrapolated value is above 1, or too low for queues to form.
         """
+        utilization = self._extrapolate_utilization_to_capacity()
+        return utilization if QUEUEING_ONSET_UTILIZATION < utilization < 1 else 1.0
+
+    def estimate_overload(self) -> float:
+        """Return the current load divided by the load that the resources can handle, at least 1.
+
+        A latency threshold that fails even without queueing puts the maximum load near zero. The
+        load at which the busiest resource starts to queue is then used instead.
+        """
+        utilization = self._extrapolate_utilization_to_capacity()
+        growth = max(1.0, MAX_UTILIZATION_WITHOUT_QUEUEING / utilization) if utilization else 1.0
+        return max(1.0, 1 / (self.sustained_load_factor * growth))
+
+    def _extrapolate_utilization_to_capacity(self) -> float:
+        """Return the highest utilization at the maximum load, or 0 if no load passed."""
         factor, trial = self.get_highest_passing_trial()
-        utilization = (
+        return (
             trial.max_utilization * (self.max_load_factor.value or 0.0) / factor if trial else 0.0
         )
-        return utilization if QUEUEING_ONSET_UTILIZATION < utilization < 1 else 1.0
 
     def compute_capacity_rps(self, load_rps: float) -> Estimate:
         """Return the maximum load in req/s, given the current load in req/s."""

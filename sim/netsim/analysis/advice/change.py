@@ -133,7 +133,7 @@ def change_node_count(group: str, old: int, new: int) -> ScenarioChange:
 def propose_cpu_limits(model: Model, service: str, *sizes: float) -> Iterator[ScenarioChange]:
     """Yield a change for each size, in CPUs, to which a service's CPU limit can be raised.
 
-    A size is cut down to the CPUs of the service's smallest node, because Docker rejects more.
+    Each size is capped at the CPUs of the service's smallest node, because Docker rejects more.
     """
     path = ("services", service, "resources", "limits", "cpus")
     old = model.scenario.services[service].resources.limits.cpus

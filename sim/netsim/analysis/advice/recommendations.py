@@ -21,8 +21,6 @@ MIN_CAPACITY_GAIN_FACTOR = 1.1
 # If a change is not enough for the current load, up to this many others are added to it.
 MAX_EXTRA_CHANGES_PER_RECOMMENDATION = 3
 MAX_BOTTLENECKS_TESTED_PER_EXTRA_CHANGE = 2
-# Below this utilization, requests rarely wait, so more of a resource would hardly help.
-MIN_UTILIZATION_WITH_QUEUEING = 0.2
 
 
 class SimulatedChange(NamedTuple):
@@ -167,9 +165,7 @@ def propose_changes_to_relieve_bottlenecks(
     current, factor = search.outcome_by_load_factor[1.0].trial, search.max_load_factor.value
     scaled: Sequence[BottleneckCandidate] = ()
     if current is not None and factor and factor < 1:
-        scaled = current.find_bottlenecks_with_fixes_for_overload(
-            _estimate_overload(search, factor)
-        )
+        scaled = current.find_bottlenecks_with_fixes_for_overload(search.estimate_overload())
     return [
         change
         for candidate in candidates
@@ -177,15 +173,3 @@ def propose_changes_to_relieve_bottlenecks(
             candidate.find_candidate_for_same_resource(scaled) or candidate
         ).proposed_changes
     ]
-
-
-def _estimate_overload(search: CapacitySearchResult, max_load_factor: float) -> float:
-    """Return by how many times the current load exceeds what the resources can handle.
-
-    A latency threshold that fails even without queueing puts the maximum load near zero. The load
-    at which the busiest resource starts to queue is then used instead.
-    """
-    trials = {at: each.trial for at, each in search.outcome_by_load_factor.items() if each.trial}
-    nearest = min(trials, key=lambda at: abs(math.log(at / max_load_factor)))
-    utilization = trials[nearest].max_utilization * max_load_factor / nearest
-    return max(1.0, min(1.0, utilization / MIN_UTILIZATION_WITH_QUEUEING) / max_load_factor)

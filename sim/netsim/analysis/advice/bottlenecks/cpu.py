@@ -23,6 +23,7 @@ from netsim.analysis.advice.change import (
 )
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.limits.cpu_limits import find_smallest_node
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
@@ -173,7 +174,8 @@ def _propose_cpu_limit_for_noisy_neighbor(
         if task.node.name == node.name
     )
     spare_cpus = node.cores - request_cpus / TARGET_UTILIZATION
-    cpus = spare_cpus / len(_list_service_tasks_on_node(trial, service, node))
+    max_cpus = (find_smallest_node(trial.model, service) or node).cores
+    cpus = min(max_cpus, spare_cpus / len(_list_service_tasks_on_node(trial, service, node)))
     if cpus >= CPU_LIMIT_STEP_CORES:
         cpus = round(math.floor(cpus / CPU_LIMIT_STEP_CORES) * CPU_LIMIT_STEP_CORES, 2)
         path = ("services", service, "resources", "limits", "cpus")
