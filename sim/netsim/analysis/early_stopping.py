@@ -204,7 +204,7 @@ def _are_thresholds_decided(metrics: RunMetrics) -> bool:
         )
         if threshold.kind != "failure_matrix"
     )
-    verdicts = (*explicit, *evaluate_implicit_thresholds(metrics, [], []))
+    verdicts = (*explicit, *evaluate_implicit_thresholds(metrics))
     return all(verdict.status != "inconclusive" for verdict in verdicts)
 
 

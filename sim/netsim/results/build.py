@@ -14,14 +14,12 @@ from netsim.results.findings import collect_findings
 from netsim.results.measured_load import warn_if_latency_far_from_measured
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.results.metrics.connection_limits import (
-    add_response_time_to_think_time,
     find_connection_limit_bottleneck,
 )
 from netsim.results.metrics.cost_range import (
     add_latency_and_throughput_ranges,
     load_network_stack_uncertainty,
 )
-from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.request_path import trace_request_paths
@@ -40,8 +38,7 @@ from netsim.results.schema.manifest import Manifest, ScenarioIdentity
 from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
-from netsim.results.thresholds.evaluate import evaluate_thresholds
-from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
+from netsim.results.thresholds.judge import judge
 from netsim.results.versions import get_versions
 
 _KEY_BY_TASK_RESOURCE_KIND = {
@@ -74,7 +71,7 @@ def build_result(
     """
     scenario, first = model.scenario, records[0]
     metrics = compute_run_metrics(model, records)
-    measured_model = add_response_time_to_think_time(model, metrics.workloads)
+    measured_model = metrics.measured_model
     limit = find_connection_limit_bottleneck(measured_model, metrics.bottleneck)
     metrics = replace(metrics, bottleneck=limit or _add_source_position_to_bottleneck(metrics))
     samples = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
@@ -91,15 +88,15 @@ def build_result(
     # Latency changes when burst credit runs out, and a longer warm-up would not fix that.
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
-    failovers = compute_failover_metrics(records)
     findings = collect_findings(measured_model, warnings)
     busiest = dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON))
     result = ResultData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         summary=Summary(is_load_assumed=scenario.is_load_assumed),
         thresholds=[
-            *evaluate_thresholds(scenario, metrics, baseline_samples),
-            *evaluate_implicit_thresholds(metrics, failovers, findings),
+            each
+            for each in judge(metrics, baseline_samples)
+            if not (scenario.thresholds and each.implicit and each.status == "pass")
         ],
         findings=findings,
         workloads=add_latency_and_throughput_ranges(
@@ -115,7 +112,7 @@ def build_result(
         },
         queues={name: compute_queue_metrics(name, records) for name in first.queues},
         sessions={name: compute_session_metrics(name, records) for name in first.sessions},
-        failovers=failovers,
+        failovers=metrics.failovers,
         timeline=[TimelineEvent.model_validate(event) for event in first.timeline],
         limits=list(check_limits(measured_model)),
         setup=describe_setup(model, engine),

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from netsim.network.model.entities import Model
+from netsim.results.metrics.connection_limits import add_response_time_to_think_time
+from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.resources import (
     ResourceStatistics,
     compute_node_metrics,
@@ -14,6 +16,7 @@ from netsim.results.metrics.resources import (
 )
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.resources import Bottleneck, NodeMetrics
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -32,6 +35,16 @@ class RunMetrics:
     def nodes(self) -> dict[str, NodeMetrics]:
         """The metrics of every node by name. Computed on first use, since trials rarely need it."""
         return compute_node_metrics(self.model, self.resources, self.records)
+
+    @cached_property
+    def failovers(self) -> list[FailoverMetrics]:
+        """The recovery from each fault and operation, in time order."""
+        return compute_failover_metrics(self.records)
+
+    @cached_property
+    def measured_model(self) -> Model:
+        """The model for static limit checks, with the request rates that closed loops reached."""
+        return add_response_time_to_think_time(self.model, self.workloads)
 
 
 def compute_run_metrics(

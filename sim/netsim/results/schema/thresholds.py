@@ -28,6 +28,9 @@ class ThresholdResult(ResultModel):
     status: Status
     """`pass` if the entire confidence interval meets the limit, `fail` if none of it does or the
     value misses the limit by a factor of two, and `inconclusive` otherwise."""
+    margin: RoundedFloat | None = None
+    """The distance of the value from the limit, as a fraction of the larger of the two: from -1
+    to 1, and positive if the limit is met. Without a value, it is -1 for a failure, or null."""
     limit: float
     """The limit, in `unit`. For a relative threshold, the allowed change."""
     unit: str

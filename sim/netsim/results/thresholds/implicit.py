@@ -18,6 +18,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
+from netsim.results.criteria import MAX_ERROR_RATE, SATURATED_UTILIZATION
+from netsim.results.findings import collect_findings
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_overload_fraction
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
@@ -26,44 +28,37 @@ from netsim.results.metrics.sessions import MAX_DISCONNECTED_SESSION_FRACTION
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.thresholds import Status, ThresholdResult
-from netsim.results.thresholds.verdict import judge_estimate_against_threshold
+from netsim.results.thresholds.verdict import (
+    build_condition_verdict,
+    judge_estimate_against_threshold,
+)
 from netsim.scenario.findings import Finding
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import Threshold, parse_thresholds
 
-MAX_IMPLICIT_ERROR_RATE = 0.01
 #: Recovery is judged by this last part of the time that follows the last fault or operation.
 RECOVERY_CHECK_TIME_FRACTION = 0.25
 #: If no request started in that period, this many of the last requests of each run are judged.
 MIN_REQUESTS_FOR_RECOVERY_CHECK = 10
-#: A backlog needs less evidence if the bottleneck is at least this busy.
-SATURATED_UTILIZATION = 0.98
 #: A message queue must grow by this many standard deviations of a Poisson count.
 MIN_QUEUE_GROWTH_Z_SCORE = 3.0
 _LIMITS_WITH_ASSUMED_DEFAULTS = ("connections", "open-files")
 
 
-def evaluate_implicit_thresholds(
-    metrics: RunMetrics, events: Sequence[FailoverMetrics], findings: Sequence[Finding]
-) -> list[ThresholdResult]:
+def evaluate_implicit_thresholds(metrics: RunMetrics) -> list[ThresholdResult]:
     """Evaluate the default checks that apply although the scenario does not list them.
 
     They cover failed requests, growing backlogs, recovery from faults, capacity limits and rolling
     updates. If netsim had to assume the load, only rolling updates are checked, because an
     assumption must not fail a run.
-
-    Args:
-        metrics: The metrics of the runs.
-        events: The recovery from each fault and operation.
-        findings: The errors and warnings about the scenario, which include exceeded limits.
-
-    Returns:
-        The verdicts. Those that pass are left out if the scenario has thresholds of its own.
     """
     scenario = metrics.model.scenario
     if not scenario.has_implicit_thresholds:
         return []
     verdicts: list[ThresholdResult] = []
+    events = metrics.failovers
+    warnings = (warning for record in metrics.records for warning in record.warnings)
+    findings = collect_findings(metrics.measured_model, warnings)
     if not scenario.is_load_assumed:
         for name in scenario.load:
             verdicts += _judge_workload(name, metrics, events)
@@ -74,39 +69,14 @@ def evaluate_implicit_thresholds(
             each.status != "fail" for each in verdicts
         ):
             condition = message("implicit.headroom")
-            verdicts.append(_build_condition_verdict("headroom", condition, risk, "inconclusive"))
+            verdicts.append(build_condition_verdict("headroom", condition, risk, "inconclusive"))
         verdicts += _judge_message_queue_growth(scenario, metrics.records)
         verdicts += _judge_cpu_credits(metrics)
         verdicts += _list_exceeded_limits(metrics.model, findings)
         if all(each.status != "fail" for each in verdicts):
             verdicts += _judge_reachability(scenario, findings)
     verdicts += _judge_rolling_updates(scenario, metrics.records)
-    return [each for each in verdicts if each.status != "pass" or not scenario.thresholds]
-
-
-def _build_condition_verdict(
-    name: str, condition: Message, violation: Message | None, status: Status = "fail"
-) -> ThresholdResult:
-    """Create the verdict on an implicit threshold that has no measured value.
-
-    Args:
-        name: Identifies the threshold, such as `users.sustained`.
-        condition: What must be true.
-        violation: Why it is not true, or None if the threshold passes.
-        status: The status if there is a violation.
-    """
-    return ThresholdResult(
-        text=name,
-        metric=name,
-        value=None,
-        low=None,
-        high=None,
-        status=status if violation else "pass",
-        limit=0,
-        unit="",
-        reason=violation,
-        implicit=condition,
-    )
+    return verdicts
 
 
 def _judge_workload(
@@ -119,10 +89,10 @@ def _judge_workload(
             yield verdict
             if verdict.status == "fail":  # Requests that time out leave no backlog to find.
                 return
-        if scenario.faults or scenario.operations:
-            yield from _judge_recovery(name, metrics, events)
+    if scenario.faults or scenario.operations:
+        yield from _judge_recovery(name, metrics, events)
     # Requests without a timeout wait instead of failing, so a strict limit on errors misses them.
-    accepts_overload = min(error_limits, default=0) > MAX_IMPLICIT_ERROR_RATE
+    accepts_overload = min(error_limits, default=0) > MAX_ERROR_RATE
     if scenario.load[name].rate and not accepts_overload and scenario.undisturbed_ps:
         yield _judge_backlog(name, metrics)
 
@@ -148,7 +118,7 @@ def _judge_reachability(
     """
     finding = next((each for each in findings if each.code == FINDING_UNREACHABLE_TASKS), None)
     if finding and not all(_list_error_rate_limits(scenario, name) for name in scenario.load):
-        yield _build_condition_verdict("reachable", message("implicit.reachable"), finding.detail)
+        yield build_condition_verdict("reachable", message("implicit.reachable"), finding.detail)
 
 
 def _judge_error_rate(
@@ -171,8 +141,8 @@ def _judge_error_rate(
         return
     if estimate.low is None:  # A single run has no interval, so its value decides.
         estimate = Estimate(estimate.value, estimate.value, estimate.value, estimate.reason)
-    text = f"{name}.errors < {MAX_IMPLICIT_ERROR_RATE:.0%}"
-    threshold = Threshold(text, "workload", name, "errors", "", "<", MAX_IMPLICIT_ERROR_RATE)
+    text = f"{name}.errors < {MAX_ERROR_RATE:.0%}"
+    threshold = Threshold(text, "workload", name, "errors", "", "<", MAX_ERROR_RATE)
     verdict = judge_estimate_against_threshold(threshold, estimate, len(records))
     condition = message("implicit.errors", threshold=text, has_events=has_events)
     yield verdict.model_copy(update={"implicit": condition})
@@ -254,7 +224,7 @@ def _judge_recovery(
         )
         lasting = [each for each in lasting if each.outcome == "not_recovered" and not completed]
     error_rate = failed / max(1, completed + failed)
-    if error_rate >= MAX_IMPLICIT_ERROR_RATE and scenario.load[name].bulk is None:
+    if error_rate >= MAX_ERROR_RATE and scenario.load[name].bulk is None:
         if not unresolved:
             return
         violation = message(
@@ -265,7 +235,7 @@ def _judge_recovery(
         )
     condition = message("implicit.recovers", workload=name)
     status: Status = "fail" if lasting else "inconclusive"
-    yield _build_condition_verdict(f"{name}.recovers", condition, violation, status)
+    yield build_condition_verdict(f"{name}.recovers", condition, violation, status)
 
 
 def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
@@ -277,7 +247,7 @@ def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
         is_saturated=(metrics.bottleneck.utilization.value or 0) >= SATURATED_UTILIZATION,
     )
     violation = message("overload.backlog", workload=name, growth=growth)
-    return _build_condition_verdict(
+    return build_condition_verdict(
         f"{name}.sustained",
         message("implicit.sustained", workload=name),
         violation if growth > MAX_BACKLOG_GROWTH_FRACTION else None,
@@ -307,7 +277,7 @@ def _judge_sessions_stay_connected(
             )
     condition = message("sessions.connected", workload=name)
     status: Status = "fail" if is_final else "inconclusive"
-    return _build_condition_verdict(f"sessions.{name}.connected", condition, violation, status)
+    return build_condition_verdict(f"sessions.{name}.connected", condition, violation, status)
 
 
 def _judge_message_queue_growth(
@@ -324,7 +294,7 @@ def _judge_message_queue_growth(
         if published and gained > max(noise, MAX_BACKLOG_GROWTH_FRACTION * published):
             violation = message("overload.queue", queue=name, growth=min(1.0, gained / published))
         condition = message("implicit.queue", queue=name)
-        yield _build_condition_verdict(f"queues.{name}.sustained", condition, violation)
+        yield build_condition_verdict(f"queues.{name}.sustained", condition, violation)
 
 
 def _judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
@@ -336,7 +306,7 @@ def _judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         violation = message("overload.cpu_credits", node=node.name, ratio=ratio)
         condition = message("implicit.cpu_credits", group=node.group)
         name = f"nodes.{node.group}.cpu_credits"
-        yield _build_condition_verdict(name, condition, violation if ratio > 1 else None)
+        yield build_condition_verdict(name, condition, violation if ratio > 1 else None)
 
 
 def _list_exceeded_limits(model: Model, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
@@ -353,7 +323,7 @@ def _list_exceeded_limits(model: Model, findings: Sequence[Finding]) -> Iterator
     }
     for code, finding in exceeded.items():
         condition = message("implicit.limit", limit=code)
-        yield _build_condition_verdict(f"limits.{code}", condition, finding.detail)
+        yield build_condition_verdict(f"limits.{code}", condition, finding.detail)
 
 
 def _judge_rolling_updates(
@@ -371,7 +341,7 @@ def _judge_rolling_updates(
         violation: Message | None = causes[0].message if causes else None
         if not causes and any("replaced_s" in each.missed_milestones for each in outcomes):
             violation = message("implicit.update_in_progress")
-        yield _build_condition_verdict(
+        yield build_condition_verdict(
             f"services.{service}.updated",
             message("implicit.update", service=service),
             violation,

@@ -72,6 +72,9 @@ def build_verdict(
         low=round_for_output(estimate.low),
         high=round_for_output(estimate.high),
         status=status,
+        margin=compute_margin(estimate.value, threshold.op, threshold.limit)
+        if estimate.value is not None
+        else (-1.0 if status == "fail" else None),
         limit=threshold.limit,
         unit=get_threshold_unit(threshold),
         relative=threshold.relative,
@@ -82,6 +85,48 @@ def build_verdict(
         more_runs=more_runs,
         reason=reason,
     )
+
+
+def build_condition_verdict(
+    name: str,
+    condition: Message,
+    violation: Message | None,
+    status: Status = "fail",
+    *,
+    margin: float | None = None,
+) -> ThresholdResult:
+    """Create the verdict on an implicit threshold that has no measured value.
+
+    Args:
+        name: Identifies the threshold, such as `users.sustained`.
+        condition: What must be true.
+        violation: Why it is not true, or None if the threshold passes.
+        status: The status if there is a violation.
+        margin: The distance from the limit. Without one, a failure has the margin -1.
+    """
+    return ThresholdResult(
+        text=name,
+        metric=name,
+        value=None,
+        low=None,
+        high=None,
+        status=status if violation else "pass",
+        margin=-1.0 if margin is None and violation and status == "fail" else margin,
+        limit=0,
+        unit="",
+        reason=violation,
+        implicit=condition,
+    )
+
+
+def compute_margin(value: float, op: str, limit: float) -> float:
+    """Return the relative distance of a value from its limit, from -1 to 1, and positive if met.
+
+    At the limit itself, as for `failed <= 0`, the result is 1 or -1 for a limit of 0, and else 0.
+    """
+    if not (scale := max(abs(limit), abs(value))) or math.isinf(scale):
+        return 1.0 if meets_limit(value, op, limit) else -1.0
+    return max(-1.0, min(1.0, (limit - value if "<" in op else value - limit) / scale))
 
 
 def judge_estimate_against_threshold(

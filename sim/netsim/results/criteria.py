@@ -1,0 +1,9 @@
+"""The limits behind the words "saturated", "failing" and "growing", for every command."""
+
+#: A resource that is this busy is saturated. Random arrivals leave even an overloaded one idle for
+#: a moment while its queue is still short.
+SATURATED_UTILIZATION = 0.98
+#: The fraction of requests, calls, jobs or sessions that may fail, unless a threshold sets another.
+MAX_ERROR_RATE = 0.01
+#: The fraction of the arriving work by which a backlog may grow.
+MAX_BACKLOG_GROWTH_FRACTION = 0.02
