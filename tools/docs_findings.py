@@ -57,7 +57,7 @@ SECTIONS: dict[FindingGroup, tuple[str, str]] = {
     "not_modeled": (
         "Not modeled",
         "These settings can affect performance or availability, but the simulation leaves them "
-        "out. They are listed in `summary.not_modelled` instead of `findings`. netsim keeps a list "
+        "out. They are listed in `summary.not_modeled` instead of `findings`. netsim keeps a list "
         "of the stack file keys that it models or knows to be irrelevant, and reports all others.",
     ),
 }

@@ -358,7 +358,7 @@ def test_bridges_without_nat_fail_as_on_docker_28() -> None:
 def test_run_reports_that_ipv6_to_localhost_is_not_modeled() -> None:
     result = run(MESH, {"load.users.from": "manager-1", "load.users.to": "localhost:80"})
 
-    assert [each["code"] for each in result.to_dict()["summary"]["not_modelled"]] == ["ipv6"]
+    assert [each["code"] for each in result.to_dict()["summary"]["not_modeled"]] == ["ipv6"]
 
 
 def test_ipv6_address_is_rejected_as_unsupported() -> None:

@@ -36,7 +36,7 @@ class CheckData(AnalysisModel):
         limits: The usage of every limit, worst first.
         required_ports: The ports and protocols that firewalls between the nodes must allow.
         findings: The problems in the input and its limits, the most serious first.
-        not_modelled: The settings that can affect the result but are not simulated.
+        not_modeled: The settings that can affect the result but are not simulated.
         hostnames: The user's hostnames by node name.
     """
 
@@ -50,7 +50,7 @@ class CheckData(AnalysisModel):
     limits: tuple[Limit, ...] = ()
     required_ports: tuple[RequiredPort, ...] = ()
     findings: tuple[Finding, ...] = ()
-    not_modelled: tuple[Finding, ...] = ()
+    not_modeled: tuple[Finding, ...] = ()
     hostnames: dict[str, str] = Field(default_factory=dict)
 
     @computed_field  # type: ignore[prop-decorator]
@@ -106,6 +106,6 @@ def check(
         limits=tuple(check_limits(model)),
         required_ports=tuple(list_required_ports(model)),
         findings=tuple(collect_findings(model)),
-        not_modelled=scenario.not_modeled,
+        not_modeled=scenario.not_modeled,
         hostnames=get_hostnames(scenario),
     )

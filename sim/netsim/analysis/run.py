@@ -300,7 +300,7 @@ def _complete_result(
     measured_model = add_response_time_to_think_time(model, result.workload_metrics)
     update = {
         "findings": collect_findings(measured_model, [*warnings, *result.warnings]),
-        "summary": summary.model_copy(update={"not_modelled": scenario.not_modeled}),
+        "summary": summary.model_copy(update={"not_modeled": scenario.not_modeled}),
         "thresholds": reevaluate_matrix_thresholds(scenario, result.thresholds, summary),
     }
     return result.model_copy(update=update).with_verdict()
@@ -315,5 +315,5 @@ def summarize_single_run(model: Model, record: RunRecord, engine: str, wall_s: f
     result = build_result(model, [record], engine, wall_s)
     completed = CompletedSimulation(model.scenario, model, [record], engine)
     summary = build_capacity_and_advice_summary(completed, "none", lambda: False)
-    summary = summary.model_copy(update={"not_modelled": model.scenario.not_modeled})
+    summary = summary.model_copy(update={"not_modeled": model.scenario.not_modeled})
     return result.model_copy(update={"summary": summary}).with_verdict()

@@ -2,9 +2,83 @@
 
 from __future__ import annotations
 
+from enum import StrEnum, auto
+
 from pydantic import BaseModel, ConfigDict, Field, SerializationInfo, field_serializer
 
 from netsim.core.messages import Message
+
+
+class CauseCode(StrEnum):
+    """The kinds of cause. `result.json` has the names in lowercase; see docs/result.md."""
+
+    # Resources and settings that limit the load.
+    CPU = auto()
+    CPU_CREDITS = auto()
+    CPU_LIMIT = auto()
+    THREADS = auto()
+    MEMORY = auto()
+    LINK = auto()
+    BURST_CREDIT = auto()
+    RECEIVE_QUEUE = auto()
+    OPEN_FILES = auto()
+    CONNECTIONS = auto()
+    CONNTRACK = auto()
+    PORTS = auto()
+    BACKLOG = auto()
+    WORKERS = auto()
+    CLIENT_POOL = auto()
+    HEALTH_CHECK = auto()
+    MTU = auto()
+    DNS = auto()
+    TIMEOUT = auto()
+    BLOCKED = auto()
+    ENGINE_DEFECT = auto()
+
+    # Why tasks or nodes are missing.
+    NO_MAJORITY = auto()
+    NO_SUITABLE_NODE = auto()
+    PORT_TAKEN = auto()
+    NO_ADDRESS = auto()
+    NO_IMAGE = auto()
+    UNHEALTHY = auto()
+    EXIT_CODE = auto()
+    REJOIN_FAILED = auto()
+    PERMANENT_FAULT = auto()
+    RUN_ENDED = auto()
+
+    # Why requests fail during or after an event.
+    NOT_READY = auto()
+    SINGLE_REPLICA = auto()
+    TASK_STOPPED = auto()
+    GRACE_PERIOD = auto()
+    UNDETECTED_NODE = auto()
+    STALE_BACKENDS = auto()
+    DEAD_CONNECTION = auto()
+    RETRY_STORM = auto()
+    OVERLOAD = auto()
+    UNSERVED = auto()
+    LOW_THROUGHPUT = auto()
+
+    # Replica sets.
+    FAILOVER = auto()
+    MEMBER_LOST = auto()
+    NO_PRIMARY = auto()
+
+    # Jobs and sessions.
+    JOBS_LOST = auto()
+    STALLED_CONSUMER = auto()
+    SLOW_REDELIVERY = auto()
+    SESSIONS_CLOSED = auto()
+    SESSIONS_DOWN = auto()
+    DEAD_SESSIONS = auto()
+    RECONNECT_STORM = auto()
+
+    # Overlays with a cluster store.
+    UNREACHABLE = auto()
+    STAYS_EXITED = auto()
+    STALE_ENDPOINTS = auto()
+    OLD_ADDRESS = auto()
 
 
 class Cause(BaseModel):
@@ -15,7 +89,7 @@ class Cause(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    code: str = Field(description="The kind of cause, such as cpu or no_majority.")
+    code: CauseCode = Field(description="The kind of cause, such as cpu or no_majority.")
     where: str = Field(
         description="The service, workload, network, node or node group concerned, or managers."
     )

@@ -25,7 +25,7 @@ KILLED_TASK = {"operations": [], "faults": "[{at: 5s, kill_task: random(app)}]"}
 )
 def test_remedy_halves_the_failed_requests(overrides: dict[str, object], remedy_code: str) -> None:
     summary = netsim.run(netsim.load(FILE, overrides), advice="quick", failure_matrix=False).summary
-    (cause,) = (cause for cause in summary.causes if cause.code == "old_list")
+    (cause,) = (cause for cause in summary.causes if cause.code == "stale_backends")
     remedy = summary.recommendations[0]
     duration = {"duration": f"{remedy.duration_s:g}s"} if remedy.duration_s else {}
 

@@ -201,7 +201,7 @@ def test_every_output_names_the_logging_driver_of_an_included_stack(
     ]
 
     assert ["stack.yml:6" in output for output in outputs] == [True] * 5
-    (entry,) = json.loads(Path("out/result.json").read_text())["summary"]["not_modelled"]
+    (entry,) = json.loads(Path("out/result.json").read_text())["summary"]["not_modeled"]
     assert (entry["code"], entry["file"], entry["line"]) == ("logging-driver", "stack.yml", 6)
     assert "loki" in entry["text"]
-    assert netsim.load_result("out").summary.not_modelled[0].subjects == ("web",)
+    assert netsim.load_result("out").summary.not_modeled[0].subjects == ("web",)

@@ -32,7 +32,7 @@ def test_tasks_of_lost_node_stay_pending_if_reservations_do_not_fit() -> None:
     (outcome,) = simulate_scenario(RESERVATIONS_YAML).outcomes
     assert outcome.state == "not_recovered"
     assert outcome.cause is not None
-    assert outcome.cause.code == "no_room"
+    assert outcome.cause.code == "no_suitable_node"
     assert_contains_message(outcome.cause, "cause.tasks_not_replaced", missing=2, desired=6)
     assert_contains_message(
         outcome.cause, "cause.needs_resources", cpus=None, memory_bytes=3 * 2**30

@@ -139,7 +139,7 @@ def test_node_cannot_rejoin_after_its_certificate_expired() -> None:
     (outcome,) = record.outcomes
     assert outcome.state == "degraded"
     assert outcome.cause is not None
-    assert outcome.cause.code == "kept_out"
+    assert outcome.cause.code == "rejoin_failed"
     assert_contains_message(outcome.cause, "cause.rejoin_error", error="expired")
     (record,) = simulate_scenario(CERT_EXPIRY_YAML.replace("EXPIRY", "90d"), "64m")
     assert list_event_subjects(record, "node ready") == ["worker-1"]

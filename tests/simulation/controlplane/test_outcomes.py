@@ -126,7 +126,7 @@ faults: [{at: 5s, registry_down: true}]
         ),
         (
             FULL_CLUSTER_YAML,
-            "no_room",
+            "no_suitable_node",
             "api",
             {
                 "cause.rollout_stuck": {"operation": "update", "services": ("api",)},
@@ -309,7 +309,7 @@ def test_permanent_impairment_leaves_swarm_degraded() -> None:
         (outcome,) = simulate_outcomes(SINGLE_FAULT_YAML.format(fault=fault), duration="30s")
         assert outcome.state == "degraded"
         assert outcome.cause is not None
-        assert (outcome.cause.code, outcome.cause.where) == ("fault_lasts", "worker-1")
+        assert (outcome.cause.code, outcome.cause.where) == ("permanent_fault", "worker-1")
         (outcome,) = simulate_outcomes(
             SINGLE_FAULT_YAML.format(fault=f"{fault}, for: 10s"), duration="30s"
         )

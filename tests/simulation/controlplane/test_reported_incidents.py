@@ -42,7 +42,7 @@ def test_threshold_on_unreachable_recovery_fails_with_cause() -> None:
     result = netsim.run(loads(text), runs=1, advice="none").to_dict()
     threshold = result["thresholds"][0]
     assert threshold["status"] == "fail"
-    assert result["failovers"][0]["cause"]["code"] == "no_room"
+    assert result["failovers"][0]["cause"]["code"] == "no_suitable_node"
 
 
 def test_single_replica_is_down_during_image_pull_unless_start_first() -> None:

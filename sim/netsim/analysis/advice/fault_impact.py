@@ -21,7 +21,7 @@ from netsim.analysis.advice.remedies import (
 from netsim.analysis.advice.replica_sets import explain_errors_by_primary_election
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
@@ -133,7 +133,7 @@ def _explain_stale_task_list(
             service=service,
             interval_s=interval_ps / PS_PER_S,
         )
-        yield interval_ps / 2, Cause(code="old_list", where=service, message=stale)
+        yield interval_ps / 2, Cause(code=CauseCode.STALE_BACKENDS, where=service, message=stale)
 
 
 def _explain_task_replacement(
@@ -149,13 +149,13 @@ def _explain_task_replacement(
     startup_ps = get_unready_traffic_period_ps(scenario, service)
     if startup_ps and (is_rollout or not is_alone):
         text = message("impact.not_ready", service=service, startup_s=startup_ps / PS_PER_S)
-        yield startup_ps, Cause(code="not_ready", where=service, message=text)
+        yield startup_ps, Cause(code=CauseCode.NOT_READY, where=service, message=text)
     elif is_alone and (not is_rollout or spec.update_config.order == "stop-first"):
         text = message("impact.only_task_stopped", service=service, is_rollout=is_rollout)
         gap_ps = spec.image.startup_time + (0 if is_rollout else spec.restart_policy.delay)
-        yield gap_ps, Cause(code="single_replica", where=service, message=text)
+        yield gap_ps, Cause(code=CauseCode.SINGLE_REPLICA, where=service, message=text)
     text = message("impact.task_stopped", service=service)
-    yield 0, Cause(code="task_stopped", where=service, message=text)
+    yield 0, Cause(code=CauseCode.TASK_STOPPED, where=service, message=text)
 
 
 def _explain_undetected_node(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
@@ -183,7 +183,7 @@ def _explain_undetected_node(scenario: Scenario, event: FailoverMetrics) -> Caus
         healthcheck_s=healthcheck_ps / PS_PER_S,
         has_late_errors=has_late_errors,
     )
-    return Cause(code="undetected_node", where=node, message=undetected)
+    return Cause(code=CauseCode.UNDETECTED_NODE, where=node, message=undetected)
 
 
 @dataclass(frozen=True, slots=True)
@@ -254,7 +254,7 @@ class FaultRemedyExperiment:
             is_worse = fix.after.outcome == "not_recovered" != fix.before.outcome
             return fix if measure_harm(fix.after) < limit and not is_worse else None
         # The age of a polled task list at the time of the event is random, so one run is too few.
-        deciding_runs = runs if cause.code == "old_list" else 1
+        deciding_runs = runs if cause.code == "stale_backends" else 1
         before = before._copy_with_more_simulated_runs(deciding_runs)
         after = after._copy_with_more_simulated_runs(deciding_runs)
         old, new = (

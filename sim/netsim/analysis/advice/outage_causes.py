@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from netsim.analysis.advice.remedies import get_unready_traffic_period_ps
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -47,11 +47,11 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
                 callee = resolve_target_to_endpoint(scenario, call.to, caller)
                 if call.timeout is None and node in hosts.get(callee, ()):
                     text = message("impact.hanging_calls", caller=caller, service=callee)
-                    return Cause(code="dead_connection", where="calls", message=text)
+                    return Cause(code=CauseCode.DEAD_CONNECTION, where="calls", message=text)
     if replaced_s is None:
         return None
     text = message("impact.single_replica", services=sole, replaced_s=float(f"{replaced_s:.2g}"))
-    return Cause(code="single_replica", where=sole[0], message=text)
+    return Cause(code=CauseCode.SINGLE_REPLICA, where=sole[0], message=text)
 
 
 def explain_slow_reconnection(
@@ -116,5 +116,5 @@ def explain_overload(
         return None
     if any(map(has_high_latency_period, records)):
         where = event.target if service else "nodes"
-        return Cause(code="overload", where=where, message=message("impact.overload"))
+        return Cause(code=CauseCode.OVERLOAD, where=where, message=message("impact.overload"))
     return None

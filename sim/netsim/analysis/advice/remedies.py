@@ -102,6 +102,20 @@ def propose_fixes_for_unschedulable_tasks(
         yield change_node_count(group, count, count + 1)
 
 
+def propose_suitable_nodes(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose more room or fewer constraints for the pending tasks of the service `where`.
+
+    Constraints come first if they select particular nodes, since a new node may not match them.
+    """
+    constraints = (
+        scenario.services[where].placement.constraints if where in scenario.services else ()
+    )
+    is_pinned = any(not text.startswith("node.role") for text in constraints)
+    proposers = (propose_fixes_for_unschedulable_tasks, propose_fewer_placement_constraints)
+    for propose in reversed(proposers) if is_pinned else proposers:
+        yield from propose(scenario, where)
+
+
 def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose doubling the memory limit of a service whose tasks ran out of memory.
 
@@ -451,8 +465,7 @@ def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[Scena
 REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "blocked": propose_unblocking_traffic,
     "no_majority": propose_more_managers,
-    "no_suitable_node": propose_fewer_placement_constraints,
-    "no_room": propose_fixes_for_unschedulable_tasks,
+    "no_suitable_node": propose_suitable_nodes,
     "memory": propose_higher_memory_limit,
     "no_address": propose_larger_subnet,
     "unhealthy": propose_longer_healthcheck_start_period,
@@ -473,5 +486,5 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "sessions_closed": propose_unlimited_reconnects,
     "dead_sessions": propose_faster_pings,
     "reconnect_storm": propose_reconnect_jitter,
-    "old_list": propose_fixes_for_stale_proxy_backends,
+    "stale_backends": propose_fixes_for_stale_proxy_backends,
 }

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
@@ -47,9 +47,9 @@ def explain_errors_by_primary_election(
         text = message(
             "impact.old_primary", caller=callers[name], replica_set=name, promoted_s=rounded_s
         )
-        return Cause(code="dead_connection", where="calls", message=text)
+        return Cause(code=CauseCode.DEAD_CONNECTION, where="calls", message=text)
     return Cause(
-        code="failover",
+        code=CauseCode.FAILOVER,
         where=name,
         message=message("impact.failover", replica_set=name, promoted_s=rounded_s),
     )

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from netsim.analysis.advice.fault_impact import FaultRemedyExperiment
 from netsim.analysis.advice.remedies import propose_no_retries
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.summary import Recommendation
@@ -38,7 +38,7 @@ def find_retry_storm(experiment: FaultRemedyExperiment) -> tuple[Cause, Recommen
         return None
     clients = list(dict.fromkeys(str(path[1]) for path in change.values_by_key_path))
     text = message("impact.retry_storm", clients=clients, error_rate=error_rate)
-    cause = Cause(code="retry_storm", where=clients[0], message=text)
+    cause = Cause(code=CauseCode.RETRY_STORM, where=clients[0], message=text)
     return cause, experiment.recommend(change, after, None)
 
 

@@ -125,7 +125,7 @@ class ImportedStack:
             **{
                 key: [finding.model_dump(mode="json", context=render) for finding in findings]
                 for key, findings in zip(
-                    ("findings", "not_modelled"), self.split_findings(), strict=True
+                    ("findings", "not_modeled"), self.split_findings(), strict=True
                 )
             },
             "assumptions": [

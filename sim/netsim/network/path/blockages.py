@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, sets_gateway_mode_or_masquerade
 from netsim.network.model.entities import Model, cached_per_model
@@ -113,7 +113,7 @@ def _find_nodes_without_ipvs(model: Model) -> Iterator[Blockage]:
     text = message("cause.no_ipvs", groups=groups, services=services)
     indexes = frozenset(nodes.values())
     yield Blockage(
-        Cause(code="blocked", where=groups[0], message=text),
+        Cause(code=CauseCode.BLOCKED, where=groups[0], message=text),
         ("nodes", groups[0], "ipvs"),
         repairs,
         [DropRule(TrafficKind.IPVS, indexes, indexes)],
@@ -144,7 +144,7 @@ def _find_broken_checksum_offloads(model: Model) -> Iterator[Blockage]:
     }
     text = message("cause.vxlan_checksum", groups=groups, networks=networks)
     yield Blockage(
-        Cause(code="blocked", where=groups[0], message=text),
+        Cause(code=CauseCode.BLOCKED, where=groups[0], message=text),
         ("nodes", groups[0], "nic", "vxlan_checksum_bug"),
         [Repair(message("change.no_checksum_offload", groups=groups), values)],
         [DropRule(TrafficKind.VXLAN, senders, frozenset(range(len(model.nodes))))],
@@ -177,7 +177,7 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
         values: dict[PathTuple, str] = {("nodes", group, "engine"): target for group in releases}
         rule = DropRule(traffic, affected, frozenset(range(len(model.nodes))) - affected)
         yield Blockage(
-            Cause(code="engine_defect", where=next(iter(fixes)), message=text),
+            Cause(code=CauseCode.ENGINE_DEFECT, where=next(iter(fixes)), message=text),
             ("nodes", next(iter(fixes)), "engine"),
             [Repair(message("docker_release.same_release", release=target), values)],
             rule.in_both_directions(),
@@ -208,4 +208,4 @@ def _explain_bridge_failure(model: Model, reach: Reachability) -> Blockage:
     path = ("networks", name, "options")
     options = {**model.scenario.networks[name].options, GATEWAY_MODE_OPTION: mode}
     repair = Repair(message("change.gateway_mode", network=name, mode=mode), {path: options})
-    return Blockage(Cause(code="blocked", where=name, message=text), path, [repair])
+    return Blockage(Cause(code=CauseCode.BLOCKED, where=name, message=text), path, [repair])

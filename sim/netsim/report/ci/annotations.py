@@ -56,7 +56,7 @@ def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
         yield SourceAnnotation(
             "bottleneck", "note", text, result.source, busiest.line, busiest.column
         )
-    for finding in (*result.findings, *result.summary.not_modelled):
+    for finding in (*result.findings, *result.summary.not_modeled):
         text = " ".join(render(part) for part in (finding.detail, finding.remedy) if part)
         file = finding.file or None
         yield SourceAnnotation(finding.code, finding.severity, text, file, finding.line)

@@ -111,13 +111,13 @@ no_masquerade: >-
 routed_port: >-
   network {{ network }} has the gateway mode routed, so its published ports are open at the container's address,
   but not at the node's
-endpoints_stay: >-
+stale_endpoints: >-
   the names and IP addresses of {{ containers | listed }} stay reserved until you run
   docker network disconnect -f
 stale_address: >-
   {{ container }} is unreachable from {{ nodes | listed }}, where its address still points to a dead
   host until dockerd is restarted
-fault_lasts: "the fault ({{ event }}) lasts until the end of the run"
+permanent_fault: "the fault ({{ event }}) lasts until the end of the run"
 run_ended: >-
   the run ended {{ elapsed_s | duration }} after {{ event }}, before
   {% if services %}{{ services | listed(limit=2) }} had all replicas running

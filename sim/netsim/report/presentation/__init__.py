@@ -70,5 +70,5 @@ def build_run_view(result: ResultData) -> RunView:
         assumption_notes=list(capacity.list_assumption_notes(summary)),
         next_step=capacity.describe_next_step(summary),
         findings=list_findings(result.findings),
-        not_modeled=list_findings(result.summary.not_modelled),
+        not_modeled=list_findings(result.summary.not_modeled),
     )

@@ -279,7 +279,7 @@ def _describe_cause(row: FailureImpact) -> str:
         return ""
     text = render(row.cause.message)
     if row.kind == "update" and row.outcome == "not_recovered" and not row.is_ongoing:
-        needs_room = row.cause.code in ("no_room", "no_suitable_node")
+        needs_room = row.cause.code == "no_suitable_node"
         reason = " With start-first, a new task must start before an old one stops." * needs_room
         return to_sentence(text) + reason  # The text already names the update.
     return to_sentence(f"{format_failure_condition(row, in_past=True)}, {text}")

@@ -43,7 +43,7 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
     return format_command_output(
         f"{file}: {', '.join(counts)}",
         format_section("FINDINGS", render_findings(findings, report.hostnames)),
-        render_not_modeled(report.not_modelled, verbose=verbose),
+        render_not_modeled(report.not_modeled, verbose=verbose),
         format_section("FIREWALL", _build_port_table(report.required_ports)),
         format_section(
             "LIMITS",

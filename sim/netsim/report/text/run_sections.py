@@ -544,8 +544,8 @@ def _list_findings(
 
 def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:
     if verbose:
-        return list(_list_findings(list_findings(result.summary.not_modelled), verbose=True))
-    summary = summarize_not_modeled(result.summary.not_modelled)
+        return list(_list_findings(list_findings(result.summary.not_modeled), verbose=True))
+    summary = summarize_not_modeled(result.summary.not_modeled)
     return [f"{summary}. Use -v for details."] if summary else []
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.results.records.run_record import RunRecord
 
@@ -16,5 +16,5 @@ def find_dead_connection_used_after(record: RunRecord, time_ps: int) -> Cause | 
     for name, endpoint in record.endpoints.items():
         if any(task.dead_connection_used_at_ps > time_ps for task in endpoint.tasks.values()):
             text = message("impact.dead_connection", service=name)
-            return Cause(code="dead_connection", where=name, message=text)
+            return Cause(code=CauseCode.DEAD_CONNECTION, where=name, message=text)
     return None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import RunRecord
@@ -31,7 +31,7 @@ def explain_health_check_timeouts(service: str, spec: ServiceSpec) -> Cause:
         retries=check.retries,
         is_request=check.is_request,
     )
-    return Cause(code="health_check", where=service, message=text)
+    return Cause(code=CauseCode.HEALTH_CHECK, where=service, message=text)
 
 
 def is_health_check_cause(cause: Cause | None) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from statistics import fmean
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
@@ -94,12 +94,14 @@ def explain_job_interruptions(interruptions: Iterable[JobInterruption]) -> Cause
     # Rounded, so that runs which differ only by noise share one cause.
     delay_s = worst.delay_ps and float(f"{worst.delay_ps / PS_PER_S:.2g}")
     if worst.lost:
-        return Cause(code="jobs_lost", where=service, message=message("jobs.lost", service=service))
+        return Cause(
+            code=CauseCode.JOBS_LOST, where=service, message=message("jobs.lost", service=service)
+        )
     if worst.is_broker:
         text = message("jobs.stalled", service=service, delay_s=delay_s)
-        return Cause(code="stalled_consumer", where=service, message=text)
+        return Cause(code=CauseCode.STALLED_CONSUMER, where=service, message=text)
     text = message("jobs.slow_redelivery", service=service, delay_s=delay_s)
-    return Cause(code="slow_redelivery", where=service, message=text)
+    return Cause(code=CauseCode.SLOW_REDELIVERY, where=service, message=text)
 
 
 def _estimate_nonnegative_mean(samples: Iterable[float]) -> Estimate:

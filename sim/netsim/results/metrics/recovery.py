@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.dead_connections import find_dead_connection_used_after
@@ -218,7 +218,7 @@ def find_message_backlogs(record: RunRecord) -> Iterator[Cause]:
             MIN_BACKLOG_REQUESTS, MIN_MESSAGE_BACKLOG_S * rate_per_s
         ):
             text = message("recovery.message_backlog", queue=name, count=queue.depth_at_end_of_run)
-            yield Cause(code="backlog", where=name, message=text)
+            yield Cause(code=CauseCode.BACKLOG, where=name, message=text)
 
 
 def _get_success_rate(problem: Cause) -> float:
@@ -271,7 +271,7 @@ class _ClientRecoveryChecker:
         allowed = demand * (self.usual_error_rate + OUTAGE_ERROR_THRESHOLD_PERCENT / 100)
         if unserved > allowed + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(allowed):
             text = message("recovery.unserved", success_rate=1 - unserved / demand)
-            return Cause(code="unserved", where=where, message=text)
+            return Cause(code=CauseCode.UNSERVED, where=where, message=text)
         name, rate_per_ps = self.workload.name, demand / (until_ps - since_ps)
         before, _ = history.count_demand_and_unserved(0, self.first_event_ps)
         if self.workload.users and before:
@@ -279,14 +279,14 @@ class _ClientRecoveryChecker:
             noise = MIN_SIGNIFICANT_Z_SCORE * math.sqrt(1 / before + fraction / max(1.0, demand))
             if fraction < min(MIN_RECOVERED_THROUGHPUT_FRACTION, 1 - noise):
                 text = message("recovery.low_throughput", workload=name, fraction=fraction)
-                return Cause(code="low_throughput", where=where, message=text)
+                return Cause(code=CauseCode.LOW_THROUGHPUT, where=where, message=text)
         usual = rate_per_ps * max(MIN_REQUEST_BACKLOG_S * PS_PER_S, self.slow_request_ps)
         waiting = self._count_waiting_requests(until_ps)
         if waiting > max(MIN_BACKLOG_REQUESTS, usual) + 2 * self._count_waiting_requests(
             self.first_event_ps
         ):
             text = message("recovery.request_backlog", workload=name, count=waiting)
-            return Cause(code="backlog", where=where, message=text)
+            return Cause(code=CauseCode.BACKLOG, where=where, message=text)
         return None
 
     def _count_waiting_requests(self, at_ps: int) -> int:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.stats.intervals import estimate_mean
 from netsim.core.time_units import PS_PER_S
@@ -150,15 +150,18 @@ def explain_session_disconnections(losses: SessionDisconnections) -> Cause | Non
     """
     name, unnoticed_s = losses.workload, fmean(losses.unnoticed_s or [0])
     if losses.permanent and losses.has_stopped:
-        code, text = "sessions_closed", message("sessions.stopped", workload=name)
+        code, text = CauseCode.SESSIONS_CLOSED, message("sessions.stopped", workload=name)
     elif losses.permanent or unnoticed_s >= SLOW_DISCONNECT_DETECTION_S:
         # Rounded, so that runs which differ only by noise share one cause.
         delay_s = None if losses.permanent else float(f"{unnoticed_s:.2g}")
-        code, text = "dead_sessions", message("sessions.unnoticed", workload=name, delay_s=delay_s)
+        code, text = (
+            CauseCode.DEAD_SESSIONS,
+            message("sessions.unnoticed", workload=name, delay_s=delay_s),
+        )
     elif losses.is_unresolved:
-        code, text = "sessions_down", message("sessions.disconnected", workload=name)
+        code, text = CauseCode.SESSIONS_DOWN, message("sessions.disconnected", workload=name)
     elif find_peak_reconnects_per_s(losses.attempts_by_bucket) >= MIN_RECONNECT_STORM_PER_S:
-        code, text = "reconnect_storm", message("sessions.storm", workload=name)
+        code, text = CauseCode.RECONNECT_STORM, message("sessions.storm", workload=name)
     else:
         return None
     return Cause(code=code, where=name, message=text)

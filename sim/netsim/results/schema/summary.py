@@ -179,7 +179,7 @@ class Summary(ResultModel):
     """Null if no input is assumed."""
     assumptions: tuple[AssumedInput, ...] = ()
     """The assumed inputs, the most influential first."""
-    not_modelled: tuple[Finding, ...] = ()
+    not_modeled: tuple[Finding, ...] = ()
     """The settings in the input that can affect performance or availability but are not
     simulated."""
     hostnames: dict[str, str] = {}

@@ -206,7 +206,8 @@ def _judge_recovery(
     unresolved = [
         event
         for event in events
-        if event.outcome != "recovered" and not (event.cause and event.cause.code == "fault_lasts")
+        if event.outcome != "recovered"
+        and not (event.cause and event.cause.code == "permanent_fault")
     ]
     lasting = [event for event in unresolved if event.outcome]
     counts = [

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Literal
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -18,7 +18,7 @@ from netsim.simulation.controlplane.replica_sets import ReplicaSet
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: Causes that retries cannot remove. They persist until another fault or operation occurs.
-PERSISTENT_CAUSE_CODES = ("no_majority", "no_suitable_node", "no_room", "no_address", "port_taken")
+PERSISTENT_CAUSE_CODES = ("no_majority", "no_suitable_node", "no_address", "port_taken")
 MAX_CAUSES_REPORTED = 2
 
 
@@ -74,7 +74,7 @@ def _classify_recovery(
         if cause := replica_set.explain_missing_primary():
             return "not_recovered", cause
         reason = message("cause.run_ended_in_election", replica_set=replica_set.name)
-        return None, Cause(code="run_ended", where=replica_set.name, message=reason)
+        return None, Cause(code=CauseCode.RUN_ENDED, where=replica_set.name, message=reason)
     # A replica set with a primary serves its clients although some of its tasks are missing.
     sets = {name: find_replica_set_of(swarm.scenario, name) for name in incomplete}
     if cause := _explain_missing_replicas(swarm, record, [n for n in sets if not sets[n]]):
@@ -82,7 +82,7 @@ def _classify_recovery(
     if all(sets.values()) and (cause := _explain_missing_replicas(swarm, record, incomplete)):
         name = str(sets[cause.where if cause.where in sets else incomplete[0]])
         reason = message("cause.member_lost", replica_set=name, cause=cause.message)
-        return "degraded", Cause(code="member_lost", where=name, message=reason)
+        return "degraded", Cause(code=CauseCode.MEMBER_LOST, where=name, message=reason)
     no_quorum = swarm.blockers.explain_lost_quorum()
     if incomplete or (awaits_leader and no_quorum is None):
         elapsed_s = (swarm.env.now_ps - record.at_ps) / PS_PER_S
@@ -90,7 +90,7 @@ def _classify_recovery(
             "cause.run_ended", services=incomplete, event=record.label, elapsed_s=elapsed_s
         )
         where = incomplete[0] if incomplete else swarm.context.raft_group
-        unfinished = Cause(code="run_ended", where=where, message=reason)
+        unfinished = Cause(code=CauseCode.RUN_ENDED, where=where, message=reason)
         return None, _explain_health_check_kills(swarm, record) or unfinished
     if no_quorum is not None and _has_caused_quorum_loss(swarm, record):
         return "degraded", prepend_consequence_to_cause_message(
@@ -150,7 +150,7 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
     if excluded := sorted(record.failed_nodes & rejoin_errors.keys()):
         names = [swarm.underlay.names[node] for node in excluded]
         reason = message("cause.rejoin_error", error=rejoin_errors[excluded[0]])
-        cause = Cause(code="kept_out", where=names[0], message=reason)
+        cause = Cause(code=CauseCode.REJOIN_FAILED, where=names[0], message=reason)
         return prepend_consequence_to_cause_message(
             cause, message("cause.not_rejoined", nodes=names)
         )
@@ -158,8 +158,8 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
         record.verb == "link" or not (record.failed_nodes or record.affected_services)
     ):
         where = (record.label.split()[1:] or ["registry"])[0]
-        reason = message("cause.fault_lasts", event=record.label)
-        return Cause(code="fault_lasts", where=where, message=reason)
+        reason = message("cause.permanent_fault", event=record.label)
+        return Cause(code=CauseCode.PERMANENT_FAULT, where=where, message=reason)
     return None
 
 

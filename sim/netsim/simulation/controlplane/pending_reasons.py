@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.ranking import NodeRejectionReason, host_mode_ports
@@ -21,9 +21,9 @@ from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 
 _CAUSE_CODE_BY_PLACEMENT_FILTER = {
-    NodeRejectionReason.RESOURCES: "no_room",
-    NodeRejectionReason.PORT: "port_taken",
-    NodeRejectionReason.REPLICAS: "no_suitable_node",
+    NodeRejectionReason.RESOURCES: CauseCode.NO_SUITABLE_NODE,
+    NodeRejectionReason.PORT: CauseCode.PORT_TAKEN,
+    NodeRejectionReason.REPLICAS: CauseCode.NO_SUITABLE_NODE,
 }
 
 
@@ -91,7 +91,7 @@ class MissingTaskCauseTracker(SwarmComponent):
             self.log("pending", service, cause.message)
 
     def record_task_failure_cause(
-        self, task: StoredTask, code: str, reason: Message, *, is_final: bool = False
+        self, task: StoredTask, code: CauseCode, reason: Message, *, is_final: bool = False
     ) -> None:
         """Record why a task that should be running has exited or is about to exit.
 
@@ -113,7 +113,7 @@ class MissingTaskCauseTracker(SwarmComponent):
             grace_period_s=task.spec.stop_grace_period / PS_PER_S,
             shutdown_s=(task.spec.image.shutdown_time or 0) / PS_PER_S,
         )
-        cause = Cause(code="grace_period", where=task.service, message=reason)
+        cause = Cause(code=CauseCode.GRACE_PERIOD, where=task.service, message=reason)
         self.last_forced_kills[task.service] = TaskFailure(self.env.now_ps, task.id, cause)
 
     def update_quorum_loss_time(self) -> None:
@@ -144,7 +144,7 @@ class MissingTaskCauseTracker(SwarmComponent):
             locked=rejoin_errors["locked"],
             expired=rejoin_errors["expired"],
         )
-        return Cause(code="no_majority", where=self.context.raft_group, message=reason)
+        return Cause(code=CauseCode.NO_MAJORITY, where=self.context.raft_group, message=reason)
 
     def explain_missing_tasks(self, name: str, since_ps: int, last_task_id: int) -> Cause | None:
         """Return why a service has not got all its tasks back after a fault or operation.
@@ -198,7 +198,7 @@ class MissingTaskCauseTracker(SwarmComponent):
                 any_node_matches=bool(allowed),
                 docker_error=docker_error,
             )
-            return Cause(code="no_suitable_node", where=task.service, message=reason)
+            return Cause(code=CauseCode.NO_SUITABLE_NODE, where=task.service, message=reason)
         counts = Counter(
             ranking.find_node_rejection_reason(node, spec, replicas) for node in available
         )
@@ -235,7 +235,7 @@ class MissingTaskCauseTracker(SwarmComponent):
         reason = message(
             "cause.no_address", network=network, addresses=size, held_by_down_node=held_by_down_node
         )
-        return Cause(code="no_address", where=network, message=reason)
+        return Cause(code=CauseCode.NO_ADDRESS, where=network, message=reason)
 
     def _is_on_down_node(self, task: StoredTask) -> bool:
         return task.node is not None and self.store.nodes[task.node].state == "down"
@@ -251,7 +251,7 @@ class MissingTaskCauseTracker(SwarmComponent):
             return None
         names = [name for node, name in enumerate(self.underlay.names) if node in stalled]
         reason = message("cause.job_node_down", nodes=names)
-        return Cause(code="no_suitable_node", where=service.name, message=reason)
+        return Cause(code=CauseCode.NO_SUITABLE_NODE, where=service.name, message=reason)
 
 
 def _describe_unmet_node_requirement(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.network.traffic import TrafficKind
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
@@ -219,7 +219,7 @@ class ReplicaSet(SwarmComponent):
             required=self._required_votes,
             voters=self._voter_count,
         )
-        return Cause(code="no_primary", where=self.name, message=text)
+        return Cause(code=CauseCode.NO_PRIMARY, where=self.name, message=text)
 
     def explain_missing_primary(self) -> Cause | None:
         """Return why the database cannot elect a primary. None if it has one or can elect one."""

@@ -310,7 +310,7 @@ def test_containers_of_crashed_host_keep_name_and_address(tmp_path: Path) -> Non
     )
     cluster.env.run_until_ps(75 * PS_PER_S)
     (outcome,) = evaluate_recovery_outcomes(cluster)
-    assert outcome.cause.code == "endpoints_stay"
+    assert outcome.cause.code == "stale_endpoints"
     assert {"gossip_removed_s", "recovered_s"} <= outcome.missed_milestones
 
 

@@ -9,7 +9,7 @@ from itertools import chain
 from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
@@ -118,7 +118,9 @@ class BottleneckCandidate:
 
     def to_cause(self) -> Cause:
         """Convert this bottleneck candidate to the `Cause` that is stored in `result.json`."""
-        return Cause(code=self.cause_code, where=self.owner_name, message=self.description)
+        return Cause(
+            code=CauseCode(self.cause_code), where=self.owner_name, message=self.description
+        )
 
 
 @dataclass

@@ -8,6 +8,7 @@ from functools import partial
 
 import simpy
 
+from netsim.core.cause import CauseCode
 from netsim.core.messages import Message, message
 from netsim.results.metrics.health_checks import explain_health_check_timeouts
 from netsim.simulation.controlplane.agents.container import TaskContainer
@@ -95,7 +96,7 @@ class Agents(SwarmComponent):
             container.exit_state = state
             if state == TaskState.COMPLETE and not task.spec.is_job:
                 self.blockers.record_task_failure_cause(
-                    task, "exit_code", message("cause.exits_by_itself")
+                    task, CauseCode.EXIT_CODE, message("cause.exits_by_itself")
                 )
             self._wake_container_controller(container)
 
@@ -218,7 +219,7 @@ class Agents(SwarmComponent):
     def _on_oom_kill(self, task: StoredTask, reason: Message) -> None:
         self.log("oom_kill", task.name, reason)
         self.tasks.failovers.on_oom_kill(task)
-        self.blockers.record_task_failure_cause(task, "memory", reason)
+        self.blockers.record_task_failure_cause(task, CauseCode.MEMORY, reason)
         self.kill_task(task)
 
     def on_health_checks_timed_out(self, name: str) -> None:
@@ -234,7 +235,7 @@ class Agents(SwarmComponent):
             self.blockers.health_check_kills.append(self.blockers.last_failures[task.service])
 
     def _on_unhealthy(
-        self, container: TaskContainer, reason: Message, code: str = "unhealthy"
+        self, container: TaskContainer, reason: Message, code: CauseCode = CauseCode.UNHEALTHY
     ) -> None:
         container.is_unhealthy = True
         location = message("swarm.on_node", node=self.underlay.names[container.node])
@@ -313,7 +314,7 @@ class Agents(SwarmComponent):
             if not self.is_registry_up:
                 yield self.env.timeout_ps(self.constants.redial_ps)
                 reason = message("cause.no_image", image=image.name)
-                self.blockers.record_task_failure_cause(task, "no_image", reason)
+                self.blockers.record_task_failure_cause(task, CauseCode.NO_IMAGE, reason)
                 return TaskState.REJECTED
             yield from self.pulls.pull(node, image.name, image.size)
         self.images[node].add(image.name)

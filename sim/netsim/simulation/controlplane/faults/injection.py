@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 import numpy as np
 import simpy
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.model.fabric import nodes_by_rack
@@ -159,7 +159,7 @@ class FaultInjector(SwarmComponent):
                 names = [self.underlay.names[node] for node in nodes]
                 text = message("cause.firewall", nodes=names, traffic=traffic, port=port.port)
                 record.blocked_traffic_cause = Cause(
-                    code="blocked", where=fault.target, message=text
+                    code=CauseCode.BLOCKED, where=fault.target, message=text
                 )
         self._change_drop_rules(add=rules)
         yield from self._wait_for_fault_end(fault)
@@ -189,7 +189,9 @@ class FaultInjector(SwarmComponent):
         record = self._start_failover_record(fault.label, nodes if is_long else isolated)
         if stale_ps and behind_nat - restarted:
             text = message("cause.vpn_restart", node=fault.target, gap_s=vpn.rehandshake_s)
-            record.blocked_traffic_cause = Cause(code="blocked", where=fault.target, message=text)
+            record.blocked_traffic_cause = Cause(
+                code=CauseCode.BLOCKED, where=fault.target, message=text
+            )
         self._change_drop_rules(add=to_all)
         yield self.env.timeout_ps(down_ps)
         self._change_drop_rules(remove=to_all)

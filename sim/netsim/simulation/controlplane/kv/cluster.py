@@ -12,7 +12,7 @@ from collections import Counter
 from dataclasses import replace
 
 from netsim.core.arrays import Int64Array
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
@@ -101,7 +101,7 @@ class KvCluster(SwarmCluster):
             candidate.lost_power = False
             if reason is not None and candidate in containers:
                 self.log("stays exited", candidate.name, reason)
-                cause = Cause(code="stays_exited", where=candidate.name, message=reason)
+                cause = Cause(code=CauseCode.STAYS_EXITED, where=candidate.name, message=reason)
                 consequence = message("cause.stays_exited", container=candidate.name)
                 self._attach_cause_to_latest_fault(
                     node, prepend_consequence_to_cause_message(cause, consequence)
@@ -125,9 +125,9 @@ class KvCluster(SwarmCluster):
         """
         super().on_node_down(node)
         if names := [container.name for container in self._list_overlay_containers(node)]:
-            reason = message("cause.endpoints_stay", containers=names)
+            reason = message("cause.stale_endpoints", containers=names)
             self._attach_cause_to_latest_fault(
-                node, Cause(code="endpoints_stay", where=names[0], message=reason)
+                node, Cause(code=CauseCode.STALE_ENDPOINTS, where=names[0], message=reason)
             )
 
     def on_node_ready(self, node: int) -> None:
@@ -140,7 +140,7 @@ class KvCluster(SwarmCluster):
             if (
                 node in record.failed_nodes
                 and record.cause
-                and record.cause.code == "endpoints_stay"
+                and record.cause.code == "stale_endpoints"
             ):
                 record.cause = None
 
@@ -185,7 +185,7 @@ class KvCluster(SwarmCluster):
         if attached and node in self._broken_sandbox_nodes:
             reason = message("cause.broken_sandbox")
             self._refuse_operation(
-                record, Cause(code="stays_exited", where=container, message=reason)
+                record, Cause(code=CauseCode.STAYS_EXITED, where=container, message=reason)
             )
             return
         deadline_ps = env.now_ps + self._get_store_timeout_ps(node, is_connect=attached)
@@ -193,7 +193,9 @@ class KvCluster(SwarmCluster):
             yield env.timeout_ps(max(1, min(kv.request_timeout_ps, deadline_ps - env.now_ps)))
             if env.now_ps >= deadline_ps and not self.sessions.is_connected(node):
                 reason = message("cause.kv_store_unreachable", node=self.underlay.names[node])
-                unreachable = Cause(code="unreachable", where=self.store_spec.kind, message=reason)
+                unreachable = Cause(
+                    code=CauseCode.UNREACHABLE, where=self.store_spec.kind, message=reason
+                )
                 self._refuse_operation(record, self.blockers.explain_lost_quorum() or unreachable)
                 return
         yield from self.raft.commit()
@@ -212,7 +214,7 @@ class KvCluster(SwarmCluster):
         ):
             names = [self.underlay.names[stale] for stale in sorted(stale_nodes)]
             reason = message("cause.stale_address", container=container, nodes=names)
-            record.cause = Cause(code="old_address", where=container, message=reason)
+            record.cause = Cause(code=CauseCode.OLD_ADDRESS, where=container, message=reason)
         record.is_waiting_for_kv_store = False
 
     def _refuse_operation(self, record: FailoverRecord, cause: Cause) -> None:

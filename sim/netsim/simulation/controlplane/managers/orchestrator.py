@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from itertools import count
 
+from netsim.core.cause import CauseCode
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.raft import RaftGroup
@@ -85,7 +86,7 @@ class Orchestrator(SwarmComponent):
         self.log("not restarted", task.name, setting)
         succeeded = task.state == TaskState.COMPLETE
         reason = message("cause.not_restarted", succeeded=succeeded, setting=setting)
-        self.blockers.record_task_failure_cause(task, "exit_code", reason, is_final=True)
+        self.blockers.record_task_failure_cause(task, CauseCode.EXIT_CODE, reason, is_final=True)
 
     def reconcile_node(self, node: int) -> SimpyProcessGenerator:
         """Start global services on a node that has become available, and retry pending tasks."""
