@@ -14,7 +14,8 @@ headroom: enough CPU within the measurement's uncertainty
 
 # Why they are not met.
 still_failing: >-
-  {{ error_rate | percent }} of the requests still fail at the end of the run, after
+  {% if error_rate %}{{ error_rate | percent }} of the requests still fail
+  {%- else %}requests are still backed up{% endif %} at the end of the run, after
   {% if event.startswith("oom_kill ") %}{{ event.split()[1] }} ran out of memory{% else %}"{{ event }}"{% endif %}
   {%- if not is_final %}; use a longer duration to see whether they recover{% endif %}
 may_be_saturated: >-

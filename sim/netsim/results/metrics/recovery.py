@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
 
 from netsim.core.cause import Cause, CauseCode
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.dead_connections import find_dead_connection_used_after
 from netsim.results.metrics.health_checks import is_health_check_cause
@@ -37,7 +37,6 @@ from netsim.results.records.run_record import (
     JobInterruption,
     RecoveryOutcome,
     RunRecord,
-    WorkloadRecord,
 )
 from netsim.results.schema.failovers import RecoveryState
 
@@ -56,6 +55,43 @@ MIN_RECOVERED_THROUGHPUT_FRACTION = 0.85
 MIN_REQUEST_BACKLOG_S, MIN_MESSAGE_BACKLOG_S = 1, 5
 #: ...and this count.
 MIN_BACKLOG_REQUESTS = 20
+
+
+class ServicePeriod(NamedTuple):
+    """How the clients of a workload were served during some time.
+
+    Attributes:
+        duration_ps: The length of the period.
+        demand: The requests that clients wanted to send.
+        unserved: Those of them that failed, got no response or were not sent.
+        waiting: The requests in progress at its end, except those that hang forever.
+    """
+
+    duration_ps: int
+    demand: float
+    unserved: float
+    waiting: float = 0
+
+    @property
+    def error_rate(self) -> float:
+        """The fraction of the demand that was not served."""
+        return self.unserved / max(1.0, self.demand)
+
+
+class ClientProblem(NamedTuple):
+    """Why clients have not recovered.
+
+    Attributes:
+        code: The cause code: `unserved`, `low_throughput` or `backlog`.
+        message: The explanation.
+        error_rate: The fraction of the requests that are not served, if that is the problem.
+        persists: False if the errors have just ended or the backlog is shrinking.
+    """
+
+    code: CauseCode
+    message: Message
+    error_rate: float = 0.0
+    persists: bool = True
 
 
 class ClientImpact(NamedTuple):
@@ -89,6 +125,11 @@ def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[in
     """
     times_ps = [round(float(event["at_s"] or 0) * PS_PER_S) for event in record.failovers[index:]]
     return times_ps[0], min((time for time in times_ps if time > times_ps[0]), default=None)
+
+
+def get_swarm_recovery_time_ps(event: Mapping[str, str | float | None]) -> int:
+    """Return when the swarm had recovered from an entry of `failovers`, or else when that began."""
+    return sum(round(float(event.get(key) or 0) * PS_PER_S) for key in ("at_s", "recovered_s"))
 
 
 def merge_recovery_outcomes(
@@ -129,17 +170,18 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     until_ps = record.duration_ps if next_ps is None else next_ps
     swarm_s = event.get("recovered_s")
-    swarm_ps = start_ps + round(float(swarm_s or 0) * PS_PER_S)
-    # Requests to lost tasks need time to fail, so only the second half of the rest is judged.
-    final_ps = (swarm_ps + until_ps) // 2
-    clients = [_ClientRecoveryChecker(workload, record) for workload in record.workloads.values()]
+    swarm_ps = get_swarm_recovery_time_ps(event)
+    clients = [WorkloadRecovery(record, name) for name in record.workloads]
     outages = [each.list_outages_ps(start_ps, until_ps) for each in clients]
     where = str(event["fault"]).rpartition(" ")[2]
-    problems = [each.find_problem(final_ps, until_ps, where) for each in clients]
-    problems += find_message_backlogs(record) if next_ps is None else ()
-    problem = min(filter(None, problems), key=_get_success_rate, default=None)
+    problems = (each.find_problem(swarm_ps, until_ps) for each in clients)
+    worst = max(filter(None, problems), key=lambda each: each.error_rate, default=None)
+    backlog = next(find_message_backlogs(record), None) if next_ps is None else None
+    problem = Cause(code=worst.code, where=where, message=worst.message) if worst else backlog
 
-    outcome = record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
+    outcome = of_swarm = (
+        record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
+    )
     recovered_ps = swarm_ps
     for begin_ps, end_ps in sorted(outage for each in outages for outage in each):
         if begin_ps < recovered_ps + RECOVERY_CHECK_WINDOW_PS:
@@ -151,20 +193,18 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     )
     if problem and (serves_clients or is_blocked):
         is_lasting = until_ps - swarm_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
-        is_unserved = problem.code == "unserved"
+        is_unserved = problem.code == CauseCode.UNSERVED
         dead = None
         if is_unserved and not has_high_latency_period(record):
-            dead = find_dead_connection_used_after(record, final_ps)
-        is_severe = _get_success_rate(problem) < 0.5 or (
+            dead = find_dead_connection_used_after(record, (swarm_ps + until_ps) // 2)
+        is_severe = (worst and worst.error_rate > 0.5) or (
             is_unserved and (dead or any(each.has_stuck_users(swarm_ps) for each in clients))
         )
         state: RecoveryState = "not_recovered" if is_lasting and is_severe else "degraded"
-        missed = outcome.missed_milestones | {"recovered_s"}
         # A firewall or killed tasks explain the clients' problem, which is only the symptom.
         is_explained = is_blocked or is_health_check_cause(outcome.cause)
         cause = outcome.cause if is_explained else dead or problem
-        outcome = replace(outcome, state=state, cause=cause, missed_milestones=missed)
-        recovered_s = None
+        outcome = replace(outcome, state=state, cause=cause)
     losses = [
         measure_session_disconnections(record, name, start_ps, next_ps) for name in record.sessions
     ]
@@ -175,17 +215,16 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
                 outcome,
                 state="not_recovered" if is_permanent else "degraded",
                 cause=explain_session_disconnections(each),
-                missed_milestones=outcome.missed_milestones | {"recovered_s"},
             )
-            recovered_s = None
         elif recovered_s is not None:
             recovered_s = max(recovered_s, (each.last_end_ps - start_ps) / PS_PER_S)
     jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]
     if outcome.state == "recovered" and (
         cause_of_jobs := _explain_lost_or_delayed_jobs(record, jobs)
     ):
-        missed = outcome.missed_milestones | {"recovered_s"}
-        outcome = replace(outcome, state="degraded", cause=cause_of_jobs, missed_milestones=missed)
+        outcome = replace(outcome, state="degraded", cause=cause_of_jobs)
+    if outcome is not of_swarm:
+        outcome = replace(outcome, missed_milestones=outcome.missed_milestones | {"recovered_s"})
         recovered_s = None
     lengths_s = [[(end - begin) / PS_PER_S for begin, end in each] for each in outages]
     failed = sum(each.count_failed_requests(start_ps, next_ps) for each in clients)
@@ -221,32 +260,39 @@ def find_message_backlogs(record: RunRecord) -> Iterator[Cause]:
             yield Cause(code=CauseCode.BACKLOG, where=name, message=text)
 
 
-def _get_success_rate(problem: Cause) -> float:
-    rate = problem.message.params.get("success_rate")
-    return rate if isinstance(rate, float) else 1.0
+class WorkloadRecovery:
+    """Decides whether the clients of a workload are served as they were before the first event.
 
+    This is the only definition of "recovered" for requests. The outcome of an event, the `recovers`
+    check and the end of a run of the failure matrix all use it.
 
-class _ClientRecoveryChecker:
-    """Compares how a workload's clients are served after a fault with how they were before it."""
+    Attributes:
+        usual: The service before the first event, or in the whole run if it has none.
+    """
 
-    def __init__(self, workload: WorkloadRecord, record: RunRecord) -> None:
-        self.workload = workload
-        self.history = history = ServedRequestHistory.from_record(workload)
-        self.first_event_ps = max(0, get_fault_and_next_fault_times_ps(record, 0)[0])
+    def __init__(self, record: RunRecord, name: str) -> None:
+        """Measure the usual service of the workload `name` in a run."""
+        self.workload = record.workloads[name]
+        self.history = history = ServedRequestHistory.from_record(self.workload)
+        first_ps = record.duration_ps
+        if record.failovers:
+            first_ps = max(0, get_fault_and_next_fault_times_ps(record, 0)[0])
         self.slow_request_ps = round(MIN_STALL_TO_LATENCY_RATIO * (history.usual_latency_ps or 0))
         # An event also hits the requests that started shortly before it.
-        self.lead_ps = min(self.slow_request_ps, self.first_event_ps // 2)
-        demand, unserved = history.count_demand_and_unserved(0, self.first_event_ps - self.lead_ps)
-        self.usual_error_rate = unserved / max(1.0, demand)
+        self.lead_ps = min(self.slow_request_ps, first_ps // 2)
+        before, unharmed = self._measure(0, first_ps), self._measure(0, first_ps - self.lead_ps)
+        self.usual = before._replace(unserved=unharmed.error_rate * before.demand)
 
     def list_outages_ps(self, since_ps: int, until_ps: int) -> list[tuple[int, int]]:
-        return self.history.list_outages_ps(since_ps, until_ps, self.usual_error_rate)
+        """Return the start and end of each time within a period with more errors than usual."""
+        return self.history.list_outages_ps(since_ps, until_ps, self.usual.error_rate)
 
     def count_failed_requests(self, since_ps: int, until_ps: int | None) -> float:
+        """Count the unserved requests between two events, beyond the usual ones."""
         demand, unserved = self.history.count_demand_and_unserved(
             since_ps - self.lead_ps, None if until_ps is None else until_ps - self.lead_ps
         )
-        return max(0.0, unserved - self.usual_error_rate * demand)
+        return max(0.0, unserved - self.usual.error_rate * demand)
 
     def has_stuck_users(self, before_ps: int) -> bool:
         """Return whether a closed-loop user sent a request before this time that never ended."""
@@ -255,44 +301,65 @@ class _ClientRecoveryChecker:
             self.workload.users and never_finished[: before_ps // self.history.bucket_ps].any()
         )
 
-    def find_problem(self, since_ps: int, until_ps: int, where: str) -> Cause | None:
-        """Return why clients are still badly served at the end of a period, or None.
+    def find_problem(self, settled_ps: int, until_ps: int) -> ClientProblem | None:
+        """Return why clients are still badly served at `until_ps`, or None.
 
-        The reasons are failed requests, low throughput and a backlog. `where` is the name that the
-        returned `Cause` gives as the location of the problem.
+        `settled_ps` is when the swarm stopped changing. Requests to lost tasks need time to fail,
+        so only the second half of the time since then is judged.
         """
-        history = self.history
-        demand, _ = history.count_demand_and_unserved(since_ps, until_ps)
-        if not demand:
+        half = self.measure_second_half(settled_ps, until_ps)
+        if not half.demand:
             return None
-        period_ps = round((until_ps - since_ps) * RECOVERY_CHECK_WINDOW_MIN_REQUESTS / demand)
-        since_ps = max(since_ps, until_ps - max(RECOVERY_CHECK_WINDOW_PS, period_ps))
-        demand, unserved = history.count_demand_and_unserved(since_ps, until_ps)
-        allowed = demand * (self.usual_error_rate + OUTAGE_ERROR_THRESHOLD_PERCENT / 100)
-        if unserved > allowed + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(allowed):
-            text = message("recovery.unserved", success_rate=1 - unserved / demand)
-            return Cause(code=CauseCode.UNSERVED, where=where, message=text)
-        name, rate_per_ps = self.workload.name, demand / (until_ps - since_ps)
-        before, _ = history.count_demand_and_unserved(0, self.first_event_ps)
-        if self.workload.users and before:
-            fraction = rate_per_ps * self.first_event_ps / before
-            noise = MIN_SIGNIFICANT_Z_SCORE * math.sqrt(1 / before + fraction / max(1.0, demand))
+        enough_ps = round(half.duration_ps * RECOVERY_CHECK_WINDOW_MIN_REQUESTS / half.demand)
+        window_ps = min(half.duration_ps, max(RECOVERY_CHECK_WINDOW_PS, enough_ps))
+        final = self._measure(until_ps - window_ps, until_ps)
+        problem, suspected = self.compare(final), self.compare(final, z_score=0)
+        if not problem and suspected and suspected.error_rate and self.compare(half):
+            problem = suspected  # A low error rate is significant only over the longer time.
+        if problem is None:
+            return None
+        if problem.code == CauseCode.BACKLOG:
+            earlier = self._measure(0, until_ps - half.duration_ps)
+            return problem._replace(persists=final.waiting > earlier.waiting)
+        last = self._measure(until_ps - window_ps // 2, until_ps)
+        return problem._replace(persists=bool(self.compare(last, z_score=0)))
+
+    def compare(
+        self, period: ServicePeriod, z_score: float = MIN_SIGNIFICANT_Z_SCORE
+    ) -> ClientProblem | None:
+        """Return how a period is worse than usual: by its errors, throughput or backlog.
+
+        Differences within `z_score` standard deviations of a Poisson count are ignored.
+        """
+        name, usual = self.workload.name, self.usual
+        allowed = period.demand * (usual.error_rate + OUTAGE_ERROR_THRESHOLD_PERCENT / 100)
+        if period.unserved > allowed + z_score * math.sqrt(allowed):
+            text = message("recovery.unserved", success_rate=1 - period.error_rate)
+            return ClientProblem(CauseCode.UNSERVED, text, period.error_rate)
+        rate_per_ps = period.demand / max(1, period.duration_ps)
+        if self.workload.users and usual.demand:
+            fraction = rate_per_ps * usual.duration_ps / usual.demand
+            noise = z_score * math.sqrt(1 / usual.demand + fraction / max(1.0, period.demand))
             if fraction < min(MIN_RECOVERED_THROUGHPUT_FRACTION, 1 - noise):
                 text = message("recovery.low_throughput", workload=name, fraction=fraction)
-                return Cause(code=CauseCode.LOW_THROUGHPUT, where=where, message=text)
-        usual = rate_per_ps * max(MIN_REQUEST_BACKLOG_S * PS_PER_S, self.slow_request_ps)
-        waiting = self._count_waiting_requests(until_ps)
-        if waiting > max(MIN_BACKLOG_REQUESTS, usual) + 2 * self._count_waiting_requests(
-            self.first_event_ps
-        ):
-            text = message("recovery.request_backlog", workload=name, count=waiting)
-            return Cause(code=CauseCode.BACKLOG, where=where, message=text)
+                return ClientProblem(CauseCode.LOW_THROUGHPUT, text)
+        arrivals = rate_per_ps * max(MIN_REQUEST_BACKLOG_S * PS_PER_S, self.slow_request_ps)
+        if period.waiting > max(MIN_BACKLOG_REQUESTS, arrivals) + 2 * usual.waiting:
+            text = message("recovery.request_backlog", workload=name, count=period.waiting)
+            return ClientProblem(CauseCode.BACKLOG, text)
         return None
 
-    def _count_waiting_requests(self, at_ps: int) -> int:
-        """Count the requests that were in progress at a time and ended later in the run."""
-        workload = self.workload
-        is_end = at_ps >= len(self.history.demand) * self.history.bucket_ps
-        slices = slice(None if is_end else at_ps // workload.slice_ps)
+    def measure_second_half(self, since_ps: int, until_ps: int) -> ServicePeriod:
+        """Return how clients were served in the second half of a period."""
+        return self._measure((since_ps + until_ps) // 2, until_ps)
+
+    def _measure(self, since_ps: int, until_ps: int) -> ServicePeriod:
+        workload, history = self.workload, self.history
+        is_end = until_ps >= len(history.demand) * history.bucket_ps
+        slices = slice(None if is_end else until_ps // workload.slice_ps)
         started = np.sum(workload.outcome_counts_by_start_slice[slices, :-1])
-        return int(started - np.sum(workload.request_totals_by_end_slice[slices, :2]))
+        return ServicePeriod(
+            until_ps - since_ps,
+            *history.count_demand_and_unserved(since_ps, until_ps),
+            int(started - np.sum(workload.request_totals_by_end_slice[slices, :2])),
+        )

@@ -383,12 +383,14 @@ class RecoveryOutcome:
         missed_milestones: The recovery steps from `FAILOVER_MILESTONES` that should have happened
             but did not.
         is_permanent: Whether the state would be the same after a longer run.
+        is_rolled_back: Whether it was an update that failed and was rolled back.
     """
 
     state: RecoveryState | None
     cause: Cause | None = None
     missed_milestones: frozenset[str] = frozenset()
     is_permanent: bool = False
+    is_rolled_back: bool = False
 
 
 @dataclass(slots=True)

@@ -14,7 +14,6 @@ import numpy as np
 
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, estimate_mean
-from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
@@ -25,9 +24,10 @@ from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import MAX_DISCONNECTED_SESSION_FRACTION
-from netsim.results.records.run_record import RecoveryOutcome, RunRecord, WorkloadRecord
+from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.thresholds.recovery import judge_recovery
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
     judge_estimate_against_threshold,
@@ -36,10 +36,6 @@ from netsim.scenario.findings import Finding
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import Threshold, parse_thresholds
 
-#: Recovery is judged by this last part of the time that follows the last fault or operation.
-RECOVERY_CHECK_TIME_FRACTION = 0.25
-#: If no request started in that period, this many of the last requests of each run are judged.
-MIN_REQUESTS_FOR_RECOVERY_CHECK = 10
 #: A message queue must grow by this many standard deviations of a Poisson count.
 MIN_QUEUE_GROWTH_Z_SCORE = 3.0
 _LIMITS_WITH_ASSUMED_DEFAULTS = ("connections", "open-files")
@@ -85,12 +81,12 @@ def _judge_workload(
     scenario = metrics.model.scenario
     error_limits = _list_error_rate_limits(scenario, name)
     if not error_limits:
-        for verdict in _judge_error_rate(name, metrics, events):
+        for verdict in _judge_error_rate(name, metrics):
             yield verdict
             if verdict.status == "fail":  # Requests that time out leave no backlog to find.
                 return
     if scenario.faults or scenario.operations:
-        yield from _judge_recovery(name, metrics, events)
+        yield from filter(None, [judge_recovery(name, metrics, events)])
     # Requests without a timeout wait instead of failing, so a strict limit on errors misses them.
     accepts_overload = min(error_limits, default=0) > MAX_ERROR_RATE
     if scenario.load[name].rate and not accepts_overload and scenario.undisturbed_ps:
@@ -121,21 +117,17 @@ def _judge_reachability(
         yield build_condition_verdict("reachable", message("implicit.reachable"), finding.detail)
 
 
-def _judge_error_rate(
-    name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
-) -> Iterator[ThresholdResult]:
+def _judge_error_rate(name: str, metrics: RunMetrics) -> Iterator[ThresholdResult]:
     """Check the error rate of the workload `name` against the default limit.
 
-    With faults or operations, only the undisturbed periods before and after them count.
+    With faults or operations, only the undisturbed period before them counts.
     """
     scenario, records = metrics.model.scenario, metrics.records
     has_events = bool(scenario.faults or scenario.operations)
     estimate = metrics.workloads[name].error_rate
     if has_events:
-        has_recovered = all(event.outcome == "recovered" for event in events)
         estimate = estimate_mean(
-            _measure_undisturbed_error_rate(scenario, record, name, has_recovered=has_recovered)
-            for record in records
+            _measure_undisturbed_error_rate(scenario, record, name) for record in records
         ).clip(0, 1)
     if estimate.value is None and (has_events or scenario.load[name].bulk is not None):
         return
@@ -149,94 +141,12 @@ def _judge_error_rate(
 
 
 def _measure_undisturbed_error_rate(
-    scenario: Scenario, record: RunRecord, name: str, *, has_recovered: bool
+    scenario: Scenario, record: RunRecord, name: str
 ) -> float | None:
     workload = record.workloads[name]
     before = workload.request_totals_by_end_slice[: scenario.undisturbed_ps // workload.slice_ps]
     completed, failed = before[:, :2].sum(axis=0).tolist()
-    if has_recovered:
-        last_completed, last_failed = _count_outcomes_after_recovery(scenario, record, workload)
-        completed, failed = completed + last_completed, failed + last_failed
     return failed / (completed + failed) if completed + failed else None
-
-
-def _count_outcomes_after_recovery(
-    scenario: Scenario, record: RunRecord, workload: WorkloadRecord
-) -> tuple[int, int]:
-    """Return the numbers of successful and of failed or unfinished requests at the end of a run.
-
-    Requests count if they started in the last quarter of the time that remains after all faults and
-    recoveries.
-    """
-    settled_s = [
-        float(event["at_s"] or 0) + float(event.get("recovered_s") or 0)
-        for event in record.failovers
-    ] + [(fault.at + (fault.for_ or 0)) / PS_PER_S for fault in scenario.faults]
-    remaining_ps = record.duration_ps - max(settled_s, default=0) * PS_PER_S
-    first = math.ceil(
-        (record.duration_ps - RECOVERY_CHECK_TIME_FRACTION * remaining_ps) / workload.slice_ps
-    )
-    outcomes = workload.outcome_counts_by_start_slice[first:].sum(axis=0)
-    return int(outcomes[0]), int(outcomes[1:].sum())
-
-
-def _count_outcomes_of_last_requests(workload: WorkloadRecord) -> tuple[int, int]:
-    """Return (successful, failed or unfinished) counts for the last requests of a run.
-
-    Whole time slices are counted, from the end of the run, until they hold at least
-    `MIN_REQUESTS_FOR_RECOVERY_CHECK` requests.
-    """
-    totals = workload.outcome_counts_by_start_slice[::-1].cumsum(axis=0)
-    outcomes = totals[
-        min(totals.sum(axis=1).searchsorted(MIN_REQUESTS_FOR_RECOVERY_CHECK), len(totals) - 1)
-    ]
-    return int(outcomes[0]), int(outcomes[1:].sum())
-
-
-def _judge_recovery(
-    name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
-) -> Iterator[ThresholdResult]:
-    """Fail if the swarm did not recover from an event, and the workload still has errors.
-
-    The result is inconclusive if the run ends with errors, but too early to tell whether they last.
-    There is no verdict if the errors come from a fault that is still active, such as a slow link.
-    """
-    scenario, violation = metrics.model.scenario, None
-    workloads = [run.workloads[name] for run in metrics.records]
-    unresolved = [
-        event
-        for event in events
-        if event.outcome != "recovered"
-        and not (event.cause and event.cause.code == "permanent_fault")
-    ]
-    lasting = [event for event in unresolved if event.outcome]
-    counts = [
-        _count_outcomes_after_recovery(scenario, run, run.workloads[name])
-        for run in metrics.records
-    ]
-    completed, failed = map(sum, zip(*counts, strict=True))
-    # Users who all wait for a response send nothing more, so no request of theirs fails.
-    is_waiting = any(each.outcome_counts_by_start_slice[:, -1].any() for each in workloads)
-    if scenario.load[name].users is not None and is_waiting and not completed:
-        failed = 1
-    elif not completed + failed:  # The last event leaves no final period.
-        completed, failed = map(
-            sum, zip(*map(_count_outcomes_of_last_requests, workloads), strict=True)
-        )
-        lasting = [each for each in lasting if each.outcome == "not_recovered" and not completed]
-    error_rate = failed / max(1, completed + failed)
-    if error_rate >= MAX_ERROR_RATE and scenario.load[name].bulk is None:
-        if not unresolved:
-            return
-        violation = message(
-            "implicit.still_failing",
-            event=(lasting or unresolved)[0].fault,
-            error_rate=error_rate,
-            is_final=bool(lasting),
-        )
-    condition = message("implicit.recovers", workload=name)
-    status: Status = "fail" if lasting else "inconclusive"
-    yield build_condition_verdict(f"{name}.recovers", condition, violation, status)
 
 
 def _judge_backlog(name: str, metrics: RunMetrics) -> ThresholdResult:
@@ -351,6 +261,4 @@ def _judge_rolling_updates(
 
 
 def _has_update_failed(outcome: RecoveryOutcome) -> bool:
-    consequence = outcome.cause.message.params.get("consequence") if outcome.cause else None
-    was_rolled_back = isinstance(consequence, Message) and consequence.code == "cause.rolled_back"
-    return outcome.state == "not_recovered" or was_rolled_back
+    return outcome.state == "not_recovered" or outcome.is_rolled_back

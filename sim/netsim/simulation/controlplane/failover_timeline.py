@@ -34,6 +34,7 @@ class FailoverRecord:
         waits_for_job_completion: Whether a job's tasks must complete, rather than only start.
         is_waiting_for_kv_store: Whether the operation is waiting for the key-value store.
         is_operation_refused: Whether the operation was refused.
+        is_rolled_back: Whether the update failed and was rolled back.
         is_fault_active: Whether the fault has not ended yet.
         cause: Why the operation was refused or rolled back, or what lasting damage it did.
         blocked_traffic_cause: What a firewall rule or a VPN restart drops, if the swarm needs it.
@@ -54,6 +55,7 @@ class FailoverRecord:
     waits_for_job_completion: bool = False
     is_waiting_for_kv_store: bool = False
     is_operation_refused: bool = False
+    is_rolled_back: bool = False
     is_fault_active: bool = False
     cause: Cause | None = None
     blocked_traffic_cause: Cause | None = None

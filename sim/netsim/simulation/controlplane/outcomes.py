@@ -53,7 +53,9 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
         if state != "recovered" and "recovered_s" not in record.milestone_times_s:
             missed.add("recovered_s")
         is_permanent = is_settled and cause is not None and cause.code in PERSISTENT_CAUSE_CODES
-        outcomes.append(RecoveryOutcome(state, cause, frozenset(missed), is_permanent))
+        outcomes.append(
+            RecoveryOutcome(state, cause, frozenset(missed), is_permanent, record.is_rolled_back)
+        )
     return outcomes
 
 

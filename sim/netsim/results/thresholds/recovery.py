@@ -1,0 +1,59 @@
+"""The default check that a workload is served again after the last fault or operation."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from netsim.core.cause import CauseCode
+from netsim.core.messages import message
+from netsim.results.metrics.recovery import WorkloadRecovery, get_swarm_recovery_time_ps
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.verdict import build_condition_verdict
+
+
+def judge_recovery(
+    name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
+) -> ThresholdResult | None:
+    """Fail if the requests of the workload `name` still fail or pile up at the end of any run.
+
+    The check is inconclusive if the swarm is still recovering or the problem is subsiding.
+
+    Returns:
+        The verdict. None if a fault that is still active, such as a slow link, causes the problem.
+    """
+    scenario, problems = metrics.model.scenario, []
+    fault_ends_ps = [fault.at + (fault.for_ or 0) for fault in scenario.faults]
+    for run in metrics.records:
+        if run.failovers and scenario.load[name].bulk is None:
+            times_ps = [*fault_ends_ps, *map(get_swarm_recovery_time_ps, run.failovers)]
+            clients = WorkloadRecovery(run, name)
+            # A change that no request follows must not hide an earlier problem.
+            followed = (
+                t for t in times_ps if clients.measure_second_half(t, run.duration_ps).demand
+            )
+            problem = clients.find_problem(max(followed, default=0), run.duration_ps)
+            # Users who get slower responses send less, but are still served.
+            if problem and problem.code != CauseCode.LOW_THROUGHPUT:
+                problems.append(problem)
+    worst = max(problems, key=lambda each: (each.persists, each.error_rate), default=None)
+    reason, is_final = None, False
+    if worst:
+        unresolved = [each for each in events if each.outcome != "recovered"]
+        if unresolved and all(
+            e.cause and e.cause.code == CauseCode.PERMANENT_FAULT for e in unresolved
+        ):
+            return None
+        lasting = [each for each in unresolved if each.outcome]
+        is_final = worst.persists and bool(lasting)
+        reason = message(
+            "implicit.still_failing",
+            event=next((each.fault for each in (*lasting, *unresolved, *events[::-1])), ""),
+            error_rate=worst.error_rate,
+            is_final=is_final,
+        )
+    condition = message("implicit.recovers", workload=name)
+    return build_condition_verdict(
+        f"{name}.recovers", condition, reason, "fail" if is_final else "inconclusive"
+    )
