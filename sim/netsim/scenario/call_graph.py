@@ -141,6 +141,10 @@ class RouteHandler:
     first_call_index: int
     calls: tuple[CallSpec, ...]
 
+    def get_share(self, route: str | None) -> float:
+        """Return the fraction that it gets of the requests for `route`, or for any if None."""
+        return self.share if route is None else float(self.route in ("", route))
+
 
 def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
     """Return the CPU time, I/O wait and calls for each URL route of a service or container.

@@ -132,8 +132,7 @@ class RequestFanOut:
         request always uses that route.
         """
         for index, handler in enumerate(self._handlers.get(name, ())):
-            share = handler.share if route is None else float(handler.route in ("", route))
-            if share:
+            if share := handler.get_share(route):
                 yield (name, index), share
 
     def _count_requests_by_call_depth(

@@ -1,0 +1,104 @@
+"""The expected demand of a model, and the bound on its load that follows from the certain part."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, replace
+
+from netsim.core.time_units import PS_PER_S
+from netsim.network.demand.ledger import ResourceDemand
+from netsim.network.demand.times import ResponseTimes
+from netsim.network.demand.usage import Usage
+from netsim.network.model.entities import Model, cached_per_model
+from netsim.scenario.call_graph import (
+    iter_clients,
+    list_queue_consumers,
+    transform_calls,
+    transform_endpoints,
+)
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.distributions import ZERO_DURATION
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import EndpointSpec
+from netsim.scenario.schema.targets import get_replica_set_name, list_targets
+from netsim.scenario.schema.work import CallSpec
+
+
+@dataclass(frozen=True)
+class Demand:
+    """What the requests need when every workload is at its peak.
+
+    Attributes:
+        resources: The expected utilizations with evenly balanced replicas, the busiest first. They
+            exclude retries, health checks, background threads and bulk transfers, and the time
+            that a worker or connection is held while a request waits in a queue.
+        rps_by_workload: The peak rate of each workload, except bulk transfers and sessions. For a
+            closed loop it is users / (think time + response time).
+        response_time_s: The mean response time of each of those workloads without queueing.
+        limiting: The resources that set `max_load_factor`, with the lowest mean utilization that
+            they can have together.
+    """
+
+    resources: tuple[ResourceDemand, ...]
+    rps_by_workload: dict[str, float]
+    response_time_s: dict[str, float]
+    limiting: tuple[ResourceDemand, ...]
+
+    @property
+    def max_load_factor(self) -> float:
+        """An upper bound on the multiple of `rps_by_workload` that can be served in full, or inf.
+
+        It holds in the long run, when burst credits are used up and connection tables have filled.
+        """
+        return 1 / self.limiting[0].utilization if self.limiting else math.inf
+
+
+@cached_per_model
+def compute_demand(model: Model) -> Demand:
+    """Calculate the demand on a model's initial tasks. Faults and scaling are not considered."""
+    times = ResponseTimes(model, is_lower_bound=False)
+    loads = {name: load for name, load in model.scenario.load.items() if load.bulk is None}
+    time_s = {name: times.get_response_time_s(times.flows.get(("load", name))) for name in loads}
+    rps = {name: _compute_rps(load, time_s[name]) for name, load in loads.items()}
+    certain = replace(model, scenario=_remove_avoidable_work(model.scenario))
+    certain_rps = {name: 0.0 if _has_choice_of_services(loads[name]) else rps[name] for name in rps}
+    minimum = Usage(ResponseTimes(certain, is_lower_bound=True), certain_rps)
+    return Demand(Usage(times, rps).list_utilizations(), rps, time_s, minimum.find_tightest_set())
+
+
+def _compute_rps(load: WorkloadSpec, response_time_s: float) -> float:
+    if load.rate is not None:
+        return load.rate.peak_per_s
+    cycle_s = load.think_time.mean / PS_PER_S + response_time_s
+    return (load.users or 0) / cycle_s if cycle_s else 0.0
+
+
+def _has_choice_of_services(client: CallSpec | WorkloadSpec) -> bool:
+    return len(list_targets(client.to)) > 1 and not get_replica_set_name(client.to)
+
+
+def _remove_avoidable_work(scenario: Scenario) -> Scenario:
+    """Return the scenario without the work that may be dropped, cut short or done elsewhere."""
+    has_timeouts = any(client.timeout for _, _, client in iter_clients(scenario))
+
+    def reduce_call(_: PathTuple, call: CallSpec) -> CallSpec:
+        if call.optional or (call.timeout and not call.wait) or _has_choice_of_services(call):
+            return call.model_copy(update={"share": 0.0})
+        if queue := scenario.queues.get(call.publish or ""):
+            broker = scenario.services[queue.at]
+            if broker.calls or broker.routes:  # These apply to its requests, but not to messages.
+                return call.model_copy(update={"share": 0.0})
+            may_drop = queue.size and (queue.overflow == "drop" or not call.wait)
+            if may_drop or len(list_queue_consumers(scenario, call.publish)) > 1:
+                return call.model_copy(update={"publish": None})
+        return call
+
+    def reduce_endpoint(_: str, spec: EndpointSpec) -> EndpointSpec:
+        if not (has_timeouts and spec.work.cancel_on_disconnect):
+            return transform_calls(spec, reduce_call)
+        cpu = ZERO_DURATION if getattr(spec, "routes", None) else spec.work.cpu
+        work = spec.work.model_copy(update={"cpu": cpu, "io_wait": ZERO_DURATION})
+        return spec.model_copy(update={"work": work, "calls": (), "routes": {}})
+
+    return transform_endpoints(scenario, reduce_endpoint)

@@ -1,0 +1,170 @@
+"""What requests occupy: CPUs, CPU limits, threads, workers, connection pools, links and ports."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+
+from netsim.core.data_files import load_data_table
+from netsim.core.grouping import sum_by_key
+from netsim.core.time_units import PS_PER_S
+from netsim.network.demand.ledger import Ledger, Resource
+from netsim.network.demand.times import ResponseTimes
+from netsim.network.devices import Nic
+from netsim.network.flows import Flow, iter_link_crossings, share_by_node
+from netsim.network.limits import connections
+from netsim.network.path.routes import build_link_specs_by_resource_name
+from netsim.network.path_builder import UDP_IP_HEADER_BYTES
+from netsim.scenario.call_graph import list_route_handlers
+from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
+
+_TABLE_RULES = (
+    ("conntrack", connections.check_conntrack_table_capacity),
+    ("snat_ports", connections.check_snat_port_exhaustion),
+    ("snat_ports", connections.check_masquerade_port_exhaustion),
+    ("ephemeral_ports", connections.check_ephemeral_port_exhaustion),
+)
+#: At this multiple of the load, the entries that do not grow with the load are negligible.
+_ASYMPTOTIC_LOAD_FACTOR = 1e12
+
+
+class Usage(Ledger):
+    """The demand of a model's requests at given rates: the expected one, or a lower bound.
+
+    Args:
+        times: The model's flows and response times, which also say which of the two is wanted.
+        rps_by_workload: The request rate of each workload, except bulk transfers.
+    """
+
+    def __init__(self, times: ResponseTimes, rps_by_workload: Mapping[str, float]) -> None:
+        super().__init__()
+        self.times, self.model, self.rps_by_workload = times, times.model, rps_by_workload
+        self._max_mtu_bytes = max(group.nic.mtu for group in self.model.scenario.nodes.values())
+        self._add_services()
+        for flow, transit in times.transits.items():
+            rps = flow.compute_rps(rps_by_workload)
+            for stop, node_s, task_s in zip(flow.stops, *transit[1:], strict=False):
+                self._add_node_cpu(stop, rps * node_s)
+                self._add_to_tasks(stop, ("cpu_limit", "threads"), rps * task_s)
+            self._add_to_tasks(flow.stops[-1], ("workers",), rps * sum(transit.task_cpu_s[-1:]))
+            self._add_pool(flow, rps)
+            self._add_links(flow, rps)
+        self._add_connection_tables()
+
+    def _add_services(self) -> None:
+        """Add each service's own work, on the tasks that its callers can reach."""
+        scenario, reached = self.model.scenario, defaultdict[str, dict[str, None]](dict)
+        for flow in self.times.transits:
+            for task in filter(None, map(self.model.tasks.get, flow.stops[-1])):
+                reached[task.endpoint][task.name] = None
+        rps_by_handler = sum_by_key(
+            (key, self.rps_by_workload[name] * count)
+            for name, load in scenario.load.items()
+            if ("load", name) in self.times.flows
+            for key, count in RequestFanOut(
+                scenario, load.to, load.from_, load.route
+            ).requests_by_handler.items()
+        )
+        for name, spec in self.times.specs.items():
+            tasks = [task.name for task in self.model.tasks_of(name)]
+            tasks = tasks if getattr(spec, "consume", None) else list(reached[name]) or tasks
+            total_rps = cpus = waiting = 0.0
+            for index, handler in enumerate(list_route_handlers(spec)):
+                if tasks and (rps := rps_by_handler.get((name, index))):
+                    calls_s = spec.work.blocking * self.times.sum_calls_s(name, handler)
+                    total_rps += rps
+                    cpus += rps * handler.cpu.mean / PS_PER_S
+                    waiting += rps * (handler.io_wait.mean / PS_PER_S + calls_s)
+            if total_rps and spec.work.wakeup_cpu and not self.times.is_lower_bound:
+                cpus += _estimate_wakeup_cpus(spec.work.wakeup_cpu, total_rps, cpus, len(tasks))
+            self._add_node_cpu(tasks, cpus)
+            self._add_to_tasks(tasks, ("cpu_limit", "threads"), cpus)
+            self._add_to_tasks(tasks, ("workers",), cpus + waiting)
+
+    def _add_to_tasks(self, names: Sequence[str], kinds: Iterable[str], amount: float) -> None:
+        if amount and names[0] in self.model.tasks:
+            spec = self.times.specs[self.model.tasks[names[0]].endpoint]
+            for kind in kinds:
+                size = (
+                    spec.resources.limits.cpus if kind == "cpu_limit" else getattr(spec.work, kind)
+                )
+                resources = (Resource(f"{name}/{kind}", kind, size, kind) for name in names if size)
+                self.add((each, amount / len(names)) for each in resources)
+
+    def _add_node_cpu(self, names: Sequence[str], cpus: float) -> None:
+        """Add CPU time to the physical machines, and to the part of them that a node may use."""
+        physical, allowed = [], []
+        for name, share in share_by_node(self.model, names).items():
+            if node := self.model.nodes.get(name):
+                cores = node.physical_machine_core_count * (node.speed_with_busy_smt_sibling or 1)
+                physical.append(
+                    (Resource(node.cpu_resource_name, "cpu", cores, "cores"), cpus * share)
+                )
+                baseline = self.model.scenario.nodes[node.group].cpu_baseline
+                kind = "cpu_credits" if baseline < 1 else "cpu"
+                vcpus = Resource(f"{name}/{kind}", kind, node.cores * baseline, "vcpus")
+                allowed.append((vcpus, cpus * share))
+        self.add(physical)
+        self.add(allowed)
+
+    def _add_pool(self, flow: Flow, rps: float) -> None:
+        client, policy, senders = flow.client, flow.client.connection, flow.stops[0]
+        if policy.kind == "new" or len(flow.message_bytes) == 1:
+            return
+        size = policy.pool
+        if isinstance(client, WorkloadSpec):
+            size = size if client.client else -(-size // len(senders))
+            size, senders = size * len(senders), [str(flow.key_path[1])]
+        if policy.balance == "round_robin" or getattr(client, "discovery", None) is not None:
+            size *= len(flow.stops[-1])
+        busy = rps * self.times.get_response_time_s(flow) / len(senders)
+        pools = (
+            Resource(f"{x}/pool", "pool", size * policy.streams, flow.key_path) for x in senders
+        )
+        self.add((pool, busy) for pool in pools)
+
+    def _add_links(self, flow: Flow, rps: float) -> None:
+        specs, is_bound = build_link_specs_by_resource_name(self.model), self.times.is_lower_bound
+        leanest = self._max_mtu_bytes - UDP_IP_HEADER_BYTES, Nic.header_bytes + UDP_IP_HEADER_BYTES
+        for crossing in iter_link_crossings(self.model, flow):
+            if is_bound and not crossing.is_certain:
+                continue
+            packets, bits = crossing.count_packets_and_bits(*(leanest if is_bound else ()))
+            by_bits, by_packets = [], []
+            for name, share in crossing.share_by_link.items():
+                link, kind = specs[name], "switch" if name.startswith("switch/") else "nic_tx"
+                bps = link.baseline_bps or link.rate_bps or math.inf
+                pps = link.packets_per_s or math.inf
+                by_bits.append((Resource(name, kind, bps, "bits"), rps * share * bits))
+                by_packets.append((Resource(name, kind, pps, "packets"), rps * share * packets))
+            self.add(by_bits)
+            self.add(by_packets)
+
+    def _add_connection_tables(self) -> None:
+        factor = _ASYMPTOTIC_LOAD_FACTOR if self.times.is_lower_bound else 1.0
+        scenario = self.model.scenario
+        load = {
+            name: scenario.load[name].model_copy(
+                update={"rate": ArrivalRate("poisson", ((0, factor * rps),))}
+            )
+            for name, rps in self.rps_by_workload.items()
+        }
+        model = replace(self.model, scenario=scenario.model_copy(update={"load": load}))
+        for kind, rule in _TABLE_RULES:
+            for limit in rule(model):
+                if limit.max and limit.used >= math.sqrt(factor):
+                    table = Resource(f"{limit.where}/{kind}", kind, limit.max, limit.key_path)
+                    self.add([(table, limit.used / factor)])
+
+
+def _estimate_wakeup_cpus(wakeup_ps: int, rps: float, cpus: float, task_count: int) -> float:
+    """Return the CPUs that a service's tasks use for waking up, with Poisson arrivals.
+
+    A request finds its task idle with probability 1 - utilization, after an exponential pause.
+    """
+    cold_s = float(load_data_table("calibration.yaml")["cold_after_idle_s"]["value"])
+    per_idle_s = wakeup_ps / PS_PER_S * -math.expm1(-rps / task_count * cold_s) / cold_s
+    return max(0.0, task_count - cpus) * per_idle_s / (1 + per_idle_s)

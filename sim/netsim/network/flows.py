@@ -1,0 +1,188 @@
+"""Who sends how many requests to whom, and over which links, if balancers spread them evenly."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import NamedTuple
+
+from netsim.core.grouping import sum_by_key
+from netsim.network.devices import Nic, VxlanTunnel
+from netsim.network.devices.switch import (
+    BACKPLANE_RESOURCE_NAME,
+    DIRECTION_DOWNLINK,
+    DIRECTION_UPLINK,
+    DIRECTION_WAN,
+    fabric_port_name,
+)
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, nic_tx_queue_name
+from netsim.network.path.reachability import (
+    Reachability,
+    UnreachableError,
+    determine_how_target_is_reached,
+)
+from netsim.network.path_builder import TCP_IP_HEADER_BYTES
+from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.targets import get_replica_set_name
+from netsim.scenario.schema.work import CallSpec
+
+#: Header and payload sizes of a full overlay packet at an MTU of 1500.
+OVERLAY_HEADER_BYTES = Nic.header_bytes + TCP_IP_HEADER_BYTES + VxlanTunnel.header_bytes
+OVERLAY_PAYLOAD_BYTES = 1500 + Nic.header_bytes - OVERLAY_HEADER_BYTES
+
+
+@dataclass(frozen=True, eq=False)
+class Flow:
+    """The requests of one workload, or of one call of a service.
+
+    Attributes:
+        source: The service, task, container or node that sends, or "outside".
+        key_path: The scenario key of the workload or call.
+        client: Its settings.
+        visits: By workload, the requests of this flow that one request of the workload causes.
+        reachability: How the first sender reaches the target.
+        stops: The senders, then the entry nodes of the routing mesh if it is used, then the
+            backends. Each is a task, a node or "outside".
+    """
+
+    source: str
+    key_path: PathTuple
+    client: WorkloadSpec | CallSpec
+    visits: Mapping[str, float]
+    reachability: Reachability
+    stops: tuple[Sequence[str], ...]
+
+    @property
+    def message_bytes(self) -> tuple[int, ...]:
+        """The sizes of the request and the response. A datagram has no response."""
+        datagram = getattr(self.client, "datagram", None)
+        return (datagram,) if datagram else (self.client.request_size, self.client.response_size)
+
+    def compute_rps(self, rps_by_workload: Mapping[str, float]) -> float:
+        """Return the flow's request rate at the given rates of the workloads (forced flow law)."""
+        return sum(count * rps_by_workload[name] for name, count in self.visits.items())
+
+
+class LinkCrossing(NamedTuple):
+    """The messages of a flow on links that are alternatives, such as the NICs of its backends.
+
+    Attributes:
+        share_by_link: The fraction of the messages that each link carries.
+        message_bytes: The payload of each message.
+        is_certain: Whether every message takes one of the links, however it is balanced.
+    """
+
+    share_by_link: dict[str, float]
+    message_bytes: int
+    is_certain: bool
+
+    def count_packets_and_bits(
+        self, payload_bytes: int = OVERLAY_PAYLOAD_BYTES, header_bytes: int = OVERLAY_HEADER_BYTES
+    ) -> tuple[int, int]:
+        """Return the wire packets and bits of a message, without ACKs and retransmissions."""
+        packets = max(1, -(-self.message_bytes // payload_bytes))
+        return packets, 8 * (self.message_bytes + packets * header_bytes)
+
+
+def list_flows(model: Model) -> list[Flow]:
+    """Return the workloads, except bulk transfers, and their calls, with callers first.
+
+    A flow that has no sender, no backend or no path between them is left out.
+    """
+    scenario = model.scenario
+    clients: dict[PathTuple, tuple[str, WorkloadSpec | CallSpec, dict[str, float]]] = {}
+    for name, load in scenario.load.items():
+        if load.bulk is None:
+            clients["load", name] = load.from_, load, {name: 1.0}
+            for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
+                path = (*scenario.get_endpoint_path(made.caller), *made.path)
+                _, _, visits = clients.setdefault(path, (made.caller, made.call, {}))
+                visits[name] = made.expected_calls_per_request
+    flows = []
+    for path, (source, client, visits) in clients.items():
+        senders = [task.name for task in model.tasks_of(source)] or [source]
+        try:
+            reach = determine_how_target_is_reached(model, senders[0], client.to)
+        except UnreachableError:
+            continue
+        entries, backends = reach.entry_nodes, reach.candidates
+        if model.outside.load_balancer.effective_algorithm == "first":
+            entries = entries[:1]
+        if replica_set := get_replica_set_name(client.to):
+            primary = model.find_initial_replica_set_primary(replica_set)
+            backends = (primary.name,) if primary and primary.name in backends else backends
+        if backends:
+            stops = (senders, entries, backends) if entries else (senders, backends)
+            flows.append(Flow(source, path, client, visits, reach, stops))
+    return flows
+
+
+def get_node_name(model: Model, name: str) -> str:
+    """Return the node of a task. A node's name and "outside" are returned unchanged."""
+    return model.tasks[name].node.name if name in model.tasks else name
+
+
+def share_by_node(model: Model, names: Sequence[str]) -> dict[str, float]:
+    """Return the fraction of these tasks or hosts that is on each node, or "outside"."""
+    return sum_by_key((get_node_name(model, name), 1 / len(names)) for name in names)
+
+
+class _Domain(NamedTuple):
+    """A node, machine, rack or site, as the parallel links that lead out of it and into it."""
+
+    outbound: tuple[str, ...] = ()
+    inbound: tuple[str, ...] = ()
+
+
+def _list_domains(model: Model, name: str) -> tuple[_Domain, ...]:
+    """Return the domains that a node is in: itself, its machine, its rack and its site."""
+    if name == OUTSIDE_ENDPOINT:
+        return (_Domain(),) * 4
+    node, switch, machine = model.nodes[name], model.switch, _Domain()
+    if nic := node.hypervisor_nic:
+        machine = _Domain((nic_tx_queue_name(node.machine, nic),), (f"switch/{node.machine}",))
+    rack, site = switch.rack_of(node), switch.site_of(node)
+    return (
+        _Domain(node.tx_queue_names_per_link, node.switch_port_names_per_link),
+        machine,
+        _Domain(
+            *(switch.list_spine_ports(rack, to) for to in (DIRECTION_UPLINK, DIRECTION_DOWNLINK))
+        ),
+        _Domain((fabric_port_name(site, DIRECTION_WAN),) if site else ()),
+    )
+
+
+def iter_link_crossings(model: Model, flow: Flow) -> Iterator[LinkCrossing]:
+    """Yield the links that a flow's requests and responses take.
+
+    A message uses a domain's links if exactly one of its ends is inside. Working with the shares of
+    the domains avoids a path for each pair of tasks.
+    """
+    stops = [share_by_node(model, names) for names in flow.stops]
+    domains = {name: _list_domains(model, name) for stop in stops for name in stop}
+    for ends in pairwise(stops):
+        # External hosts reach every site without the WAN.
+        for level in range(3 if any(OUTSIDE_ENDPOINT in end for end in ends) else 4):
+            near, far = (sum_by_key((domains[n][level], x) for n, x in e.items()) for e in ends)
+            directions = (near, far), (far, near)
+            for size, (senders, receivers) in zip(flow.message_bytes, directions, strict=False):
+                leaving = _cross(senders, receivers, size, is_inbound=False)
+                yield from (leaving, _cross(receivers, senders, size, is_inbound=True))
+                if level == 0 and model.fabric.rate is not None:
+                    share = sum(x * (1 - far.get(each, 0.0)) for each, x in near.items())
+                    is_certain = near.keys().isdisjoint(far) and not model.scenario.hypervisors
+                    yield LinkCrossing({BACKPLANE_RESOURCE_NAME: share}, size, is_certain)
+
+
+def _cross(
+    own: dict[_Domain, float], peers: dict[_Domain, float], size_bytes: int, *, is_inbound: bool
+) -> LinkCrossing:
+    shares = {
+        link: share * (1 - peers.get(domain, 0.0)) / len(domain[is_inbound])
+        for domain, share in own.items()
+        for link in domain[is_inbound]
+    }
+    return LinkCrossing(shares, size_bytes, _Domain() not in own and own.keys().isdisjoint(peers))
