@@ -1,0 +1,9 @@
+"""Checks netsim's answers against long plain runs, against each other and against exact values.
+
+Run it as `python -m tools.consistency`. docs/internals/consistency.md describes the claims.
+
+- `claims`: what a claim is, and the registry.
+- `scenarios`, `case`: the generated scenarios, and the runs that the claims share.
+- `campaign`: checks claims in worker processes and summarizes the observations.
+- The other modules hold the claims.
+"""
