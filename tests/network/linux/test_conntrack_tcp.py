@@ -473,3 +473,17 @@ def test_syn_retransmitted_after_backend_removal_is_rescheduled_without_corrupti
     node.stepper.expire_entries(1000 * SECOND_PS)
     assert node.count_entries() == 0
     assert node.read_counters("activeconns") == node.read_counters("inactconns") == [0, 0]
+
+
+@pytest.mark.parametrize("reply", ["establish_connection", "refuse_connection"])
+def test_syn_that_follows_a_lost_reply_leaves_one_set_of_entries(reply: str) -> None:
+    node = TcpBalancerNode()
+    flow_id = node.begin_connection(1, 0)
+    backend = node.send_syn(flow_id, 0)
+    getattr(node.stepper, reply)(flow_id, 0)
+    assert node.send_syn(flow_id, SECOND_PS) == backend
+    node.stepper.establish_connection(flow_id, SECOND_PS)
+    assert (node.count_entries(), sum(node.read_counters("activeconns"))) == (3, 1)
+    node.stepper.end_connection(flow_id, 2 * SECOND_PS)
+    node.stepper.expire_entries(1000 * SECOND_PS)
+    assert (node.count_entries(), node.read_counters("inactconns")) == (0, [0, 0])

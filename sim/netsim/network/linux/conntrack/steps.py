@@ -55,6 +55,7 @@ from netsim.network.linux.conntrack.timers import (
     drop_established_entry,
     evict_flow,
     expire_flows,
+    free_nat_tuple,
     move_flow_to_inactive_state,
     remove_all_flow_entries,
     remove_ipvs_entry,
@@ -69,6 +70,7 @@ from netsim.network.linux.ipvs.layout import (
 )
 from netsim.network.linux.ipvs.service import (
     bind_connection,
+    set_connection_active,
     unbind_connection,
 )
 from netsim.network.linux.nat import choose_nat_port
@@ -203,7 +205,7 @@ def choose_destination(tables: ConntrackState, flow_id: int, now_ps: int) -> int
         dest = dest_at(tables, flow.dest_id)
         if dest.flags & DEST_FLAG_AVAILABLE:
             return dest.number
-        if flow.state == STATE_SYN_RECV:
+        if flow.state in (STATE_SYN_RECV, STATE_ESTABLISHED):
             remove_all_flow_entries(tables, flow_id)
         else:
             remove_ipvs_entry(tables, flow)
@@ -269,14 +271,22 @@ def create_conntrack_entries_for_syn(
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
-    if flow.state in (STATE_SYN_RECV, STATE_SYN_SENT):  # A retransmitted SYN refreshes its entries.
-        cancel_flow_timeout(tables, flow_id)
+    if flow.state == STATE_ESTABLISHED_NO_TIMEOUT:  # The SYN-ACK was lost.
+        return RESULT_ACCEPTED
+    # A retransmitted SYN finds its flow in the expiry list of any state, and must take it out.
+    cancel_flow_timeout(tables, flow_id)
+    if flow.state in (STATE_SYN_RECV, STATE_SYN_SENT, STATE_ESTABLISHED):
         set_flow_state_and_start_timeout(tables, flow_id, flow.state, now_ps)
         return RESULT_ACCEPTED
-    if flow.state == STATE_SYN_CONNTRACK_ONLY:
-        cancel_flow_timeout(tables, flow_id)
-        remove_conntrack_entries(tables, flow, unassured=1)
+    if flow.state != STATE_NEW:  # Some entries have expired, or the server's RST was lost.
+        free_nat_tuple(tables, flow_id)
+        remove_conntrack_entries(
+            tables, flow, unassured=1 if flow.state == STATE_SYN_CONNTRACK_ONLY else 0
+        )
         flow.state = STATE_UNTRACKED
+        if flow.dest_id != NULL_ROW_INDEX and flow.active == 0:
+            flow.active = 1
+            set_connection_active(dest_at(tables, flow.dest_id), 1)
     can_reuse_time_wait_nat_ports, ids = 0, view_ints_at(tables, namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if ids[i] == 0:
