@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+import netsim
+from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from tests.helpers import load_scenario_text
@@ -62,3 +64,23 @@ def test_slow_disks_on_quorum_delay_raft_commits(
     for _ in range(50):
         cluster.env.run(until=cluster.env.process(cluster.raft.commit()))
     assert min_s < (cluster.env.now_ps - start_ps) / 50 / PS_PER_S < max_s
+
+
+FORCED_UPDATE_YAML = """
+netsim: 1
+duration: 30s
+runs: 1
+nodes: {box: {role: manager}}
+services:
+  web: {ports: ["80:80"], work: {cpu: 50ms}}
+load:
+  users: {from: outside, to: "web:80", rate: 5/s, timeout: 2s}
+operations: [{at: 5s, update: {web: {force: true}}}]
+"""
+
+
+@pytest.mark.slow
+def test_forced_update_of_a_single_replica_is_reported_with_advice() -> None:
+    result = netsim.run(loads(FORCED_UPDATE_YAML)).to_dict()
+    assert len(result["failovers"]) == 1
+    assert result["workloads"]["users"]["error_rate"]["value"] > 0

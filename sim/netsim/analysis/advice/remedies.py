@@ -33,6 +33,7 @@ from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import Healthcheck, ServiceSpec
 from netsim.scenario.schema.work import RetrySpec
@@ -148,7 +149,7 @@ def _get_longest_startup_time_ps(scenario: Scenario, service: str) -> int:
 
 def _list_rolling_update_specs(scenario: Scenario, service: str) -> list[ServiceSpec]:
     updates = ((step.update or {}).get(service) for step in scenario.operations)
-    return [ServiceSpec.model_validate(update) for update in updates if update]
+    return [parse_service_update(update) for update in updates if update]
 
 
 def get_unready_traffic_period_ps(scenario: Scenario, service: str) -> int:

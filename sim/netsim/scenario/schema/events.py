@@ -1,11 +1,13 @@
 """Operations, and the form that they share with faults: `{at: TIME, VERB: TARGET}`."""
 
+from collections.abc import Mapping
 from typing import Annotated, Any, ClassVar
 
 from pydantic import Field, PrivateAttr
 
 from netsim.scenario.problems import join_quoted, suggest_closest_name
 from netsim.scenario.schema.attachments import SingleNetworkAttachment
+from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.types import (
     DurationPs,
     NonEmptyText,
@@ -138,6 +140,12 @@ class OperationSpec(ScheduledEvent):
         ]
 
 
-def drop_force_option(update: dict[str, Any]) -> dict[str, Any]:
-    """Return only the service keys of an `update` operation, without `force: true`."""
-    return {key: value for key, value in update.items() if key != "force" or value is not True}
+def parse_service_update(update: Mapping[str, Any]) -> ServiceSpec:
+    """Parse the service keys of an `update` operation, which may also contain `force: true`.
+
+    Raises:
+        ValidationError: A key or a value is invalid.
+    """
+    return ServiceSpec.model_validate(
+        {key: value for key, value in update.items() if key != "force" or value is not True}
+    )

@@ -10,10 +10,9 @@ from netsim.scenario.schema.events import (
     OPERATIONS_TARGETING_NODES,
     OperationSpec,
     ScheduledEvent,
-    drop_force_option,
+    parse_service_update,
 )
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
-from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.faults import check_fault
 from netsim.scenario.validation.schema_errors import translate_schema_errors
@@ -68,7 +67,7 @@ def _check_service_update(
 ) -> None:
     update, mode = (operation.update or {})[name], collector.scenario.services[name].mode
     try:
-        ServiceSpec.model_validate(drop_force_option(update))
+        parse_service_update(update)
     except ValidationError as error:
         collector.problems += translate_schema_errors(collector.tree, error, path)
     known = (*collector.scenario.networks, *BUILT_IN_NETWORKS)

@@ -6,8 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.core.messages import message
-from netsim.scenario.schema.events import OperationSpec, drop_force_option
-from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.events import OperationSpec, parse_service_update
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.faults.power import NodePower
@@ -136,7 +135,7 @@ class OperationRunner(SwarmComponent):
         """
         record = self._start_rollout_failover_record(f"update {name}", name)
         service = self.store.services[name]
-        parsed = ServiceSpec.model_validate(drop_force_option(dict(changes)))
+        parsed = parse_service_update(changes)
         spec = service.spec.model_copy(
             update={key: getattr(parsed, key) for key in parsed.model_fields_set}
         )
