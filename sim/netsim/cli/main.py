@@ -29,6 +29,7 @@ from netsim.cli.trace import trace_request
 from netsim.cli.verify import verify_scenario
 from netsim.cli.warmup import compile_engine
 from netsim.core.process_pool import GC_THRESHOLDS
+from netsim.core.watchdog import start_watchdog
 
 # Click does not rewrap a paragraph that starts with \b.
 _HELP_EPILOG = """\b
@@ -103,6 +104,7 @@ def main(argv: list[str] | None = None) -> int:
             owns the process and may change global settings.
     """
     if argv is None:
+        start_watchdog()
         gc.set_threshold(*GC_THRESHOLDS)
         # A thread that returns from the event loop needs the GIL only briefly before it goes on.
         sys.setswitchinterval(0.001)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from netsim.core.time_units import PS_PER_S
+
 
 class NetsimError(Exception):
     """Base class of every exception that netsim raises for a problem that the user can fix."""
@@ -17,6 +19,14 @@ class InputFileError(NetsimError, ValueError):
 
 class ResultError(InputFileError):
     """A saved result cannot be read, is damaged or has a different schema version."""
+
+
+class StalledSimulationError(RuntimeError):
+    """An event loop keeps running, but its clock stays at the given time in picoseconds."""
+
+    def __str__(self) -> str:
+        """Say when the simulation has stalled."""
+        return f"the simulation makes no progress: its clock stays at {self.args[0] / PS_PER_S} s"
 
 
 class Interrupted(KeyboardInterrupt):

@@ -17,6 +17,8 @@ from functools import partial
 from multiprocessing.context import SpawnContext, SpawnProcess
 from typing import Any
 
+from netsim.core.watchdog import start_watchdog
+
 #: Arguments for `gc.set_threshold` in processes that netsim owns: the command and its workers. A
 #: large run allocates about a million long-lived objects, and with the default thresholds the
 #: garbage collector scans them again and again.
@@ -136,6 +138,7 @@ def _init_worker(initializer: Callable[..., object] | None, args: tuple[Any, ...
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     gc.set_threshold(*GC_THRESHOLDS)
     threading.Thread(target=_exit_with_parent, daemon=True).start()
+    start_watchdog()
     if initializer is not None:
         initializer(*args)
 

@@ -11,6 +11,7 @@ import simpy
 from simpy.core import EmptySchedule, StopSimulation
 from simpy.events import NORMAL, URGENT, EventPriority
 
+from netsim.core.errors import StalledSimulationError
 from netsim.core.time_units import PS_PER_S
 
 #: The generator of a SimPy process that returns no value.
@@ -19,6 +20,8 @@ SimpyProcessGenerator = Generator[simpy.Event, object, None]
 AFTER_OTHER_EVENTS = EventPriority(NORMAL + 1)
 #: Samples come before all other events of an instant, so that all processes see the same values.
 SAMPLING_EVENT_PRIORITY = EventPriority(-2)
+#: More events at one instant are taken for an endless loop: 100 for each of 100,000 tasks.
+MAX_EVENTS_PER_INSTANT = 10_000_000
 
 
 class PicosecondEnvironment(simpy.Environment):
@@ -37,6 +40,7 @@ class PicosecondEnvironment(simpy.Environment):
         super().__init__()
         self.now_ps = initial_time_ps
         self.ended_at_ps: int | None = None
+        self._events_at_this_instant = 0
         #: Keeps canceled processes alive, so that garbage collection runs no `finally` block.
         self._canceled: list[object] = []
         self._before_advance: simpy.Event | None = None
@@ -138,6 +142,7 @@ class PicosecondEnvironment(simpy.Environment):
 
         Raises:
             EmptySchedule: No event is scheduled.
+            StalledSimulationError: Processes keep scheduling events without a delay.
         """
         if not self._queue:
             raise EmptySchedule
@@ -147,6 +152,11 @@ class PicosecondEnvironment(simpy.Environment):
             callbacks, event.callbacks = event.callbacks, None  # type: ignore[assignment]
             for callback in callbacks:
                 callback(event)
+        if self._queue[0][0] > self.now_ps:
+            self._events_at_this_instant = 0
+        self._events_at_this_instant += 1
+        if self._events_at_this_instant > MAX_EVENTS_PER_INSTANT:
+            raise StalledSimulationError(self.now_ps)
         self.now_ps, _, _, event = heappop(self._queue)  # type: ignore[assignment]
         callbacks, event.callbacks = event.callbacks, None  # type: ignore[assignment]
         try:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any, cast
@@ -9,7 +10,9 @@ from typing import Any, cast
 import numpy as np
 import numpy.typing as npt
 
+from netsim.core import watchdog
 from netsim.core.arrays import Int64Array, allocate_aligned_zeros, allocate_sparse_zeros
+from netsim.core.errors import StalledSimulationError
 from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner
 from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.core.jit.interpreted import Interpreter
@@ -654,21 +657,37 @@ class DataPlaneMemory:
         )
         self.run.finished_request_count = 0
 
+    def _run_event_batch(self, until_ps: int) -> int:
+        """Call the event loop once, in view of the watchdog, and return its `LoopStatus`."""
+        run = self.run
+
+        def read_clock_ps() -> int | None:
+            return run.now_ps if run.handled_resource_event_count else None
+
+        watchdog.running_clocks.add(read_clock_ps)
+        limits = self.reserve_rows, EVENTS_BETWEEN_PROGRESS_REPORTS, self.max_finished
+        try:
+            return int(self.call(loop.run_events_until, until_ps, *limits))
+        finally:
+            watchdog.running_clocks.discard(read_clock_ps)
+
     def advance(self, until_ps: int, progress: Callable[[int], bool]) -> bool:
         """Run all events before `until_ps`, and return False if the run was stopped early.
 
         `progress` is called periodically with the simulation time in ps, and returns True to stop.
+
+        Raises:
+            StalledSimulationError: Events keep occurring, but the clock stands still.
         """
+        now_ps, deadline_s = None, 0.0
         while True:
-            status = self.call(
-                loop.run_events_until,
-                until_ps,
-                self.reserve_rows,
-                EVENTS_BETWEEN_PROGRESS_REPORTS,
-                self.max_finished,
-            )
+            status = self._run_event_batch(until_ps)
             if status == LoopStatus.DONE:
                 return True
+            if self.run.now_ps != now_ps:
+                now_ps, deadline_s = self.run.now_ps, time.thread_time() + watchdog.MAX_STALL_S
+            if status == LoopStatus.STALLED or time.thread_time() > deadline_s:
+                raise StalledSimulationError(now_ps)
             if status == LoopStatus.NEEDS_PACKET_ROUTES_BUILT:
                 self.build_routes(
                     self.run.missing_route_client_id,

@@ -86,6 +86,8 @@ from netsim.simulation.dataplane.tables import NEVER, TCP, UNSET, AttemptKind, R
 CLIENT_DOWN_RETRY_PS = 10**12
 #: The tables grow before they are full, because checking all of them at every event is slow.
 MIN_EVENTS_BETWEEN_TABLE_CHECKS = 4
+#: More operations in one event are taken for an endless cycle.
+MAX_OPERATIONS_PER_EVENT = 100_000_000
 
 
 def handle_link_arrival(run: RunState, skb_id: int, hop_id: int) -> None:
@@ -455,8 +457,12 @@ def run_events_until(
     if run.notifications.head == NULL_ROW_INDEX:  # Otherwise the batch is about to end.
         run.advance_until_ps = until_ps
     run.spare_rows = 0
+    operation_count = 0
     while True:
         if run.operation_stack_depth > 0:
+            operation_count += 1
+            if operation_count > MAX_OPERATIONS_PER_EVENT:
+                return LoopStatus.STALLED
             run.operation_stack_depth -= 1
             top = run.operation_stack[run.operation_stack_depth]
             op, operated_on_row_id = top.opcode, top.operated_on_row_id
@@ -480,6 +486,7 @@ def run_events_until(
                 resize_timing_wheel_buckets(run)
                 continue
             max_events -= 1
+            operation_count = 0
             run.events_until_wheel_resize -= 1
             event = pop_event(run, event_id)
             run.now_ps = event.time_ps

@@ -204,4 +204,5 @@ class LoopStatus:
         NEEDS_PACKET_ROUTES_BUILT,
         EVENT_BATCH_FINISHED,
         NEEDS_STATISTICS_FLUSH,
-    ) = range(5)
+        STALLED,
+    ) = range(6)
