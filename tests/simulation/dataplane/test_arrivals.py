@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+import netsim
+from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.simulation.dataplane.arrival_process import (
@@ -104,3 +106,31 @@ def test_arrivals_differ_between_runs_and_repeat_within_a_run() -> None:
     )
     assert first != second
     assert first == list_arrival_times_ps("poisson", ((0, 100.0),), 0, SECOND_PS)
+
+
+THINKING_USERS_YAML = """
+netsim: 1
+nodes: {manager: {role: manager, cores: 8}}
+services:
+  web: {ports: ["80:80"], work: {io_wait: 10ms}}
+load:
+  users: {from: outside, to: "web:80", users: 1000}
+"""
+
+
+@pytest.mark.parametrize(
+    "think_time",
+    [
+        "60s",
+        "{uniform: {low: 30s, high: 90s}}",
+        "{uniform: {low: 0s, high: 120s}}",
+        "{exponential: {mean: 60s}}",
+        "{lognormal: {mean: 60s, cv: 0.3}}",
+        "{lognormal: {mean: 60s, cv: 3}}",
+    ],
+)
+def test_users_send_at_their_steady_rate_from_the_start(think_time: str) -> None:
+    """Five runs have 5,000 requests, so 6% is three standard errors even with cv = 3."""
+    scenario = loads(THINKING_USERS_YAML, overrides={"load.users.think_time": think_time})
+    users = netsim.run(scenario, advice="none").to_dict()["workloads"]["users"]
+    assert users["throughput_per_s"]["value"] == pytest.approx(1000 / 60, rel=0.06)

@@ -1,10 +1,12 @@
 """Creates request attempts, finds their client, server and thread, and draws random values."""
 
+import math
+
 import numpy as np
 
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at, init_row
 from netsim.simulation.dataplane.handlers.primitives import allocate_row, clear_latency_breakdown
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key, hash_name
 from netsim.simulation.dataplane.random_streams import (
     MAX_DRAWN_DURATION_PS,
     DistributionKind,
@@ -19,6 +21,8 @@ from netsim.simulation.dataplane.tables import (
     ConnectionManager,
     RunState,
 )
+
+LENGTH_RANDOM_KEY = hash_name("length")
 
 
 def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> float:
@@ -46,6 +50,25 @@ def draw_duration_ps(
     stream = derive_key(key ^ run.random_key ^ purpose_key, RandomKeyPurpose.DRAW, index)
     value = sample_distribution(kind, floats[1], floats[2], floats[3], floats[4], stream, 0)
     return NEVER if value > MAX_DRAWN_DURATION_PS else max(0, int(np.rint(value)))
+
+
+def draw_residual_duration_ps(run: RunState, distribution: int, key: int, purpose_key: int) -> int:
+    """Draw what is left of a duration that is in progress at a random instant.
+
+    This is the equilibrium residual life (Cox, Renewal Theory, 1962): a uniform fraction of a
+    duration whose probability is weighted by its length. See `draw_duration_ps` for the arguments.
+    """
+    floats = float64_view_at(run.float_parameters_array_address + 8 * distribution)
+    kind, cv, low, high = int(floats[0]), floats[2], floats[3], floats[4]
+    if kind == DistributionKind.EXPONENTIAL:  # It has no memory.
+        return draw_duration_ps(run, distribution, key, purpose_key)
+    length = float(draw_duration_ps(run, distribution, key, purpose_key ^ LENGTH_RANDOM_KEY))
+    if kind == DistributionKind.LOGNORMAL:
+        length *= 1 + cv * cv
+    elif kind == DistributionKind.UNIFORM:
+        length = math.sqrt(low * low + (length - low) * (high + low))
+    value = length * draw_uniform(run, key, purpose_key)
+    return NEVER if value > MAX_DRAWN_DURATION_PS else int(value)
 
 
 def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> int:

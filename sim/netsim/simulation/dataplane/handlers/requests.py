@@ -10,6 +10,7 @@ from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
     create_attempt,
     draw_duration_ps,
+    draw_residual_duration_ps,
     draw_uniform,
     get_blocked_caller_thread_id,
     get_sending_client,
@@ -542,9 +543,12 @@ def schedule_closed_loop_user_request(
         THINK_TIME_RANDOM_KEY,
         index,
     )
-    if index == 0 and user_index > 0 and workload.has_constant_think_time:
-        # Otherwise all users would send at the same instants for the whole run.
-        think_ps = int(think_ps * draw_uniform(run, key, THINK_TIME_RANDOM_KEY))
+    # Users start in the middle of a think time, so that their rate is steady from the start.
+    # With a constant think time, the first user sets the phase.
+    if index == 0 and (user_index > 0 or not workload.has_constant_think_time):
+        think_ps = draw_residual_duration_ps(
+            run, workload.think_time_distribution, key, THINK_TIME_RANDOM_KEY
+        )
     time_ps = max(run.now_ps, workload.start_ps) + think_ps + extra_delay_ps
     if time_ps < workload.end_ps:
         key = derive_key(key, RandomKeyPurpose.ARRIVAL, index)
