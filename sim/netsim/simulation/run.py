@@ -117,6 +117,9 @@ class SimulationRun:
             topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
             interpreter = create_interpreter(engine)
             self.data_plane = DataPlane(topology, self._progress, interpreter)
+            self.notification_handlers[NotificationKind.REQUEST_COUNT_ALARM] = (
+                self.data_plane.handle_request_count_alarm
+            )
             is_trial |= ideal_swarm
             if not keep_requests and _can_sample_latency_breakdowns(scenario, is_trial=is_trial):
                 self.data_plane.enable_latency_breakdown_sampling()

@@ -128,7 +128,10 @@ load: {users: {from: outside, to: "web:80",
 
 @pytest.mark.slow
 def test_concurrent_requests_can_exceed_memory_limit() -> None:
-    """By Little's law, a task holds 400 req/s / 2 * 0.52 s = 104 requests, or 308 MiB."""
+    """By Little's law, a task holds 400 req/s / 2 * 0.52 s = 104 requests, or 308 MiB.
+
+    420 MiB hold 160 requests, which is more than five standard deviations above that mean.
+    """
     text = HEADER_YAML.format(duration="16s") + LOAD_SPIKE_YAML
     result = netsim.run(loads(text.replace("LIMIT", "256M")), runs=1, advice="none").to_dict()
     kills = [line for line in result["timeline"] if line["what"] == "oom_kill"]
@@ -138,6 +141,53 @@ def test_concurrent_requests_can_exceed_memory_limit() -> None:
     assert kills[0]["detail"]["params"]["under_load"]
     assert result["failovers"][0]["cause"]["code"] in ("memory", "run_ended")
     with_higher_limit = netsim.run(
-        loads(text.replace("LIMIT", "350M")), runs=1, advice="none"
+        loads(text.replace("LIMIT", "420M")), runs=1, advice="none"
     ).to_dict()
     assert not with_higher_limit["timeline"]
+
+
+PEAK_YAML = """
+netsim: 1
+nodes: {manager: {role: manager, cores: 8}}
+services:
+  web:
+    ports: ["80:80"]
+    memory: {base: 100M, per_request: 20M}
+    resources: {limits: {memory: 512M}}
+    work: {cpu: 1ms, io_wait: 100ms}
+  db: {work: {io_wait: 100ms}}
+load:
+  users: {from: outside, to: "web:80", rate: 30/s, timeout: 2s}
+"""
+
+
+@pytest.mark.parametrize(
+    "overrides",
+    [
+        {},
+        {"services.web.work": "{blocking: false, workers: 1}", "services.web.calls": "[{to: db}]"},
+        {
+            "services.web.resources": None,
+            "services.web.replicas": 2,
+            "services.web.memory.base": "50M",
+            "nodes.manager.memory": "512M",
+        },
+    ],
+    ids=["limit", "event-loop", "node"],
+)
+def test_first_request_that_does_not_fit_causes_the_kill(overrides: dict[str, object]) -> None:
+    """The 21st request does not fit, and the number in progress has a Poisson distribution.
+
+    An arrival finds 20 others about twice a second at 130 req/s, and once a month at 40 req/s.
+    """
+
+    def list_kills_mib(rate: str) -> list[float]:
+        scenario = loads(PEAK_YAML, overrides={**overrides, "load.users.rate": rate})
+        timeline = netsim.run(scenario, runs=1, advice="none").to_dict()["timeline"]
+        kills = [line["detail"]["params"] for line in timeline if line["what"] == "oom_kill"]
+        return [kill["used_bytes"] / 2**20 for kill in kills]
+
+    assert not list_kills_mib("40/s")
+    kills_mib = list_kills_mib("130/s")
+    assert kills_mib[0] == 520
+    assert len(kills_mib) > 2  # Replacements are watched too.

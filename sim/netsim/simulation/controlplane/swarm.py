@@ -147,7 +147,7 @@ class SwarmCluster(SwarmComponent):
         self, plane: DataPlane, links: LinkMonitor | None, cpus: CpuMonitor | None
     ) -> None:
         """Let application traffic affect autoscaling, memory, image pulls and dockerd's speed."""
-        self.env.process(self.oom_killer.watch_request_memory(plane))
+        self.oom_killer.observe_load(plane)
         self.autoscaler.observe_load(plane)
         if links is not None:
             self.agents.pulls.observe_load(links)

@@ -51,8 +51,8 @@ class Notification(NamedTuple):
 
     Attributes:
         kind: A `NotificationKind`.
-        subject: The number of the finished request, or the ID of the failed health check.
-        value: The request's `RequestOutcome`, or 0 for a health check.
+        subject: The number of the finished request, or the ID of the health check or the server.
+        value: The request's `RequestOutcome`, or else 0.
         at_ps: The simulation time of the event.
     """
 
@@ -87,6 +87,7 @@ class DataPlane:
         self.progress: StopCallback = progress or (lambda now_ps: False)
         self.stopped = False
         self.dockerd_job_count = 0
+        self._alarm_callbacks: dict[int, Callable[[], None]] = {}  # By server ID.
         #: By container, network and node: the `DisconnectFlag`s for the DNS record and FDB entry
         #: that the node lacks. The node "" has `CLIENT_ENDPOINT` while the container is detached.
         self.missing_endpoint_state: dict[tuple[str, str, str], int] = {}
@@ -133,8 +134,10 @@ class DataPlane:
 
     @property
     def may_notify(self) -> bool:
-        """Whether a health check exists that can fail, or a scheduled command that can add one."""
-        return bool(self.memory.builder.health_check_ids or self._pending_commands)
+        """Whether a health check or an alarm exists, or a scheduled command that can add one."""
+        return bool(
+            self.memory.builder.health_check_ids or self._alarm_callbacks or self._pending_commands
+        )
 
     def pop_notifications(self) -> Iterator[Notification]:
         """Remove and yield the notifications, oldest first."""
@@ -236,6 +239,23 @@ class DataPlane:
         """Return how many requests have reached a task's workers, and their busy time in ps."""
         row = self.memory.run.resources[self.topology.servers[task].worker_pool.row_id]
         return row.arrival_count, row.busy_ps
+
+    def count_active_requests(self, task: str) -> int:
+        """Return how many requests a task has started to process and not yet answered."""
+        return self.memory.run.servers[self.memory.builder.server_ids[task]].active_request_count
+
+    def set_request_count_alarm(self, task: str, count: int, callback: Callable[[], None]) -> None:
+        """Have `callback` called when a task's active requests rise to `count`.
+
+        This replaces the task's previous alarm.
+        """
+        server_id = self.memory.builder.server_ids[task]
+        self.memory.run.servers[server_id].request_count_alarm = count
+        self._alarm_callbacks[server_id] = callback
+
+    def handle_request_count_alarm(self, notification: Notification) -> None:
+        """Call the function that was given to `set_request_count_alarm`."""
+        self._alarm_callbacks[notification.subject]()
 
     def release_memory(self) -> None:
         """Free the tables at once. The data plane cannot be used afterward.

@@ -2,7 +2,8 @@
 
 The kernel kills a process that exceeds its container's limit. On a node without free memory it
 kills the largest process, because dockerd leaves `oom_score_adj` at 0 (mm/oom_kill.c,
-oom_badness). There is no swap. The memory that requests use is sampled once per second.
+oom_badness). There is no swap. A request holds its memory from the start of its processing until its
+response, and the kill comes with the first request that does not fit.
 """
 
 from __future__ import annotations
@@ -11,24 +12,21 @@ import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import partial
 
 from netsim.core.messages import Message, message
-from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import SimpyProcessGenerator
 
-MEMORY_SAMPLE_INTERVAL_PS = PS_PER_S
-
 
 @dataclass(eq=False, slots=True)
 class ContainerMemoryAccountingEntry:
     """A container's process as the out-of-memory killer tracks it.
 
-    `name` is the name that the process has in the data plane. `worker_busy_ps` is the total busy
-    time of its workers at the latest sample.
+    `name` is the name that the process has in the data plane.
     """
 
     name: str
@@ -36,7 +34,6 @@ class ContainerMemoryAccountingEntry:
     spec: ServiceSpec | ContainerSpec
     started_at_ps: int
     on_oom_kill: Callable[[Message], None]
-    worker_busy_ps: int | None = None
 
 
 def select_oom_victims(
@@ -85,7 +82,8 @@ class OomKiller(SwarmComponent):
 
     def __init__(self, context: SwarmContext) -> None:
         super().__init__(context)
-        self._uses_memory_per_request = False
+        self._plane: DataPlane | None = None
+        self._memory_bytes_by_node = [node.memory_bytes for node in self.model.nodes.values()]
         self._running_by_node: dict[int, list[ContainerMemoryAccountingEntry]] = defaultdict(list)
 
     def add_process(
@@ -105,12 +103,10 @@ class OomKiller(SwarmComponent):
         if not (spec.memory.base or spec.memory.per_request):
             return None
         process = ContainerMemoryAccountingEntry(name, node, spec, self.env.now_ps, on_oom_kill)
-        self._uses_memory_per_request |= bool(spec.memory.per_request)
         self._running_by_node[node].append(process)
         if self.env.now_ps > -self.scenario.warmup_ps:
             self._check_node_memory(node)
-        else:
-            self.env.process(self._check_memory_after_warmup(node))
+        self.env.process(self._check_memory_after_warmup(node))
         return process
 
     def remove_process(self, process: ContainerMemoryAccountingEntry | None) -> None:
@@ -118,23 +114,43 @@ class OomKiller(SwarmComponent):
         if process is not None and process in self._running_by_node[process.node]:
             self._running_by_node[process.node].remove(process)
 
-    def watch_request_memory(self, plane: DataPlane) -> SimpyProcessGenerator:
-        """Check memory once per second, and kill containers whose open requests use too much."""
-        while self.env.now_ps + MEMORY_SAMPLE_INTERVAL_PS < self.scenario.duration:
-            yield self.env.next_sample(MEMORY_SAMPLE_INTERVAL_PS)
-            if self._uses_memory_per_request and self.env.now_ps >= 0:
-                usage_bytes = {
-                    process: _sample_memory_usage_bytes(plane, process)
-                    for processes in self._running_by_node.values()
-                    for process in processes
-                }
-                victims = select_oom_victims(self.model, usage_bytes, under_load=True)
-                for process, reason in list(victims):
-                    self._kill(process, reason)
+    def observe_load(self, plane: DataPlane) -> None:
+        """Also count the memory of the requests that each process is serving."""
+        self._plane = plane
 
     def _check_memory_after_warmup(self, node: int) -> SimpyProcessGenerator:
         yield self.env.timeout_ps(max(0, -self.env.now_ps))
         self._check_node_memory(node)
+        self._check_request_memory(node)
+
+    def _check_request_memory(self, node: int) -> None:
+        """Kill the processes whose requests do not fit, and arrange the node's next check.
+
+        Each process may use an equal share of the node's free memory before that check, so the node
+        cannot run out of memory unnoticed.
+        """
+        plane, running = self._plane, self._running_by_node[node]
+        growing = [process for process in running if process.spec.memory.per_request]
+        if plane is None or not growing or self.env.now_ps >= self.scenario.duration:
+            return
+        plane.advance(self.env.now_ps)  # It may lag until it has an alarm.
+        usage_bytes = {process: process.spec.memory.base for process in running}
+        for process in growing:
+            count = plane.count_active_requests(process.name)
+            usage_bytes[process] += count * process.spec.memory.per_request
+        for process, reason in list(select_oom_victims(self.model, usage_bytes, under_load=True)):
+            del usage_bytes[process]
+            self._kill(process, reason)
+        free_bytes = (self._memory_bytes_by_node[node] or math.inf) - sum(usage_bytes.values())
+        for process in filter(usage_bytes.__contains__, growing):
+            memory, limit_bytes = process.spec.memory, process.spec.resources.limits.memory
+            max_bytes = min(
+                limit_bytes or math.inf, usage_bytes[process] + free_bytes / len(growing)
+            )
+            if max_bytes < math.inf:
+                count = int(max_bytes - memory.base) // memory.per_request + 1
+                check = partial(self._check_request_memory, node)
+                plane.set_request_count_alarm(process.name, count, check)
 
     def _check_node_memory(self, node: int) -> None:
         usage_bytes = {process: process.spec.memory.base for process in self._running_by_node[node]}
@@ -144,19 +160,3 @@ class OomKiller(SwarmComponent):
     def _kill(self, process: ContainerMemoryAccountingEntry, reason: Message) -> None:
         self.remove_process(process)
         process.on_oom_kill(reason)
-
-
-def _sample_memory_usage_bytes(plane: DataPlane, process: ContainerMemoryAccountingEntry) -> float:
-    """Return the mean memory usage of a container's process since the previous call for it.
-
-    The usage is the base memory plus the memory per request times the mean number of requests being
-    served.
-    """
-    memory, previous_ps = process.spec.memory, process.worker_busy_ps
-    if not memory.per_request:
-        return memory.base
-    _, busy_ps = plane.get_worker_counters(process.name)
-    process.worker_busy_ps = busy_ps
-    # By Little's law, busy time per elapsed time is the mean concurrency.
-    concurrency = 0 if previous_ps is None else (busy_ps - previous_ps) / MEMORY_SAMPLE_INTERVAL_PS
-    return memory.base + concurrency * memory.per_request

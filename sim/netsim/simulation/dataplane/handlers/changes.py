@@ -83,6 +83,7 @@ def stop_workers(run: RunState, server_id: int) -> None:
             worker.busy_since_ps = NEVER
         worker_id = worker.previously_created_worker_id
     server.first_idle_worker_id = NULL_ROW_INDEX
+    server.active_request_count = 0
     while server.waiting_attempts.head != NULL_ROW_INDEX:
         _, row_id, op = primitives.pop_linked_queue_front(run, server.waiting_attempts)
         primitives.count_drop_at_resource(run, server.resource_counters_id)

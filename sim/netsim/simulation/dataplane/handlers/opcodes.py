@@ -188,11 +188,13 @@ class NotificationKind:
 
     `AWAITED_RESPONSE` means that a request which a process is waiting for has finished.
     `TASK_UNHEALTHY` means that a task has failed too many health checks in a row.
+    `REQUEST_COUNT_ALARM` means that a task has reached a given number of concurrent requests.
     """
 
     AWAITED_RESPONSE = 0  # The number of the request; its outcome.
     TASK_UNHEALTHY = 1  # The ID of the health check.
-    COUNT = 2
+    REQUEST_COUNT_ALARM = 2  # The ID of the server.
+    COUNT = 3
 
 
 class LoopStatus:

@@ -26,7 +26,12 @@ from netsim.simulation.dataplane.handlers.messages import (
     create_and_start_message_transfer,
     push_release_worker_operation,
 )
-from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, RequestDecision
+from netsim.simulation.dataplane.handlers.opcodes import (
+    MessageKind,
+    NotificationKind,
+    Opcode,
+    RequestDecision,
+)
 from netsim.simulation.dataplane.handlers.prefetch import PrefetchStep, prefetch_if_due_soon
 from netsim.simulation.dataplane.handlers.requests import end_attempt
 from netsim.simulation.dataplane.handlers.tcp_connection import (
@@ -168,6 +173,9 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
     work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
     attempt.server_arrived_at_ps = attempt.worker_wait_started_at_ps
     record_worker_wait(run, attempt_id)
+    server.active_request_count += 1
+    if server.active_request_count == server.request_count_alarm:
+        primitives.notify(run, NotificationKind.REQUEST_COUNT_ALARM, server_id, 0)
     if attempt.kind == AttemptKind.DATAGRAM:
         server.udp_buffered_bytes -= attempt.truesize_bytes
     cost_ps = 0
@@ -375,6 +383,7 @@ def send_response(run: RunState, attempt_id: int) -> None:
     """Write the response to the socket. A failed request gets an empty error response."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
+    run.servers[get_server_id(run, attempt_id)].active_request_count -= 1
     attempt.response_outcome = attempt.downstream_calls_outcome
     primitives.record_queueing_delay(
         run,

@@ -201,7 +201,9 @@ class ServerRow(Row):
     wait_time_random_key: int
     wakeup_cpu_ps: int  # The extra CPU time of a request after a long idle time, or 0.
     last_request_work_end_ps: int  # When its latest work on a request ended, or is expected to end.
-    # A request on an open connection reads only the two cache lines above.
+    active_request_count: int  # Requests that it has started to process, and not yet answered.
+    request_count_alarm: int  # SimPy is notified when that count reaches this value. 0: never.
+    # A request on an open connection reads only the fields above.
     entity_key: int
     max_workers: int
     listen_backlog: int
