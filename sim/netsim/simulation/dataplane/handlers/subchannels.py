@@ -23,7 +23,11 @@ from netsim.simulation.dataplane.handlers.dns import (
     pick_service_with_shared_name,
 )
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, Opcode
-from netsim.simulation.dataplane.handlers.tcp_connection import close_connection, close_gracefully
+from netsim.simulation.dataplane.handlers.tcp_connection import (
+    close_connection,
+    close_gracefully,
+    leave_accept_queue,
+)
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -353,6 +357,7 @@ def handle_connect_success(run: RunState, attempt_id: int) -> None:
         run.connections[attempt.connection_id],
     )
     subchannel.connection_id, subchannel.failure_count = attempt.connection_id, 0
+    leave_accept_queue(run, conn)  # The server accepts it even if no request follows.
     conn.is_shared, conn.subchannel_id = 1, attempt.subchannel_id
     conn.attempt_id = conn.streams.head = attempt.subchannel_id = NULL_ROW_INDEX
     conn.reference_count += 1
