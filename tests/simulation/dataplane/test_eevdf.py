@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import math
 import random
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 
+import netsim
 from netsim.analysis.loading import loads
 from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
@@ -180,3 +182,30 @@ def test_overloaded_core_is_busy_before_any_job_finishes() -> None:
         core.add_job(f"t{k}", 0, 100.0)
     assert core.run_until(1000) == []
     assert core.plane.sample_cpu_usage()[0, 0] == pytest.approx(1000 * MS_PS, abs=10)
+
+
+EIGHT_CORES_YAML = """
+netsim: 1
+duration: 1000s
+nodes: {box: {role: manager, cores: 8}}
+outside: {rtt: 100us}
+services:
+  web: {ports: ["80:80"], work: {cpu: {exponential: {mean: 100ms}}}}
+load:
+  users: {from: outside, to: "web:80", rate: 64/s}
+"""
+
+
+@pytest.mark.slow
+def test_no_core_idles_while_a_thread_waits() -> None:
+    """Every work-conserving scheduler has the mean latency of M/M/8, which is 129 ms.
+
+    The standard error is 1%, and the network adds 1%. Without migrations, the mean is 15% higher.
+    """
+    queued = 6.4**8 / math.factorial(8) / (1 - 0.8)
+    erlang_c = queued / (queued + sum(6.4**k / math.factorial(k) for k in range(8)))
+    users = netsim.run(loads(EIGHT_CORES_YAML), advice="none").to_dict()["workloads"]["users"]
+    print(users["latency_s"]["mean"])
+    assert users["latency_s"]["mean"]["value"] == pytest.approx(
+        0.1 + erlang_c / (80 - 64), rel=0.04
+    )

@@ -3,7 +3,8 @@
 Softirq work is served first come, first served, and preempts threads. Threads share a core under
 EEVDF (see `eevdf`). A turn lasts until the thread's deadline or until a waking thread preempts it.
 A thread that has the core to itself runs until it is done. A thread that gets new work at the
-instant its work ends has not slept, so it keeps the rest of its turn.
+instant its work ends has not slept, so it keeps the rest of its turn. A core that runs out of
+threads takes a waiting one from another core.
 
 An end-of-turn event is never removed from the queue. If softirq has delayed the thread, the event
 is scheduled again. If the thread has lost the core, `CpuCore.scheduling_decision_count` marks
@@ -489,13 +490,36 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     ):
         return False
     preempt_running_thread(run, core, eevdf.compute_cpu_time_since_dispatch_ps(run, core))
+    migrate_waiting_thread(run, thread_id, core_index)
+    run_next_thread(run, core_id)
+    return True
+
+
+def pull_thread_if_idle(run: RunState, core: CpuCore, node_id: int, core_index: int) -> None:
+    """Let a core that has run out of threads take one that waits for another core of the node.
+
+    This is `sched_balance_newidle` in kernel/sched/fair.c, without the cost of a migration.
+    """
+    node = run.nodes[node_id]
+    while node.may_have_waiting_threads and core.running_thread_id == NULL_ROW_INDEX:
+        if core.softirq_until_ps > run.now_ps:
+            return
+        thread_id = run_queue.find_thread_to_pull(run, node_id)
+        if thread_id == NULL_ROW_INDEX:
+            node.may_have_waiting_threads = 0
+        else:
+            migrate_waiting_thread(run, thread_id, core_index)  # Its CPU limit may throttle it.
+
+
+def migrate_waiting_thread(run: RunState, thread_id: int, core_index: int) -> None:
+    """Move a thread from its core's run queue to another core of its node."""
+    thread = run.threads[thread_id]
+    core = run_queue.get_core(run, thread.node_id, thread.core_index)
     run.resources[core.resource_counters_id].served_count += 1
     eevdf.dequeue_thread(run, core, thread_id)
     eevdf.rebase_vruntimes(core, thread)
     eevdf.put_to_sleep(core, thread)
-    run_next_thread(run, core_id)
     wake_thread_on_core(run, thread_id, core_index)
-    return True
 
 
 def handle_running_thread_stop(run: RunState, core_id: int, scheduling_decision_count: int) -> None:
@@ -527,6 +551,7 @@ def handle_running_thread_stop(run: RunState, core_id: int, scheduling_decision_
     if thread.remaining_ps > 0:
         eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
         run_next_thread(run, core_id)
+        pull_thread_if_idle(run, core, thread.node_id, thread.core_index)
         return
     eevdf.put_to_sleep(core, thread)
     core.last_finished_thread_id, core.last_thread_finished_at_ps = (
@@ -534,6 +559,7 @@ def handle_running_thread_stop(run: RunState, core_id: int, scheduling_decision_
         now_ps,
     )
     run_next_thread(run, core_id)
+    pull_thread_if_idle(run, core, thread.node_id, thread.core_index)
     cost_ps, started_ps, resource_counters_id = (
         thread.work_ps,
         thread.work_started_ps,

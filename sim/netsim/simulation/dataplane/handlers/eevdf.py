@@ -182,6 +182,7 @@ def insert_by_deadline(run: RunState, core: CpuCore, thread_id: int, deadline_ps
     if next_id == NULL_ROW_INDEX:
         core.last_waiting_thread_id = thread_id
     core.waiting_thread_count += 1
+    run.nodes[run.threads[thread_id].node_id].may_have_waiting_threads = 1
 
 
 def dequeue_thread(run: RunState, core: CpuCore, thread_id: int) -> None:

@@ -70,6 +70,20 @@ def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
     return best
 
 
+def find_thread_to_pull(run: RunState, node_id: int) -> int:
+    """Return a node's waiting thread on the core with the longest queue, or `NULL_ROW_INDEX`."""
+    best_id, longest = NULL_ROW_INDEX, 0
+    for core_index in range(run.nodes[node_id].core_count):
+        core = get_core(run, node_id, core_index)
+        thread_id = core.first_waiting_thread_id
+        for _ in range(core.waiting_thread_count if core.waiting_thread_count > longest else 0):
+            if run.threads[thread_id].node_id == node_id:  # Other VMs may share the core.
+                best_id, longest = thread_id, core.waiting_thread_count
+                break
+            thread_id = run.threads[thread_id].next_waiting_thread_id
+    return best_id
+
+
 def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
     """Choose the core of a node for a new background thread, and return the core's index.
 

@@ -119,12 +119,13 @@ class NodeRow(Row):
     is_down: int
     first_ring_id: int
     rx_queue_count: int  # The NIC's rings. Any further rings are per-core RPS backlogs.
-    shares_cores_with_other_vms: int  # Whether other VMs run on the same cores.
+    may_have_waiting_threads: int  # Spares idle cores the search, like Linux's `rd->overloaded`.
     conntrack_node_id: int
     conntrack_buckets: int
     send_window_bytes: int  # The limits that the socket buffers set on the data in flight.
     receive_window_bytes: int
     # Most packets on an open connection without TLS read only the two cache lines above.
+    shares_cores_with_other_vms: int  # Whether other VMs run on the same cores.
     ring_count: int
     accept_cpu_ps: int
     time_slice_ps: int
