@@ -2,8 +2,8 @@
 
 The kernel kills a process that exceeds its container's limit. On a node without free memory it
 kills the largest process, because dockerd leaves `oom_score_adj` at 0 (mm/oom_kill.c,
-oom_badness). There is no swap. A request holds its memory from the start of its processing until its
-response, and the kill comes with the first request that does not fit.
+oom_badness). There is no swap. A request holds its memory from the start of its processing until
+its response, and the kill comes with the first request that does not fit.
 """
 
 from __future__ import annotations
