@@ -7,7 +7,7 @@ import math
 import numpy as np
 import pytest
 
-from netsim.analysis.advice.bisection import (
+from netsim.analysis.experiment.bisection import (
     CONFIDENCE_LEVEL_PER_SEQUENTIAL_TEST,
     MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT,
     SearchPointVerdict,

@@ -224,7 +224,7 @@ def test_trial_without_any_request_is_inconclusive() -> None:
     scenario = loads(DATABASE, overrides={"load.users.rate": "1/h"})
     objectives = select_load_sensitive_objectives(scenario)
 
-    with TrialRunner("fast", 1, [1], 1, lambda: False) as runner:
+    with TrialRunner("fast", 1, 1, lambda: False) as runner:
         outcome = runner.evaluate(objectives.apply_to(scenario), objectives)
 
     assert outcome.status == "inconclusive"

@@ -285,7 +285,7 @@ load:
 """
     )
     objectives = select_load_sensitive_objectives(scenario)
-    with TrialRunner("fast", 1, [1], 1, lambda: False) as runner:
+    with TrialRunner("fast", 1, 1, lambda: False) as runner:
         trial = runner.evaluate(objectives.apply_to(scenario), objectives).trial
 
     (large,) = (

@@ -22,7 +22,7 @@ load: {users: {from: outside, to: 'web:80', rate: 50/s, response_size: 20KiB}}
 
 def simulate_last(*variants: dict[str, str]) -> WorkloadRecord:
     """Simulate the variants in turn with one runner, and return the requests of the last one."""
-    with TrialRunner("fast", 1, [1], 1, lambda: False) as runner:
+    with TrialRunner("fast", 1, 1, lambda: False) as runner:
         records = [runner.simulate(loads(SCENARIO, overrides=each), "fast", 0) for each in variants]
     return records[-1].workloads["users"]
 

@@ -29,6 +29,11 @@ from netsim.analysis.advice.objectives import (
     remove_workloads,
     select_load_sensitive_objectives,
 )
+from netsim.analysis.advice.outcome import (
+    explain_failure,
+    judge_trial,
+    list_failing_workloads,
+)
 from netsim.analysis.advice.recommendations import (
     CapacityExperiment,
     SimulatedChange,
@@ -42,18 +47,12 @@ from netsim.analysis.advice.root_cause import (
 )
 from netsim.analysis.advice.steady_state import (
     compute_load_rps,
-    has_late_requests,
-    has_load_ramp,
+    has_constant_load,
     has_only_users_without_think_time,
     list_non_bulk_transfer_workloads,
     list_workloads_counted_in_total_rps,
     measure_rps,
     to_steady_state,
-)
-from netsim.analysis.advice.sustainability import (
-    explain_failure,
-    judge_whether_trial_sustained_load,
-    list_failing_workloads,
 )
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
@@ -112,7 +111,7 @@ MIN_CAPACITY_TO_LOAD_RATIO = 1 / 0.7
 LOAD_CURVE_CAPACITY_FRACTIONS = (0.5, 0.8)
 LOW_LOAD_CURVE_CAPACITY_FRACTIONS = (0.25, 0.5)
 # Users without think time are limited by a resource that is at least this busy.
-CLOSED_LOOP_SATURATED_UTILIZATION = 0.9
+MIN_UTILIZATION_THAT_SLOWS_USERS = 0.9
 
 
 class CompletedSimulation(NamedTuple):
@@ -148,7 +147,7 @@ def build_capacity_and_advice_summary(
     """
     # The compiled engine gives the same numbers as the reference engine, 100 times as fast.
     run = run._replace(engine=run.engine.replace("reference", "fast"))
-    with TrialRunner(run.engine, run.records[0].seed, [1], run.threads, stop, on_trial) as runner:
+    with TrialRunner(run.engine, run.records[0].seed, run.threads, stop, on_trial) as runner:
         runner.share_packet_routes(run.model)
         events = sum(record.events for record in run.records)
         runner.event_budget = _LIMITS_BY_ADVICE_LEVEL[level].trial_to_original_events_ratio * max(
@@ -305,31 +304,21 @@ class _SummaryBuilder:
         findings = _SteadyStateFindings(scenario, workload)
         findings.load_rps = compute_load_rps(scenario, records)
         if scenario is run.scenario and has_only_users_without_think_time(scenario):
-            saturated = Trial(scenario, run.model, records[:1]).find_saturated_resource(
-                CLOSED_LOOP_SATURATED_UTILIZATION
-            )
-            resource = saturated.description if saturated else None
+            busiest = self._trial_from_original_runs.busiest_resource
+            is_limited = busiest and busiest.utilization >= MIN_UTILIZATION_THAT_SLOWS_USERS
+            resource = busiest.description if busiest and is_limited else None
             note = message("summary.no_think_time", workload=workload, resource=resource)
             return replace(findings, load_status="ok", notes=(note,))
         objectives, steady = select_load_sensitive_objectives(scenario), to_steady_state(scenario)
-        current = None
-        if self._is_original_scenario_with_stable_tasks(scenario):
-            current = Trial(
-                objectives.apply_to(steady),
-                run.model,
-                records[:1],
-                has_load_ramp=has_load_ramp(scenario),
-            )
+        is_stable = self._is_original_scenario_with_stable_tasks(scenario)
+        current = self._trial_from_original_runs if is_stable else None
         if self.level != "none":
-            if has_late_requests(scenario):  # The runs had the full load for only part of the time.
-                current = None
-            findings.capacity_search = find_capacity(
-                self.runner, objectives, steady, len(records), current
-            )
+            current = current if has_constant_load(scenario) else None
+            findings.capacity_search = find_capacity(self.runner, objectives, steady, current)
         if findings.capacity_search is not None:
             return self._analyze_capacity(findings, findings.capacity_search)
         if current is not None and self.level == "none":
-            outcome = judge_whether_trial_sustained_load(current, objectives)
+            outcome = judge_trial(current, objectives)
             if outcome.status != "fail":
                 return replace(findings, load_status="ok")
             findings.load_status, findings.overload_reason = "failing", explain_failure(outcome)
@@ -346,7 +335,7 @@ class _SummaryBuilder:
         scenario, records = findings.scenario, self.run.records
         objectives, steady = select_load_sensitive_objectives(scenario), to_steady_state(scenario)
         user_objectives = select_load_sensitive_objectives(scenario, user_facing=True)
-        user_tester = LoadTester(self.runner, user_objectives, search.duration_policy)
+        user_tester = LoadTester(self.runner, user_objectives, search.run_length)
         bottleneck = find_bottleneck(
             user_tester, steady, search, self.effort.max_bottlenecks_tested
         )
@@ -370,19 +359,16 @@ class _SummaryBuilder:
             findings.overload_reason = explain_failure(search.outcome_by_load_factor[1.0])
         elif search.analytically_predicted_bottleneck and search.sustained_load_factor < 1:
             findings.overload_reason = message("overload.after_minutes")
-        events_before = self.runner.events
         findings.capacity_range_rps, findings.max_rps_range_by_assumption = estimate_capacity_range(
-            LoadTester(self.runner, objectives, search.duration_policy), steady, search, load_rps
+            LoadTester(self.runner, objectives, search.run_length), steady, search, load_rps
         )
-        # The ranges are part of the answer, so they must not crowd out the recommendations.
-        self.runner.event_budget += self.runner.events - events_before
+        # The trials so far are part of the answer, so they must not crowd out the recommendations.
+        self.runner.event_budget += self.runner.events
         if search.max_load_factor.value and scenario is self.run.scenario:
             self.on_capacity(self._summarize_steady_state(findings))
         if findings.load_status != "ok" or self.level == "full":
             first_run = partial(self._simulate_first_run, scenario)
-            experiment = CapacityExperiment(
-                steady, search, objectives, user_tester, len(records), first_run
-            )
+            experiment = CapacityExperiment(steady, search, objectives, user_tester, first_run)
             if current_cause and current_cause.bottleneck.is_on_load_generator:
                 # More client connections are no fix while the bottleneck is in the swarm.
                 is_swarm_limited = bottleneck and not bottleneck.bottleneck.is_on_load_generator
@@ -395,9 +381,9 @@ class _SummaryBuilder:
             helpful = experiment.find_changes_that_raise_capacity(changes, max_count)
             findings.helpful_changes_with_load_rps = [(change, load_rps) for change in helpful]
         if not search.max_load_factor.value:
-            if search.max_load_factor.value == 0 and not self.runner.is_over_event_budget:
+            if search.max_load_factor.value == 0:
                 outcome = search.outcome_by_load_factor[min(search.outcome_by_load_factor)]
-                failing = list_failing_workloads(outcome, user_objectives)
+                failing = list_failing_workloads(outcome)
                 return self._analyze_without_failing_workloads(findings, failing)
             return findings
         if self._can_afford_extra_chart_points(search):
@@ -435,7 +421,7 @@ class _SummaryBuilder:
         The runs that the user asked for are used if their load was constant and no task was
         disturbed. Otherwise, the measurement at the current load is taken from `search`.
         """
-        is_constant = not (has_load_ramp(scenario) or has_late_requests(scenario))
+        is_constant = has_constant_load(scenario)
         if self._is_original_scenario_with_stable_tasks(scenario) and is_constant:
             return self._trial_from_original_runs
         return search.outcome_by_load_factor[1.0].trial
@@ -523,7 +509,7 @@ class _SummaryBuilder:
 
         This is so at the advice level "full", or if each simulation is cheap.
         """
-        return self.level == "full" or not search.duration_policy.is_expensive
+        return self.level == "full" or not search.run_length.is_expensive()
 
     def _fill_load_curve_gaps(
         self,
@@ -539,9 +525,7 @@ class _SummaryBuilder:
         times the current load.
         """
         # Queues are short at these loads, so fewer requests are enough.
-        length = replace(
-            search.duration_policy, requests_per_trial=search.duration_policy.requests_per_trial / 3
-        )
+        length = replace(search.run_length, duration_ps=search.run_length.duration_ps / 3)
         tester = LoadTester(self.runner, select_load_sensitive_objectives(scenario), length)
         for fraction in fractions:
             factor = (search.max_load_factor.value or 0.0) * fraction

@@ -266,7 +266,7 @@ def _simulate_to_refine_max_load(tester: LoadTester, scenario: Scenario, predict
     of the prediction, and the load is halved after each failure. If all three attempts fail, the
     result is the last load tried, although the true maximum is lower still.
     """
-    max_factor = min(MAX_LOAD_FACTOR, tester.duration_policy.max_load_factor)
+    max_factor = min(MAX_LOAD_FACTOR, tester.run_length.max_load_factor)
     factor, failing = min(TESTED_FRACTION_OF_PREDICTED_LOAD * predicted, max_factor), math.inf
     for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
         try:

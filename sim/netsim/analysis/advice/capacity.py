@@ -1,51 +1,51 @@
-"""Searches for the maximum load: the point at which a threshold fails or a backlog grows."""
+"""Searches for the max load: the highest load that passes all checks in the steady state.
+
+The method is retrospective approximation (Chen and Schmeiser, IIE Transactions 33, 2001). Single
+runs with common random numbers locate the boundary. A second search starts there with more runs
+for each load. Only its verdicts, and the bound of the demand model, set the confidence interval.
+"""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 
-from netsim.analysis.advice.bisection import (
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
+from netsim.analysis.advice.objectives import ServiceLevelObjectives
+from netsim.analysis.advice.outcome import TrialOutcome, judge_trial
+from netsim.analysis.advice.steady_state import (
+    compute_load_rps,
+    get_peak_rates,
+    list_workloads_counted_in_total_rps,
+    measure_rps,
+)
+from netsim.analysis.advice.trial import Trial
+from netsim.analysis.advice.trial_runner import MIN_RUNS_FOR_VERDICT, TrialRunner
+from netsim.analysis.experiment.bisection import (
     SearchPointVerdict,
+    SearchResult,
     SearchSpace,
     find_pass_fail_boundary,
 )
-from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.advice.objectives import ServiceLevelObjectives
-from netsim.analysis.advice.steady_state import (
-    TrialDurationPolicy,
-    compute_load_rps,
-    get_peak_rates,
-)
-from netsim.analysis.advice.sustainability import (
-    CI_HALF_WIDTH_IN_STANDARD_ERRORS,
-    OVERLOADED_UTILIZATION,
-    QUEUEING_ONSET_UTILIZATION,
-    TrialOutcome,
-    judge_whether_trial_sustained_load,
-)
-from netsim.analysis.advice.trial import Trial
-from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.experiment.run_length import RunLength, find_feedback_period_ps
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
+from netsim.network.demand import compute_demand
+from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.measured_load import (
     MEASURED_RATE_TOLERANCE_FACTOR,
     compute_peak_to_measured_rate_ratios,
 )
+from netsim.results.thresholds.verdict import build_condition_verdict
+from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
-# The search covers loads from 1 / MAX_LOAD_FACTOR to MAX_LOAD_FACTOR times the current load.
-MAX_LOAD_FACTOR = 1024.0
-SEARCH_RELATIVE_TOLERANCE = 0.08
-# The noise of short trials widens the interval by more than this anyway.
-EXPENSIVE_SEARCH_RELATIVE_TOLERANCE = 0.15
-MAX_SEARCH_TRIALS = 9
-MAX_LOAD_RATIO_FOR_UTILIZATION_LAW = 1.2
-# A calculated limit counts as the bottleneck unless trials fail this much earlier. A long trial
-# can run into that limit itself.
-ANALYTICAL_CAPACITY_MARGIN_FACTOR = 1.1
+# The search covers loads up to this multiple of the current load, and down to this fraction of its
+# first guess. Queues are empty there, so what still fails does not depend on the load.
+MAX_LOAD_FACTOR, MIN_FRACTION_OF_GUESS = 1024.0, 1 / 32
 # Below this utilization, requests rarely wait, so more of a resource would hardly help.
 MAX_UTILIZATION_WITHOUT_QUEUEING = 0.2
 
@@ -57,14 +57,16 @@ class CapacitySearchResult:
     Attributes:
         max_load_factor: The maximum load with its 95% confidence interval. The value is 0 if every
             load failed. It is None if no load failed; `low` is then the highest load tried.
-        duration_policy: How long each load was simulated.
+        bracket: The loads between which the verdict changes.
+        run_length: How long each load was simulated.
         outcome_by_load_factor: The verdict and measurements for each load that was simulated.
         analytically_predicted_bottleneck: The bottleneck, if a formula found it instead of the
             simulation. This applies to resources that take minutes to run out, such as ports.
     """
 
     max_load_factor: Estimate
-    duration_policy: TrialDurationPolicy
+    bracket: SearchResult
+    run_length: RunLength
     outcome_by_load_factor: dict[float, TrialOutcome]
     analytically_predicted_bottleneck: BottleneckCandidate | None = None
 
@@ -78,21 +80,10 @@ class CapacitySearchResult:
 
     @property
     def lowest_failing_load_factor(self) -> float | None:
-        """The lowest load that was tried and failed."""
-        failing = (
-            factor for factor, each in self.outcome_by_load_factor.items() if each.status == "fail"
-        )
-        return min(failing, default=None)
-
-    @property
-    def utilization_at_capacity(self) -> float:
-        """The estimated utilization of the busiest resource at the maximum load, from 0 to 1.
-
-        It is extrapolated from the highest passing load. The result falls back to 1 if the
-        extrapolated value is above 1, or too low for queues to form.
-        """
-        utilization = self._extrapolate_utilization_to_capacity()
-        return utilization if QUEUEING_ONSET_UTILIZATION < utilization < 1 else 1.0
+        """The lowest load, from the max load up, that was simulated and failed."""
+        outcomes = self.outcome_by_load_factor.items()
+        failing = (x for x, each in outcomes if each.trial and each.status == "fail")
+        return min((x for x in failing if x >= (self.max_load_factor.value or 0)), default=None)
 
     def estimate_overload(self) -> float:
         """Return the current load divided by the load that the resources can handle, at least 1.
@@ -114,24 +105,21 @@ class CapacitySearchResult:
     def compute_capacity_rps(self, load_rps: float) -> Estimate:
         """Return the maximum load in req/s, given the current load in req/s."""
         factor, trial = self.get_highest_passing_trial()
+        value, low, high = (getattr(self.max_load_factor, end) for end in ("value", "low", "high"))
+        bound_rps = math.inf
         if trial and any(load.users is not None for load in trial.scenario.load.values()):
             # Closed-loop users slow down under load, so the rate is not proportional to them.
             load_rps = compute_load_rps(trial.scenario, trial.records) / factor
-        ends = (self.max_load_factor.value, self.max_load_factor.low, self.max_load_factor.high)
-        value, low, high = (None if end is None else end * load_rps for end in ends)
+            demand = compute_demand(trial.model)
+            names = list_workloads_counted_in_total_rps(trial.scenario)
+            bound_rps = demand.max_load_factor * sum(demand.rps_by_workload[name] for name in names)
+        value, low, high = (x and min(x * load_rps, bound_rps) for x in (value, low, high))
         return Estimate(value, low, high)
 
     def get_highest_passing_trial(self) -> tuple[float, Trial | None]:
-        """Return the highest load factor that met the thresholds, and the measurements at it.
-
-        Returns `(1.0, None)` if no load met them.
-        """
-        passing = {
-            x: each.trial
-            for x, each in self.outcome_by_load_factor.items()
-            if each.status == "pass"
-        }
-        return (max(passing), passing[max(passing)]) if passing else (1.0, None)
+        """Return the highest load factor that is known to pass and its trial, or (1.0, None)."""
+        factor = self.bracket.passing_bound
+        return (factor, self.outcome_by_load_factor[factor].trial) if factor else (1.0, None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,160 +128,206 @@ class LoadTester:
 
     runner: TrialRunner
     objectives: ServiceLevelObjectives
-    duration_policy: TrialDurationPolicy
+    run_length: RunLength
 
     def evaluate(self, scenario: Scenario, factor: float) -> TrialOutcome:
-        """Simulate the scenario at `factor` times its load and check whether it sustains that."""
-        variant = self.objectives.apply_to(
-            self.duration_policy.scale_scenario_load_and_duration(scenario, factor)
-        )
-        return self.runner.evaluate(variant, self.objectives)
+        """Simulate one run at `factor` times the load, and return whether it sustains that."""
+        scaled = self.objectives.apply_to(scale_scenario_load(scenario, factor))
+        variant = self.run_length.apply_to(scaled, factor)
+        return _limit_users(self.runner.evaluate(variant, self.objectives), self.objectives)
 
     def reevaluate_thresholds(self, outcome: TrialOutcome) -> TrialOutcome:
         """Judge earlier measurements by this tester's thresholds, without simulating again."""
-        if outcome.trial is None:
-            return outcome
-        scenario = self.objectives.apply_to(outcome.trial.scenario)
-        return judge_whether_trial_sustained_load(
-            outcome.trial.with_thresholds_of(scenario), self.objectives
+        texts = self.objectives.threshold_texts
+        checks = [each for each in outcome.checks if each.implicit or each.text in texts]
+        return TrialOutcome.from_checks(outcome.trial, checks) if outcome.trial else outcome
+
+
+def _limit_users(outcome: TrialOutcome, objectives: ServiceLevelObjectives) -> TrialOutcome:
+    """Add the check that defines the max load of a closed loop without a latency threshold.
+
+    Any number of such users passes, because they build no backlog. Once a resource is saturated,
+    however, more of them only wait.
+    """
+    trial, limits = outcome.trial, [t for t in objectives.thresholds if t.metric == "latency"]
+    if (
+        trial is None
+        or outcome.status == "fail"
+        or all(
+            load.users is None or any(name in each.filter_matching_names([name]) for each in limits)
+            for name, load in trial.scenario.load.items()
         )
+        or not (busiest := trial.busiest_resource)
+    ):
+        return outcome
+    margin = SATURATED_UTILIZATION - busiest.utilization
+    reason = message("overload.saturated", resource=busiest.description)
+    check = build_condition_verdict("saturation", reason, reason if margin < 0 else None)
+    checks = [*outcome.checks, check.model_copy(update={"margin": margin})]
+    return TrialOutcome.from_checks(trial, checks)
+
+
+@dataclass(frozen=True, kw_only=True)
+class LoadSearchOptions:
+    """What a search for the max load varies, and how precise it is.
+
+    Attributes:
+        tolerance: The relative width of the confidence interval that is narrow enough.
+        max_runs: The most runs for one load.
+        workload: The only workload to scale. None scales all of them.
+        min_duration_ps: Every run has at least the requests of this time at the current load.
+        review: Receives each load factor and its outcome, and returns the outcome that counts.
+    """
+
+    tolerance: float = 0.12
+    max_runs: int = 8
+    workload: str | None = None
+    min_duration_ps: int = 0
+    review: Callable[[float, TrialOutcome], TrialOutcome] = lambda _, outcome: outcome
 
 
 def find_capacity(
     runner: TrialRunner,
     objectives: ServiceLevelObjectives,
     scenario: Scenario,
-    runs: int,
     current: Trial | None = None,
-    guide: CapacitySearchResult | None = None,
+    options: LoadSearchOptions | None = None,
 ) -> CapacitySearchResult | None:
-    """Search for the highest load at which a scenario meets the thresholds in `objectives`.
-
-    The search is a bisection. Each step is a short simulation of the scenario at another load.
+    """Search for the highest load at which a scenario meets `objectives` and the default checks.
 
     Args:
-        runner: Runs those simulations.
+        runner: Runs the simulations.
         objectives: The thresholds to meet.
         scenario: The scenario with a constant load and without faults or operations.
-        runs: The number of runs that the user's own simulation of the scenario had. With more runs,
-            each step is simulated for longer.
         current: Measurements at the scenario's own load. If None, that load is simulated first.
-        guide: The search for a similar scenario, which helps to choose the loads to try. With it,
-            an expensive load that must saturate the hardware fails without a trial or an outcome.
+        options: The precision, and the workload to scale.
 
     Returns:
-        The maximum load and the outcome of each step. None if the scenario is invalid or the
+        The max load and the outcome of each step. None if the scenario is invalid or the
         simulation of its own load was interrupted.
     """
-    current = current or runner.evaluate(objectives.apply_to(scenario), objectives).trial
+    scenario = objectives.apply_to(scenario)
+    current = current or runner.evaluate(scenario, objectives).trial
     if current is None:
         return None
-    length = TrialDurationPolicy.from_record(scenario, current.records[0], runs)
-    tester = LoadTester(runner, objectives, length)
-    max_utilization = guide.utilization_at_capacity if guide else 1.0
-    outcomes = {1.0: judge_whether_trial_sustained_load(current, objectives)}
+    return _LoadSearch(runner, objectives, scenario, current, options or LoadSearchOptions()).run()
 
-    def evaluate(factor: float) -> SearchPointVerdict:
-        if factor not in outcomes:
-            if guide and length.is_expensive and _must_saturate(outcomes, factor, objectives):
-                return SearchPointVerdict("fail")
+
+class _LoadSearch:
+    """The state of `find_capacity`. Loads are multiples of the current load."""
+
+    def __init__(
+        self,
+        runner: TrialRunner,
+        objectives: ServiceLevelObjectives,
+        scenario: Scenario,
+        current: Trial,
+        options: LoadSearchOptions,
+    ) -> None:
+        self.runner, self.objectives, self.options = runner, objectives, options
+        self.scenario, self.current = scenario, current
+        self.scaled = [options.workload] if options.workload else list(scenario.load)
+        length = RunLength.from_record(scenario, current.records[0])
+        self.length = replace(length, duration_ps=max(length.duration_ps, options.min_duration_ps))
+        rates = {name: measure_rps(current.records[0], name) for name in scenario.load}
+        #: The fraction of the current requests that the search scales.
+        self.share = sum(map(rates.__getitem__, self.scaled)) / (sum(rates.values()) or 1) or 1.0
+        self.outcomes: dict[float, TrialOutcome] = {}
+        self._record(1.0, judge_trial(current, objectives))
+        self.bound, self.exhausted = self._compute_bound()
+
+    def run(self) -> CapacitySearchResult:
+        guess = min(self.bound, self.outcomes[1.0].predict_capacity(1.0) or math.inf)
+        guess = guess if guess < math.inf else 1.0
+        space, half = self._build_space(guess), math.sqrt(1 + self.options.tolerance)
+        rough = self._bisect(space, [1.0, guess / half], 1)
+        ends = [x for x in (rough.passing_bound, rough.failing_bound) if x] or [guess]
+        guess = rough.crossing or math.sqrt(ends[0] * ends[-1])
+        start = [guess / half, guess * half] if ends[1:] else ends
+        runs = self.options.max_runs
+        if self.length.is_expensive(guess) and not self.options.workload:
+            runs = min(runs, 3)
+        known = [1.0] if self._is_reliable(1.0) else []
+        bracket = self._bisect(space, [*known, *start], runs)
+        estimate = self._estimate(bracket, guess)
+        is_at_bound = (estimate.value or 0) * half**2 >= self.bound
+        return CapacitySearchResult(
+            estimate, bracket, self.length, self.outcomes, self.exhausted if is_at_bound else None
+        )
+
+    def _compute_bound(self) -> tuple[float, BottleneckCandidate | None]:
+        """Return the load that must fail, and its resource if that takes minutes to run out."""
+        load = {name: self.scenario.load[name] for name in self.scaled}
+        open_loops = self.scenario.with_workloads({k: v for k, v in load.items() if v.rate})
+        bound = compute_demand(replace(self.current.model, scenario=open_loops)).max_load_factor
+        for each in self.current.bottleneck_candidates if self.share == 1 else ():
+            usage = each.utilization * each.is_utilization_analytical_estimate
+            if usage * min(bound, MAX_LOAD_FACTOR) >= SATURATED_UTILIZATION:
+                return min(bound, 1 / usage), each
+        return bound or math.inf, None
+
+    def _build_space(self, guess: float) -> SearchSpace:
+        affordable = 1 + (self.length.max_load_factor - 1) / self.share
+        return SearchSpace(
+            min(1.0, guess) * MIN_FRACTION_OF_GUESS,
+            min(MAX_LOAD_FACTOR, affordable, self.bound),
+            self.options.tolerance,
+            None if self.scaled[1:] else self.scenario.load[self.scaled[0]].users,
+        )
+
+    def _bisect(self, space: SearchSpace, start: list[float], runs: int) -> SearchResult:
+        return find_pass_fail_boundary(partial(self._test, runs), space, start, self.runner.stop)
+
+    def _is_reliable(self, factor: float) -> bool:
+        """Return whether a load has had enough runs, of enough length, to bound the interval."""
+        outcome = self.outcomes[factor]
+        if outcome.trial is None or outcome.runs < min(MIN_RUNS_FOR_VERDICT, self.options.max_runs):
+            return False
+        needed_ps = self._build_variant(factor, outcome).duration
+        return outcome.status == "fail" or 2 * outcome.trial.scenario.duration > needed_ps
+
+    def _test(self, runs: int, factor: float) -> SearchPointVerdict:
+        if factor >= self.bound:
+            if factor not in self.outcomes:
+                self._record(factor, TrialOutcome("fail", reason=self._explain_bound()))
+            return SearchPointVerdict("fail")
+        if factor not in self.outcomes or (runs > 1 and not self._is_reliable(factor)):
+            # The nearest load shows which timers are in reach.
+            nearest = self.outcomes[min(self.outcomes, key=lambda x: abs(math.log(x / factor)))]
             try:
-                outcomes[factor] = tester.evaluate(scenario, factor)
+                variant = self._build_variant(factor, nearest)
             except ScenarioError:  # The load is higher than a scenario allows.
-                return SearchPointVerdict("pass")
-        outcome = outcomes[factor]
-        return outcome.to_search_point_verdict(outcome.predict_capacity(factor, max_utilization))
+                return SearchPointVerdict("inconclusive")
+            self._record(factor, self.runner.evaluate(variant, self.objectives, runs))
+        return self.outcomes[factor].to_search_point_verdict()
 
-    # Trials beyond a calculated limit are slow, because each connection searches a full table.
-    limit = next(
-        (each for each in current.bottleneck_candidates if each.is_utilization_analytical_estimate),
-        None,
-    )
-    limit_usage = limit.utilization if limit else 0.0
-    highest = min(MAX_LOAD_FACTOR, length.max_load_factor)
-    if limit_usage:
-        highest = min(highest, max(1.0, ANALYTICAL_CAPACITY_MARGIN_FACTOR / limit_usage))
-    space = SearchSpace(
-        1 / MAX_LOAD_FACTOR,
-        highest,
-        larger_values_tend_to_fail=True,
-        is_integer=False,
-        relative_tolerance=SEARCH_RELATIVE_TOLERANCE,
-        step_factor=4.0,
-    )
-    predicted = outcomes[1.0].predict_capacity(1.0, max_utilization)
-    first_loads = [1.0]
-    if length.is_expensive and predicted and outcomes[1.0].status == "pass":
-        # The busiest of many resources looks too busy in a short run, so the prediction tends to be
-        # low. It and one higher load usually end the search, and they run in parallel.
-        if guide and (earlier := guide.outcome_by_load_factor[1.0].predict_capacity(1.0)):
-            predicted *= max(1.0, guide.sustained_load_factor / earlier)
-        space = space._replace(relative_tolerance=EXPENSIVE_SEARCH_RELATIVE_TOLERANCE)
-        first_loads += map(space.clamp, (predicted, predicted * (1 + space.relative_tolerance)))
-        if not guide:  # Otherwise the first of them may make the second unnecessary.
-            runner.pool.map(evaluate, dict.fromkeys(first_loads[1:]))
-    bracket = find_pass_fail_boundary(
-        evaluate,
-        space,
-        first_loads,
-        MAX_SEARCH_TRIALS,
-        lambda: runner.stop() or runner.is_over_event_budget,
-        check_monotonic=False,
-    )
-    low, high = bracket.passing_bound, bracket.failing_bound
-    value = 0.0 if bracket.end_reason == "all_fail" else bracket.boundary_estimate
-    if value and low is not None and high is not None:
-        # The utilization of the last passing trial is less noisy than interpolating two trials.
-        predicted = outcomes[low].predict_capacity(low)
-        if predicted is not None and low < predicted < high:
-            value = predicted
-        # Widen the bracket by the sampling noise, which falls with the root of the requests.
-        duration_s = (outcomes[low].trial or current).duration_s
-        noise = CI_HALF_WIDTH_IN_STANDARD_ERRORS * current.utilization_relative_standard_error
-        noise *= math.sqrt(current.duration_s / (duration_s * low))
-        low, high = min(low, value / (1 + noise)), max(high, value * (1 + noise))
-    outcomes = dict(sorted(outcomes.items()))  # Parallel trials finish in any order.
-    search = CapacitySearchResult(Estimate(value, low, high), length, outcomes)
-    return _cap_capacity_at_resource_exhaustion(search, limit) if limit and limit_usage else search
+    def _explain_bound(self) -> Message | None:
+        if self.exhausted:
+            return message("analysis.runs_out", resource=self.exhausted.description)
+        trials = (each.trial for _, each in sorted(self.outcomes.items(), reverse=True))
+        busiest = next(filter(None, trials), self.current).busiest_resource
+        return busiest and message("overload.saturated", resource=busiest.description)
 
+    def _record(self, factor: float, outcome: TrialOutcome) -> None:
+        self.outcomes[factor] = self.options.review(factor, _limit_users(outcome, self.objectives))
 
-def _must_saturate(
-    outcomes: Mapping[float, TrialOutcome], factor: float, objectives: ServiceLevelObjectives
-) -> bool:
-    """Return whether the utilization law shows that the load `factor` overloads the hardware.
+    def _build_variant(self, factor: float, similar: TrialOutcome) -> Scenario:
+        length, total = self.length, 1 + (factor - 1) * self.share
+        records = similar.trial.records if similar.trial else ()
+        periods_ps = (find_feedback_period_ps(self.scenario, each) for each in records)
+        if period_ps := max(periods_ps, default=0):
+            length = length.cover_feedback(period_ps, total)
+        return length.apply_to(scale_scenario_load(self.scenario, factor, self.scaled), total)
 
-    The law is applied only to a trial that passed at a slightly lower load. The noise of that trial
-    is left to the caller, which widens the confidence interval by it.
-    """
-    return any(
-        judge_whether_trial_sustained_load(
-            outcome.trial, objectives, margin=OVERLOADED_UTILIZATION * factor / load - 1
-        ).status
-        == "fail"
-        for load, outcome in outcomes.items()
-        if outcome.trial
-        and outcome.status == "pass"
-        and 1 <= load < factor <= load * MAX_LOAD_RATIO_FOR_UTILIZATION_LAW
-    )
-
-
-def _cap_capacity_at_resource_exhaustion(
-    search: CapacitySearchResult, limit: BottleneckCandidate
-) -> CapacitySearchResult:
-    """Lower the maximum load that a search found if the resource `limit` would run out sooner.
-
-    Some resources, such as ephemeral ports, take minutes to run out. Short simulations do not show
-    that, so their usage is calculated instead.
-    """
-    factor, found = 1 / limit.utilization, search.max_load_factor.value
-    if (
-        factor > MAX_LOAD_FACTOR
-        if found is None
-        else found * ANALYTICAL_CAPACITY_MARGIN_FACTOR <= factor
-    ):
-        return search
-    estimate = Estimate(factor, factor / 1.02, factor * 1.02)
-    return replace(search, max_load_factor=estimate, analytically_predicted_bottleneck=limit)
+    def _estimate(self, bracket: SearchResult, guess: float) -> Estimate:
+        low, high = bracket.passing_bound, bracket.failing_bound
+        if self.exhausted and low and (high or math.inf) >= self.bound and not bracket.crossing:
+            return Estimate(self.bound, low, self.bound)
+        if bracket.end_reason == "all_fail":
+            return Estimate(0.0, None, high)
+        if high is None or (low is None and not bracket.crossing):
+            return Estimate(None, low, high or (self.bound if self.bound < math.inf else None))
+        return Estimate(bracket.crossing or min(max(guess, low or 0.0), high), low or 0.0, high)
 
 
 def list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterator[Message]:

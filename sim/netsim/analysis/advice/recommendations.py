@@ -8,7 +8,12 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester, find_capacity
+from netsim.analysis.advice.capacity import (
+    CapacitySearchResult,
+    LoadSearchOptions,
+    LoadTester,
+    find_capacity,
+)
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.root_cause import RootCause, find_bottleneck
@@ -18,6 +23,8 @@ from netsim.scenario.schema.root import Scenario
 
 # A change must multiply the maximum load by this much to be recommended.
 MIN_CAPACITY_GAIN_FACTOR = 1.1
+# Several changes may be tried, so their confidence intervals can be wider.
+SEARCH_AFTER_CHANGE = LoadSearchOptions(tolerance=0.2, max_runs=4)
 # If a change is not enough for the current load, up to this many others are added to it.
 MAX_EXTRA_CHANGES_PER_RECOMMENDATION = 3
 MAX_BOTTLENECKS_TESTED_PER_EXTRA_CHANGE = 2
@@ -50,7 +57,6 @@ class CapacityExperiment:
         objectives: The thresholds that define the maximum load.
         user_facing_load_tester: Simulates a load and checks the thresholds that users notice, which
             excludes those on utilization.
-        original_run_count: The number of runs that the user's own simulation of the scenario had.
         measure_current_load: Simulates the current load after a change, or returns None to leave
             that to the search.
     """
@@ -59,7 +65,6 @@ class CapacityExperiment:
     capacity_before: CapacitySearchResult
     objectives: ServiceLevelObjectives
     user_facing_load_tester: LoadTester
-    original_run_count: int
     measure_current_load: Callable[[ScenarioChange], Trial | None]
 
     def find_changes_that_raise_capacity(
@@ -86,7 +91,7 @@ class CapacityExperiment:
             keys = change.cli_overrides.keys()
             if any(each.change.cli_overrides.keys() == keys for each in helpful):
                 continue  # A smaller step has already helped.
-            after = self._find_capacity_after_change(change, self.capacity_before)
+            after = self._find_capacity_after_change(change)
             if after is None:  # For example, the additional tasks cannot be placed.
                 continue
             simulated = SimulatedChange(change, self.capacity_before, after)
@@ -102,17 +107,14 @@ class CapacityExperiment:
             helpful, key=lambda s: (not s.change.uses_idle_capacity, -s.capacity_gain_factor)
         )
 
-    def _find_capacity_after_change(
-        self, change: ScenarioChange, guide: CapacitySearchResult
-    ) -> CapacitySearchResult | None:
-        """Find the maximum load after a change, using the earlier search `guide` as a hint."""
+    def _find_capacity_after_change(self, change: ScenarioChange) -> CapacitySearchResult | None:
+        """Find the maximum load after a change."""
         return find_capacity(
             self.user_facing_load_tester.runner,
             self.objectives,
             change.apply_to(self.scenario),
-            self.original_run_count,
             self.measure_current_load(change),
-            guide,
+            SEARCH_AFTER_CHANGE,
         )
 
     def _add_changes_until_load_is_sustained(
@@ -129,7 +131,7 @@ class CapacityExperiment:
                 or self.user_facing_load_tester.runner.is_over_event_budget
             ):
                 break
-            tester = replace(self.user_facing_load_tester, duration_policy=after.duration_policy)
+            tester = replace(self.user_facing_load_tester, run_length=after.run_length)
             variant = change.apply_to(self.scenario)
             cause = find_bottleneck(tester, variant, after, MAX_BOTTLENECKS_TESTED_PER_EXTRA_CHANGE)
             if cause is None or not cause.bottleneck.proposed_changes:
@@ -140,7 +142,7 @@ class CapacityExperiment:
                 change = change._replace(notes=(*change.notes, note))
                 break
             combined = change.combine(cause.bottleneck.proposed_changes[0])
-            search = self._find_capacity_after_change(combined, after)
+            search = self._find_capacity_after_change(combined)
             if (
                 not search
                 or search.sustained_load_factor

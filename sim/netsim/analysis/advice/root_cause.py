@@ -6,8 +6,9 @@ from typing import NamedTuple
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester
-from netsim.analysis.advice.sustainability import TrialOutcome
+from netsim.analysis.advice.outcome import TrialOutcome
 from netsim.analysis.advice.trial import Trial
+from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 
@@ -15,9 +16,8 @@ from netsim.scenario.schema.root import Scenario
 # next one does not yet. An earlier trial in the range below is reused.
 BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.2
 MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR, MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.05, 1.4
-# A relieved trial that passes by this distance (the logarithm of a ratio) ends the search.
-MIN_LOG_MARGIN_FOR_CLEAR_PASS = 0.1
-SATURATED_UTILIZATION = 0.97
+# A relieved trial that passes by this margin ends the search.
+MIN_MARGIN_FOR_CLEAR_PASS = 0.1
 # Candidates below this fraction of the highest utilization are not tested.
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
 # At most this many limits are named as being reached together.
@@ -81,18 +81,15 @@ def find_bottleneck(
     """
     if search.analytically_predicted_bottleneck is not None:
         return RootCause(search.analytically_predicted_bottleneck)
-    capacity, failing_factor = search.max_load_factor.value, search.lowest_failing_load_factor
-    if capacity is None or failing_factor is None:
+    if (capacity := search.max_load_factor.value) is None:
         return None
     factor = 1.0
     rivals: list[BottleneckCandidate] = []
     if capacity:
-        failing = tester.reevaluate_thresholds(search.outcome_by_load_factor[failing_factor])
-        if failing.status == "pass" and failing.trial is not None:
-            busiest = next(
-                each for each in failing.trial.bottleneck_candidates if each.is_hardware_resource
-            )
-            return RootCause(busiest, affects_users=False)
+        outcome = search.outcome_by_load_factor.get(search.lowest_failing_load_factor or 0)
+        if outcome and outcome.trial and tester.reevaluate_thresholds(outcome).status == "pass":
+            suspects = _rank_bottleneck_candidates(outcome.trial)
+            return RootCause(suspects[0], affects_users=False) if suspects else None
         rivals = _list_equally_busy_candidates(search.get_highest_passing_trial()[1])
         # With less overload, removing only one of two equal limits could pass.
         min_overload = (
@@ -106,7 +103,7 @@ def find_bottleneck(
             and min_overload <= load / capacity <= MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR
         ]
         factor = min(reusable, default=capacity * BOTTLENECK_TEST_OVERLOAD_FACTOR)
-        if not reusable:
+        if not reusable and factor not in search.outcome_by_load_factor:
             search.outcome_by_load_factor[factor] = tester.evaluate(scenario, factor)
     before = tester.reevaluate_thresholds(search.outcome_by_load_factor[factor])
     cause = find_bottleneck_by_enlarging_resources(tester, scenario, factor, before, max_candidates)
@@ -185,17 +182,12 @@ def find_bottleneck_by_enlarging_resources(
             replace_values(scenario, candidate.overrides_that_remove_bottleneck), factor
         )
         tested.append((after, candidate))
-        if (
-            after.status == "pass"
-            and (after.log_ratio_to_limit or 0.0) <= -MIN_LOG_MARGIN_FOR_CLEAR_PASS
-        ):
+        if after.status == "pass" and after.margin >= MIN_MARGIN_FOR_CLEAR_PASS:
             break
     if not tested:
         return None
-    after, candidate = min(tested, key=lambda pair: _get_severity_sort_key(pair[0]))
-    has_improved = after.status == "pass" or _get_severity_sort_key(after) < _get_severity_sort_key(
-        before
-    )
+    after, candidate = min(tested, key=lambda pair: pair[0].severity)
+    has_improved = after.status == "pass" or after.severity < before.severity
     return RootCause(candidate, is_sufficient=after.status == "pass") if has_improved else None
 
 
@@ -242,8 +234,3 @@ def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
         ),
         key=rank,
     )
-
-
-def _get_severity_sort_key(outcome: TrialOutcome) -> tuple[int, float]:
-    """Return a key that sorts simulated outcomes from passing to failing by the widest margin."""
-    return ("pass", "inconclusive", "fail").index(outcome.status), outcome.log_ratio_to_limit or 0.0

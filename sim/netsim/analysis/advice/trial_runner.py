@@ -7,14 +7,15 @@ import threading
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from netsim.analysis.advice.bisection import MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
-from netsim.analysis.advice.sustainability import TrialOutcome, judge_whether_trial_sustained_load
+from netsim.analysis.advice.outcome import TrialOutcome, judge_trial
 from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import message
+from netsim.core.stats.intervals import CONFIDENCE_LEVEL, t_quantile
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.run import SimulationRun
@@ -26,8 +27,11 @@ from netsim.simulation.runner.run import (
 )
 from netsim.simulation.runner.threads import ThreadPool
 
-# The number of runs at the first checkpoint of a plan. An even number leaves no core idle.
-MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK = 4
+# An experiment is first judged after this many runs, and then whenever their number has tripled.
+MIN_RUNS_FOR_VERDICT = 4
+# Before its last run, an experiment ends only on this much evidence. That keeps the overall level
+# near 95% despite the repeated tests (Haybittle, British Journal of Radiology 44, 1971).
+INTERIM_CONFIDENCE_LEVEL = 0.99
 # All runs of a scenario are repeated for a recommendation only if that takes a few seconds.
 MAX_RUNS_FOR_CHEAP_RERUN = 10
 MAX_EVENTS_FOR_CHEAP_RERUN = 2.5e6
@@ -37,19 +41,23 @@ KEYS_THAT_KEEP_ROUTES = ("duration", "warmup", "load", "thresholds", "faults", "
 SERVICE_KEYS_THAT_KEEP_ROUTES = ("work", "resources")
 
 
-def plan_run_counts_for_threshold_checks(min_runs: int, max_runs: int) -> list[int]:
-    """Return the run counts at which to pause a simulation and check its thresholds.
-
-    The counts grow geometrically from `min_runs` to `max_runs`.
-    """
-    min_runs = min(min_runs, max_runs)
-    ratio = (max_runs / min_runs) ** (1 / (MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT - 1))
-    return sorted(
-        {
-            max(min_runs, round(min_runs * ratio**k))
-            for k in range(MAX_SEQUENTIAL_TESTS_PER_SEARCH_POINT)
-        }
+def _is_settled(outcome: TrialOutcome, max_runs: int) -> bool:
+    """Return whether going on up to `max_runs` is unlikely to change the status of an outcome."""
+    wide, narrow = (
+        t_quantile((1 + level) / 2, outcome.runs - 1)
+        for level in (INTERIM_CONFIDENCE_LEVEL, CONFIDENCE_LEVEL)
     )
+
+    def is_final(check: ThresholdResult) -> bool:
+        if check.status == "inconclusive":
+            return check.margin is None or (check.more_runs or 0) > max_runs
+        if check.value is None or check.low is None or check.high is None:
+            return True
+        half_width = max(check.high - check.value, check.value - check.low)
+        return abs(check.value - check.limit) >= half_width * wide / narrow
+
+    decisive = (is_final(each) for each in outcome.checks if each.status == outcome.status)
+    return any(decisive) if outcome.status == "fail" else all(decisive)
 
 
 def is_cheap_to_repeat(records: Sequence[RunRecord]) -> bool:
@@ -76,7 +84,6 @@ class TrialRunner:
         self,
         engine: str,
         seed: int,
-        checkpoints: Sequence[int],
         jobs: int | ThreadPool,
         stop: Callable[[], bool],
         on_trial: Callable[[int], None] | None = None,
@@ -86,13 +93,11 @@ class TrialRunner:
         Args:
             engine: The simulation engine.
             seed: The seed that all variants share.
-            checkpoints: The increasing run counts after which a variant is judged. With `[1]`, it
-                is judged by the values of one run, otherwise by confidence intervals.
             jobs: The number of threads, or a pool to share with other work.
             stop: Returns True to interrupt the simulation.
             on_trial: Called after each batch of runs with the number of runs so far.
         """
-        self.engine, self.seed, self.checkpoints = engine, seed, checkpoints
+        self.engine, self.seed = engine, seed
         self._owns_pool = isinstance(jobs, int)
         self.pool = ThreadPool(jobs) if isinstance(jobs, int) else jobs
         self.stop: Callable[[], bool] = lambda: stop() or self.pool.is_closed
@@ -119,14 +124,14 @@ class TrialRunner:
         self,
         scenario: Scenario,
         objectives: ServiceLevelObjectives,
-        runs: int | None = None,
+        max_runs: int = 1,
     ) -> TrialOutcome:
         """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
         Args:
             scenario: The variant, with the thresholds of `objectives`.
             objectives: The thresholds to meet.
-            runs: A fixed number of runs to judge by their values, instead of the checkpoints.
+            max_runs: The number of runs after which the outcome may remain inconclusive.
 
         Returns:
             The outcome. An invalid variant fails, and an interrupted one is inconclusive.
@@ -137,26 +142,19 @@ class TrialRunner:
             reason = message("overload.invalid", problem=error.problems[0].summary)
             return TrialOutcome("fail", reason=reason)
         job = SimulationJob(model, check_engine(self.engine, scenario), self.seed, ideal_swarm=True)
-        use_intervals = not runs and self.checkpoints[-1] > 1
         records: list[RunRecord] = []
-        outcome = TrialOutcome("inconclusive")
-        for total in [runs] if runs else self.checkpoints:
+        while True:
+            total = min(max_runs, 3 * len(records) or MIN_RUNS_FOR_VERDICT)
             batch = simulate_replication_batch(
                 job, range(len(records), total), self.pool, self.stop
             )
             self._update_run_and_event_counts(batch)
             records = [*records, *batch]
             if len(records) < total:  # The batch was interrupted.
-                break
-            trial = Trial(
-                scenario, model, records, skip_resource_confidence_intervals=not use_intervals
-            )
-            outcome = judge_whether_trial_sustained_load(
-                trial, objectives, use_intervals=use_intervals
-            )
-            if outcome.status != "inconclusive" or outcome.reason is not None:
-                break
-        return outcome
+                return TrialOutcome("inconclusive")
+            outcome = judge_trial(Trial(scenario, model, records), objectives)
+            if total == max_runs or not outcome.runs or _is_settled(outcome, max_runs):
+                return outcome
 
     def simulate(
         self,

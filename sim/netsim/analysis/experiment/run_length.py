@@ -2,9 +2,30 @@
 
 from __future__ import annotations
 
-from netsim.scenario.call_graph import list_route_handlers
-from netsim.scenario.schema.root import Scenario
+import math
+from dataclasses import dataclass, replace
 
+from netsim.analysis.advice.steady_state import list_non_bulk_transfer_workloads, measure_rps
+from netsim.core.metrics import LATENCY_QUANTILES
+from netsim.core.stats.quantiles import min_samples_for_quantile_ci
+from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.latency import compute_mean_latency_ps
+from netsim.results.records.run_record import RunRecord
+from netsim.scenario.call_graph import iter_callers, list_route_handlers
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import parse_thresholds
+
+MIN_DURATION_PS, MAX_DURATION_PS = PS_PER_S // 4, 86_400 * PS_PER_S
+#: A run must outlast many requests, or it starts and ends with the same few.
+MIN_DURATION_TO_LATENCY_RATIO = 20
+WARMUP_FRACTION = 0.25
+#: A run has at least this many requests, and this many of each workload.
+MIN_REQUESTS, MIN_REQUESTS_PER_WORKLOAD = 3000, 150
+#: Setting up a run costs about half as much as the first number of events, so none has fewer. Only
+#: a time scale justifies more than the second. No load is tried that needs more than the third.
+MIN_EVENTS, EXPENSIVE_EVENTS, MAX_EVENTS = 1e5, 6e5, 4e6
+#: A run in which a feedback loop could start is this many times as long as usual, and as the loop.
+FEEDBACK_LENGTH_FACTOR = 4
 #: About 99% of exponential durations end within this many standard deviations above the mean.
 TAIL_STANDARD_DEVIATIONS = 3.6
 
@@ -24,3 +45,105 @@ def estimate_settling_ps(scenario: Scenario) -> int:
         for handler in handlers
     )
     return round(max(times_ps, default=0))
+
+
+def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
+    """Return the period of the slowest feedback loop that a run came close to starting, or 0.
+
+    Retries, health checks and out-of-memory kills turn a rare burst into a lasting overload, which
+    a run without such a burst does not show (Bronson et al., Metastable Failures in Distributed
+    Systems, HotOS 2021). A timer is in reach if some request took half of its timeout.
+    """
+    slices = (each.latency_sum_and_max_by_start_slice for each in record.workloads.values())
+    reach_ps = 2 * max((int(each[:, 2].max()) for each in slices), default=0)
+    periods_ps = [
+        client.timeout * (1 + client.retries.max)
+        for _, client in iter_callers(scenario)
+        if client.retries.max and client.timeout and client.timeout <= reach_ps
+    ]
+    for service in scenario.services.values():
+        if (check := service.enabled_healthcheck) and check.timeout <= reach_ps:
+            periods_ps.append(check.retries * (check.interval + check.timeout))
+        if service.memory.per_request and service.resources.limits.memory:
+            periods_ps.append(reach_ps)
+    return max(periods_ps, default=0)
+
+
+@dataclass(frozen=True, slots=True)
+class RunLength:
+    """The length of a run at any multiple of a scenario's load.
+
+    Attributes:
+        duration_ps: The time in which the current load sends enough requests. It shrinks as the
+            load grows.
+        min_duration_ps: The time that the scenario's time scales need at any load.
+        min_warmup_ps: The same for the warm-up.
+        events_per_ps: The cost of simulating the current load.
+    """
+
+    duration_ps: float
+    min_duration_ps: float
+    min_warmup_ps: float
+    events_per_ps: float
+
+    @classmethod
+    def from_record(cls, scenario: Scenario, record: RunRecord) -> RunLength:
+        """Derive the length from a scenario in its steady state and from one of its runs."""
+        names = list_non_bulk_transfer_workloads(scenario)
+        rates = {name: rps for name in names if (rps := measure_rps(record, name))}
+        needed_s = [_count_needed_requests(scenario, name) / rps for name, rps in rates.items()]
+        needed_ps = PS_PER_S * max([MIN_REQUESTS / (sum(rates.values()) or 1), *needed_s])
+        events_per_ps = max(1, record.events) / (record.duration_ps + scenario.warmup_ps)
+        events = min(max(needed_ps * events_per_ps, MIN_EVENTS), EXPENSIVE_EVENTS)
+        latency_ps = max(
+            (compute_mean_latency_ps(record.workloads[name]) or 0.0 for name in names), default=0.0
+        )
+        # With a growing backlog, latency grows with the run and is no time scale of the system.
+        useful_ps = min(MIN_DURATION_TO_LATENCY_RATIO * latency_ps, record.duration_ps)
+        settling_ps = max(MIN_DURATION_PS, estimate_settling_ps(scenario))
+        return cls(events / events_per_ps, max(useful_ps, settling_ps), settling_ps, events_per_ps)
+
+    @property
+    def max_load_factor(self) -> float:
+        """The highest multiple of the current load that can be simulated in reasonable time."""
+        return max(2.0, MAX_EVENTS / (self.events_per_ps * self.min_duration_ps))
+
+    def is_expensive(self, factor: float = 1.0) -> bool:
+        """Return whether even the shortest run at this load takes about a second or more."""
+        return factor * self.events_per_ps * self.min_duration_ps > EXPENSIVE_EVENTS
+
+    def cover_feedback(self, period_ps: int, factor: float) -> RunLength:
+        """Return the length at which a feedback loop with this period can show at this load."""
+        affordable_ps = MAX_EVENTS / (self.events_per_ps * factor)
+        needed_ps = min(FEEDBACK_LENGTH_FACTOR * period_ps, affordable_ps)
+        return replace(
+            self,
+            duration_ps=min(
+                FEEDBACK_LENGTH_FACTOR * self.duration_ps, EXPENSIVE_EVENTS / self.events_per_ps
+            ),
+            min_duration_ps=max(self.min_duration_ps, needed_ps),
+        )
+
+    def apply_to(self, scenario: Scenario, factor: float) -> Scenario:
+        """Set the duration and warm-up of a scenario that has `factor` times the current load."""
+        duration_ps = min(max(self.duration_ps / factor, self.min_duration_ps), MAX_DURATION_PS)
+        warmup_ps = max(self.min_warmup_ps, WARMUP_FRACTION * duration_ps)
+        # Sessions use no CPU time, but need the scenario's own warm-up to connect.
+        if any(each.kind == "session" for each in parse_thresholds(scenario)):
+            warmup_ps = max(warmup_ps, scenario.warmup_ps)
+        else:
+            scenario = scenario.with_workloads(scenario.load)
+        length = {"duration": math.ceil(duration_ps), "warmup": math.ceil(warmup_ps)}
+        return scenario.model_copy(update=length)
+
+
+def _count_needed_requests(scenario: Scenario, workload: str) -> float:
+    """Return how many requests of a workload a run needs to measure what its thresholds limit."""
+    counts: list[float] = [MIN_REQUESTS_PER_WORKLOAD]
+    for each in parse_thresholds(scenario):
+        if each.kind == "workload" and workload in each.filter_matching_names([workload]):
+            if (quantile := LATENCY_QUANTILES.get(each.detail, 1)) < 1:
+                counts.append(min_samples_for_quantile_ci(quantile))
+            elif each.metric == "errors" and each.limit:
+                counts.append(3 / each.limit)  # The rule of three for a run without errors.
+    return max(counts)

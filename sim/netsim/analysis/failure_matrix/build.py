@@ -148,7 +148,7 @@ def start_failure_matrix(
     # The runner ends its threads first, which makes the processes stop.
     with (
         ExitStack() as stack,
-        TrialRunner("fast", run.records[0].seed, [1], threads, stop) as runner,
+        TrialRunner("fast", run.records[0].seed, threads, stop) as runner,
     ):
         runner.share_packet_routes(run.model)
         observer = _create_failure_case_simulator(scenario, run, runner)

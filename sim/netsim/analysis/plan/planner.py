@@ -2,35 +2,27 @@
 
 from __future__ import annotations
 
-import math
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from itertools import chain
 
-from netsim.analysis.advice.bisection import (
-    SearchPointVerdict,
-    SearchResult,
-    SearchSpace,
-    find_pass_fail_boundary,
-)
+from netsim.analysis.advice.capacity import LoadSearchOptions, find_capacity
 from netsim.analysis.advice.objectives import (
     ServiceLevelObjectives,
     parse_scenario_threshold,
 )
-from netsim.analysis.advice.steady_state import (
-    MIN_TRIAL_REQUESTS,
-    TrialDurationPolicy,
-    get_peak_rates,
-)
-from netsim.analysis.advice.sustainability import (
-    CI_HALF_WIDTH_IN_STANDARD_ERRORS,
+from netsim.analysis.advice.outcome import (
     TrialOutcome,
-    judge_whether_trial_sustained_load,
 )
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import (
     TrialRunner,
+)
+from netsim.analysis.experiment.bisection import (
+    SearchPointVerdict,
+    SearchResult,
+    SearchSpace,
+    find_pass_fail_boundary,
 )
 from netsim.analysis.plan.result import (
     PlanPoint,
@@ -52,24 +44,12 @@ from netsim.analysis.rejections import describe_first_exceeded_hard_limit, descr
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
-from netsim.core.time_units import PS_PER_S
-from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import ThresholdSyntaxError
 
-# The search stays within these factors of the scenario's load and node count.
-MAX_LOAD_FACTOR = 1024
+# The search stays within this factor of the scenario's node count.
 MAX_NODE_COUNT_FACTOR = 64
-MAX_BISECTION_EVALUATIONS = 40
-#: At every load, a run has as many requests as the scenario itself, but at least this many.
-MIN_REQUESTS_PER_RUN = 5000.0
-#: A request rate is first screened by this many runs, each with this fraction of the requests.
-SCREENING_RUN_COUNT, SCREENING_LENGTH_FRACTION = 2, 0.25
-#: Their verdict is clear if the worst metric is beyond these multiples of its limit.
-CLEAR_PASS_METRIC_TO_LIMIT_RATIO, CLEAR_FAIL_METRIC_TO_LIMIT_RATIO = 0.85, 1.5
-#: Ordered from best to worst.
-_STATUSES_BEST_FIRST = ("pass", "inconclusive", "fail")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -109,60 +89,41 @@ class CapacityPlanner:
 
     #: The simulations of the latest point: one for each set of failed nodes.
     latest_trials: list[Trial] = field(default_factory=list)
-    #: Whether short runs guide the search. Node counts are too coarse for that.
-    allows_screening: bool = False
-    #: The loads that were only screened. Any of them gets all runs before the answer rests on it.
-    screened_loads: set[float | None] = field(default_factory=set)
-    #: Whether screening may decide close cases too. It may until all runs first contradict it.
-    trusts_screening: bool = True
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
-        workload, tolerance = scenario.load[name], self.options.tolerance
-        length, self.allows_screening = None, workload.rate is not None
-        if workload.rate is not None:
-            current = workload.rate.peak_per_s
-            low, high = current / MAX_LOAD_FACTOR, min(current * MAX_LOAD_FACTOR, 1e9)
-            length = TrialDurationPolicy.from_rates(scenario, MIN_REQUESTS_PER_RUN)
-        elif workload.users is not None:
-            current, low, high = workload.users, 1.0, 1e6
-        else:
+        workload = scenario.load[name]
+        if not (current := workload.rate.peak_per_s if workload.rate else workload.users):
             raise EngineError(
                 f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
             )
 
-        def evaluate(value: float) -> SearchPointVerdict:
-            variant = scale_scenario_load(scenario, value / current, {name})
-            variant = (
-                variant
-                if length is None
-                else length.copy_scenario_with_trial_duration(variant, value / current)
-            )
-            outcome = self._evaluate_load_or_node_count(value, variant)
-            return outcome.to_search_point_verdict(outcome.predict_capacity(value))
+        def scale(factor: float | None) -> float | None:
+            return factor and round(factor * current, 9)
 
-        is_closed_loop = workload.rate is None
-        edge = self._bisect(
-            evaluate,
-            SearchSpace(
-                low,
-                high,
-                larger_values_tend_to_fail=True,
-                is_integer=is_closed_loop,
-                relative_tolerance=tolerance,
-            ),
-            current,
+        def review(factor: float, outcome: TrialOutcome) -> TrialOutcome:
+            self.evaluated_points = [p for p in self.evaluated_points if p.at != scale(factor)]
+            if self.tolerated_node_failures and outcome.trial and outcome.status != "fail":
+                return self._evaluate_load_or_node_count(scale(factor), outcome.trial.scenario)
+            self._record_evaluated_plan_point(scale(factor), outcome, (), {})
+            return outcome
+
+        options = LoadSearchOptions(
+            tolerance=self.options.tolerance,
+            max_runs=self.options.max_runs,
+            workload=name,
+            min_duration_ps=scenario.duration,
+            review=review,
         )
-        if edge.end_reason == "all_pass":
+        summary = PlanSummary(unit="/s" if workload.rate else "users", current=current)
+        if not (search := find_capacity(self.runner, self.objectives, scenario, options=options)):
+            return summary
+        low, high = scale(search.bracket.passing_bound), scale(search.bracket.failing_bound)
+        self._conclude(search.bracket._replace(passing_bound=low, failing_bound=high))
+        if search.bracket.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))
-        return PlanSummary(
-            unit="users" if is_closed_loop else "/s",
-            current=current,
-            # An interpolated load was never simulated and might fail in a longer run.
-            value=None if edge.boundary_estimate is None else edge.passing_bound,
-            low=edge.passing_bound,
-            high=edge.failing_bound,
-        )
+        # An interpolated load was never simulated and might fail in a longer run.
+        return summary.model_copy(update={"value": high and low, "low": low, "high": high})
 
     def find_min_nodes(self, scenario: Scenario, group: str) -> PlanSummary:
         """Find the smallest number of nodes in a node group that meets all thresholds."""
@@ -171,15 +132,16 @@ class CapacityPlanner:
         def evaluate(at: float) -> SearchPointVerdict:
             return self.evaluate_node_count(scenario, group, at).to_search_point_verdict()
 
-        space = SearchSpace(
-            1,
-            min(current * MAX_NODE_COUNT_FACTOR, 10_000),
-            larger_values_tend_to_fail=False,
-            is_integer=True,
-            relative_tolerance=0.0,
-        )
-        edge = self._bisect(evaluate, space, current)
-        if edge.end_reason == "all_pass" and not edge.non_monotonic_pairs:
+        space = SearchSpace(min(current * MAX_NODE_COUNT_FACTOR, 10_000), 1, 0.0, steps_per_unit=1)
+        edge = find_pass_fail_boundary(evaluate, space, [current], self.runner.stop)
+        self._conclude(edge)
+        # The search assumes that more nodes never hurt, but they can change the placement.
+        count, tried = edge.passing_bound, [point.at or 0 for point in self.evaluated_points]
+        more = space.clamp(2 * (count or 0))
+        if count and more > max(tried) and evaluate(more).status == "fail":
+            self.non_monotonic_pairs = [(count, more)]
+            self.notes.append(message("analysis.not_monotone", passes=count, fails=more))
+        if edge.end_reason == "all_pass":
             self.status = "found"
         if edge.end_reason == "all_fail":
             # The largest sizes exceed limits such as the subnet size. The largest one that could
@@ -225,54 +187,13 @@ class CapacityPlanner:
         self._add_notes_about_points(None)
         return PlanSummary(unit="nodes")
 
-    def _bisect(
-        self, evaluate: Callable[[float], SearchPointVerdict], space: SearchSpace, start: float
-    ) -> SearchResult:
-        """Search for the load or node count at which the scenario starts to fail its thresholds.
-
-        This also updates the planner's `status`, `limiting_point` and `notes`.
-        """
-        verdicts: dict[float, SearchPointVerdict] = {}
-
-        def evaluate_once(at: float) -> SearchPointVerdict:
-            if at not in verdicts:
-                verdicts[at] = evaluate(at)
-            return verdicts[at]
-
-        def search(*, check_monotonic: bool) -> SearchResult:
-            """Bisect until every point that the result rests on has had all its runs."""
-            edge = find_pass_fail_boundary(
-                evaluate_once,
-                space,
-                [*verdicts] or start,
-                MAX_BISECTION_EVALUATIONS,
-                self.runner.stop,
-                check_monotonic=check_monotonic,
-            )
-            decisive = (edge.passing_bound, edge.failing_bound, *chain(*edge.non_monotonic_pairs))
-            at = next((each for each in decisive if each in self.screened_loads), None)
-            if at is None or self.runner.stop():
-                return edge
-            self.evaluated_points = [point for point in self.evaluated_points if point.at != at]
-            self.screened_loads.remove(at)
-            self.allows_screening = False
-            screened, verdicts[at] = verdicts[at], evaluate(at)
-            self.trusts_screening &= screened.status == verdicts[at].status
-            self.allows_screening = True
-            return search(check_monotonic=check_monotonic)
-
-        if self.allows_screening:
-            search(check_monotonic=False)
-        edge = search(check_monotonic=True)
-        self.non_monotonic_pairs = edge.non_monotonic_pairs
+    def _conclude(self, edge: SearchResult) -> None:
+        """Set `status`, `limiting_point` and `notes` from the result of a search."""
         self.limiting_point = next(
             (point for point in self.evaluated_points if point.at == edge.failing_bound), None
         )
         if edge.end_reason == "all_fail":
             self.status = "impossible"
-        elif edge.non_monotonic_pairs:
-            passes_at, fails_at = edge.non_monotonic_pairs[0]
-            self.notes.append(message("analysis.not_monotone", passes=passes_at, fails=fails_at))
         elif edge.end_reason == "found":
             self.status = "found"
         if (
@@ -282,7 +203,6 @@ class CapacityPlanner:
         ):
             self.notes.append(message("analysis.too_few_runs", runs=self.options.max_runs))
         self._add_notes_about_points(edge.passing_bound)
-        return edge
 
     def _add_notes_about_points(self, answer: float | None) -> None:
         """Add notes to the plan about unschedulable tasks and inconclusive simulations.
@@ -319,11 +239,11 @@ class CapacityPlanner:
                 break
             variants[nodes_down] = variant
         for nodes_down, variant in variants.items():
-            outcomes[nodes_down] = self._simulate(variant, at)
+            outcomes[nodes_down] = self._simulate(variant)
             if outcomes[nodes_down].status == "fail" or self.runner.stop():
                 break
         self.latest_trials = [each.trial for each in outcomes.values() if each.trial]
-        nodes_down = max(outcomes, key=lambda nodes: _get_severity_sort_key(outcomes[nodes]))
+        nodes_down = max(outcomes, key=lambda nodes: outcomes[nodes].severity)
         original_names = original_names or {}
         names = {**original_names, **get_hostnames(scenario)}
         renumbered = {
@@ -343,7 +263,6 @@ class CapacityPlanner:
         hostnames: dict[str, str],
     ) -> None:
         metrics = outcome.trial.metrics if outcome.trial else None
-        worst = outcome.worst_threshold_index
         workloads = metrics.workloads.values() if metrics else ()
         point = PlanPoint(
             at=at,
@@ -351,8 +270,8 @@ class CapacityPlanner:
             nodes_down=nodes_down,
             runs=outcome.runs,
             reason=outcome.reason,
-            thresholds=tuple(outcome.thresholds),
-            worst_threshold=None if worst is None else outcome.thresholds[worst],
+            thresholds=tuple(outcome.checks),
+            worst_threshold=outcome.worst_check,
             bottleneck=metrics.bottleneck.resource if metrics else None,
             utilization=metrics.bottleneck.utilization.value if metrics else None,
             errors=sum((Counter(workload.errors) for workload in workloads), Counter[str]()),
@@ -362,44 +281,7 @@ class CapacityPlanner:
         if self.options.on_point is not None:
             self.options.on_point(point)
 
-    def _screen(self, scenario: Scenario, at: float | None) -> TrialOutcome | None:
-        """Return the outcome of short runs at the load `at`, if it can guide the search."""
-        nearby = {
-            point.status
-            for point in self.evaluated_points
-            if math.isclose(point.at or 0, at or 0, rel_tol=self.options.tolerance)
-        }
-        if "inconclusive" in nearby:
-            return None  # Even all runs could not decide a similar load.
-        if nearby == {"pass", "fail"}:
-            return None  # With either verdict, this load ends the search and needs all its runs.
-        rates = get_peak_rates(scenario)
-        requests = SCREENING_LENGTH_FRACTION * sum(rates.values()) * scenario.duration / PS_PER_S
-        length = TrialDurationPolicy(rates, max(requests, MIN_TRIAL_REQUESTS))
-        short = length.copy_scenario_with_trial_duration(scenario, 1.0)
-        outcome = self.runner.evaluate(short, self.objectives, SCREENING_RUN_COUNT)
-        if outcome.trial:
-            # The runs that confirm the answer leave this margin for their own sampling noise.
-            fraction = short.duration / scenario.duration / self.runner.checkpoints[0]
-            noise = outcome.trial.utilization_relative_standard_error * math.sqrt(fraction)
-            margin = CI_HALF_WIDTH_IN_STANDARD_ERRORS * noise
-            outcome = judge_whether_trial_sustained_load(
-                outcome.trial, self.objectives, margin=margin
-            )
-        if outcome.log_ratio_to_limit is None:
-            return None
-        ratio = math.exp(outcome.log_ratio_to_limit)
-        if outcome.status == "fail":
-            is_clear = ratio >= CLEAR_FAIL_METRIC_TO_LIMIT_RATIO
-        else:
-            room = (outcome.predict_capacity(1.0) or 1.0) - 1
-            is_clear = ratio <= CLEAR_PASS_METRIC_TO_LIMIT_RATIO and room > self.options.tolerance
-        if not (is_clear or self.trusts_screening):
-            return None
-        self.screened_loads.add(at)
-        return outcome
-
-    def _simulate(self, scenario: Scenario, at: float | None) -> TrialOutcome:
+    def _simulate(self, scenario: Scenario) -> TrialOutcome:
         """Simulate a modified scenario and return whether it meets the plan's thresholds.
 
         An invalid scenario is inconclusive, because it says nothing about the swarm. One that
@@ -418,17 +300,4 @@ class CapacityPlanner:
             return TrialOutcome("inconclusive", reason=describe_invalid_scenario(error))
         if reason is not None:
             return TrialOutcome("fail", reason=reason)
-        screened = self._screen(scenario, at) if self.allows_screening else None
-        outcome = screened or self.runner.evaluate(scenario, self.objectives)
-        # Burst credit and ports take longer to run out than a run lasts.
-        for each in outcome.trial.bottleneck_candidates if outcome.trial else ():
-            is_exhausted = each.is_utilization_analytical_estimate and each.utilization > 1
-            if is_exhausted and outcome.status != "fail":
-                outcome.status, outcome.log_ratio_to_limit = "fail", math.log(each.utilization)
-                outcome.reason = message("analysis.runs_out", resource=each.description)
-        return outcome
-
-
-def _get_severity_sort_key(outcome: TrialOutcome) -> tuple[int, float]:
-    distance = -math.inf if outcome.log_ratio_to_limit is None else outcome.log_ratio_to_limit
-    return _STATUSES_BEST_FIRST.index(outcome.status), distance
+        return self.runner.evaluate(scenario, self.objectives, self.options.max_runs)

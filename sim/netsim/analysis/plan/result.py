@@ -58,7 +58,7 @@ class PlanPoint(AnalysisModel):
         nodes_down: Names of the nodes that were removed.
         runs: Number of runs. 0 if the point was rejected without simulation.
         reason: Why the point failed or is inconclusive, unless a threshold explains it.
-        thresholds: One result for each of `Plan.thresholds`. Empty without runs.
+        thresholds: The thresholds, followed by the default checks. Empty without runs.
         worst_threshold: The threshold that is closest to its limit, or furthest beyond it.
         bottleneck: Name of the busiest resource, such as `worker-1/cpu`.
         utilization: Utilization of that resource, from 0 to 1.

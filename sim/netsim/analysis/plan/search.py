@@ -13,9 +13,7 @@ from netsim.analysis.advice.objectives import (
 )
 from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.analysis.advice.trial_runner import (
-    MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK,
     TrialRunner,
-    plan_run_counts_for_threshold_checks,
 )
 from netsim.analysis.loading import load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
@@ -84,13 +82,10 @@ def plan(
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
-    run_counts = plan_run_counts_for_threshold_checks(
-        MIN_RUNS_BEFORE_FIRST_THRESHOLD_CHECK, search.max_runs
-    )
     started_at_s, threads = time.perf_counter(), resolve_parallel_job_count(execution.jobs)
     with (
         catch_first_ctrl_c() as interrupt,
-        TrialRunner(engine, seed, run_counts, threads, interrupt.is_set) as runner,
+        TrialRunner(engine, seed, threads, interrupt.is_set) as runner,
     ):
         planner = CapacityPlanner(runner, objectives, question.n_plus, search)
         candidates: list[PlanCandidate] = []
@@ -106,11 +101,13 @@ def plan(
         is_interrupted = interrupt.is_set()
     if planner.status not in ("fail", "impossible"):
         planner.notes += _list_caveats(scenario, question, summary)
+    checks = (each for point in planner.evaluated_points for each in point.thresholds)
+    defaults = dict.fromkeys(each.text for each in checks if each.implicit and each.unit)
     result = PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
-        thresholds=tuple(objectives.threshold_texts),
-        implicit_thresholds=objectives.implicit_threshold_count,
+        thresholds=(*objectives.threshold_texts, *defaults),
+        implicit_thresholds=len(defaults),
         status="inconclusive" if is_interrupted else planner.status,
         summary=summary,
         limited_by=planner.limiting_point,
@@ -158,7 +155,9 @@ def _find_cheapest_machines(
     worst_cases, unschedulable_task_notes = [], []
 
     def simulate(variant: Scenario, count: int) -> PlanPoint:
-        own = CapacityPlanner(runner, objectives, n_plus, SearchOptions())
+        own = CapacityPlanner(
+            runner, objectives, n_plus, SearchOptions(max_runs=planner.options.max_runs)
+        )
         own.evaluate_node_count(variant, group, count)
         trial = max(own.latest_trials, key=lambda each: each.max_utilization, default=None)
         worst_cases.append(trial.scenario if trial else variant)
@@ -168,10 +167,9 @@ def _find_cheapest_machines(
     demand, on_point = compute_cpu_demand(scenario, objectives), planner.options.on_point
     search = CheapestMachineSearch(scenario, group, n_plus, demand, simulate, runner.stop, on_point)
     candidates, order = search.run(types), list(search.simulated.values())
-    runner.checkpoints = [1]  # The headroom is a quick estimate, as in `netsim run`.
     for row, each in enumerate(candidates):
         if each.status == "pass" and (
-            found := find_capacity(runner, objectives, worst_cases[order.index(each)], 1)
+            found := find_capacity(runner, objectives, worst_cases[order.index(each)])
         ):
             headroom = max(0.0, found.sustained_load_factor - 1)
             candidates[row] = each.model_copy(update={"headroom": headroom})

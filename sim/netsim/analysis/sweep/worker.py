@@ -6,7 +6,6 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from netsim.analysis.advice.sustainability import MIN_ERROR_RATE_FOR_FAILURE
 from netsim.analysis.rejections import describe_first_exceeded_hard_limit
 from netsim.analysis.run import Execution, run
 from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
@@ -14,6 +13,7 @@ from netsim.core.errors import Interrupted
 from netsim.core.messages import message
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.core.stats.intervals import Estimate, round_for_output
+from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_backlog_growth
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
@@ -72,7 +72,7 @@ def _is_load_sustained(scenario: Scenario, result: ResultData) -> bool | None:
         return None
     limits_errors = any(".errors" in text or ".failed" in text for text in scenario.thresholds)
     return not any(
-        (not limits_errors and (workload.error_rate.value or 0.0) >= MIN_ERROR_RATE_FOR_FAILURE)
+        (not limits_errors and (workload.error_rate.value or 0.0) >= MAX_ERROR_RATE)
         or (scenario.load[name].bulk is None and workload.sent and not workload.completed)
         or _has_growing_backlog(scenario, name, result)
         for name, workload in result.workload_metrics.items()

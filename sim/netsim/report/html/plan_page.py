@@ -66,9 +66,10 @@ def build_metric_vs_load_or_nodes_chart(plan: PlanData, threshold_index: int) ->
     figure is empty if the metric is always zero or unknown.
     """
     readings = [
-        (point.at, point.thresholds[threshold_index])
+        (point.at, each)
         for point in plan.points
-        if point.at is not None and point.thresholds
+        for each in point.thresholds
+        if point.at is not None and each.text == plan.thresholds[threshold_index]
     ]
     values = [reading.value for _, reading in readings]
     if not any(values):

@@ -245,6 +245,16 @@ class Scenario(SchemaModel):
         """All workloads by name: those in `load`, followed by the `sessions`."""
         return self.load | self._sessions
 
+    def with_thresholds(self, thresholds: list[str]) -> Self:
+        """Return a copy that is judged by these thresholds and by all default checks.
+
+        The defaults then apply even if the list is empty or the load was assumed.
+        """
+        scenario = self.model_copy(update={"thresholds": tuple(thresholds)})
+        scenario.model_fields_set.discard("thresholds")
+        scenario._assumptions = tuple(each for each in self._assumptions if each.path[0] != "load")
+        return scenario
+
     def with_workloads(self, workloads: dict[str, WorkloadSpec]) -> Self:
         """Return a copy with these workloads, divided between `load` and `sessions`."""
         load = {name: each for name, each in workloads.items() if not each.sessions}

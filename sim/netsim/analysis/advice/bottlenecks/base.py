@@ -131,8 +131,6 @@ class TrialMeasurements:
         scenario: The modified scenario.
         model: The nodes, networks and tasks that were built from it.
         records: One record for each run.
-        skip_resource_confidence_intervals: Whether to skip the confidence intervals of resources,
-            which saves time.
         load_to_capacity_ratio: The simulated load divided by the maximum load, but at least 1.
             Proposed increases, such as more cores, are multiplied by it, because a utilization of
             100% does not show how large the overload is.
@@ -141,15 +139,12 @@ class TrialMeasurements:
     scenario: Scenario
     model: Model
     records: Sequence[RunRecord]
-    skip_resource_confidence_intervals: bool = True
     load_to_capacity_ratio: float = 1.0
 
     @cached_property
     def metrics(self) -> RunMetrics:
         """The latency, throughput, errors and utilization, estimated over all runs in `records`."""
-        return compute_run_metrics(
-            self.model, self.records, brief=self.skip_resource_confidence_intervals
-        )
+        return compute_run_metrics(self.model, self.records, brief=len(self.records) == 1)
 
     @property
     def duration_s(self) -> float:

@@ -1,0 +1,184 @@
+"""Searches for the boundary between passing and failing points when each evaluation is noisy.
+
+The caller tests a point until its confidence interval lies on one side of the limit, or gives up
+and calls it inconclusive. The search brackets the boundary with one passing and one failing point.
+Inconclusive points between them keep the bracket as wide as the uncertainty. The bracket is thus a
+confidence interval by test inversion (Lehmann and Romano, Testing Statistical Hypotheses, 3.5).
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Mapping
+from itertools import pairwise
+from typing import Literal, NamedTuple
+
+from netsim.results.schema.thresholds import Status
+
+MAX_SEARCH_POINTS = 40
+#: The largest ratio between successive points while the boundary is not bracketed.
+MAX_STEP_FACTOR = 4.0
+
+SearchEndReason = Literal["found", "wide", "all_pass", "all_fail", "stopped"]
+
+
+class SearchPointVerdict(NamedTuple):
+    """The status of one point, and the `ThresholdResult.margin` of each of its checks by name."""
+
+    status: Status
+    margins: Mapping[str, float] = {}
+
+
+class SearchSpace(NamedTuple):
+    """The loads or node counts that a search may try.
+
+    Attributes:
+        easiest: The end of the range that is most likely to pass: the least load, or most nodes.
+        hardest: The other end.
+        tolerance: The relative width of the bracket at which the search stops.
+        steps_per_unit: If set, points are multiples of its reciprocal. It is 1 for node counts.
+    """
+
+    easiest: float
+    hardest: float
+    tolerance: float
+    steps_per_unit: int | None = None
+
+    def clamp(self, x: float) -> float:
+        """Return the point of the space that is nearest to `x`."""
+        x = sorted((self.easiest, x, self.hardest))[1]
+        steps = self.steps_per_unit
+        return max(1, round(x * steps)) / steps if steps else x
+
+    def is_close(self, a: float, b: float, tolerances: float = 1.0) -> bool:
+        """Return whether two points are adjacent, or within this multiple of the tolerance."""
+        is_adjacent = self.clamp((a + b) / 2) in (a, b)
+        return is_adjacent or max(a / b, b / a) <= 1 + tolerances * self.tolerance + 1e-9
+
+
+class SearchResult(NamedTuple):
+    """The closest passing and failing points of a search.
+
+    Attributes:
+        end_reason: "found" if both are known and within twice the tolerance of each other.
+        passing_bound: The passing point next to the boundary, if there is one.
+        failing_bound: The failing point next to the boundary, if there is one.
+        crossing: Where the first check reaches its limit, by interpolation. None if unknown.
+    """
+
+    end_reason: SearchEndReason
+    passing_bound: float | None
+    failing_bound: float | None
+    crossing: float | None
+
+
+def find_pass_fail_boundary(
+    evaluate: Callable[[float], SearchPointVerdict],
+    space: SearchSpace,
+    start: Iterable[float],
+    stop: Callable[[], bool] = lambda: False,
+) -> SearchResult:
+    """Find where `evaluate` turns from pass to fail.
+
+    Args:
+        evaluate: Tests one point. It is called at most once for each.
+        space: The points to search.
+        start: The first points to test. Those outside the bracket found so far are skipped.
+        stop: Returns True to end the search early.
+    """
+    search = _Search(space)
+    for x in map(space.clamp, start):
+        if x not in search.verdicts and search.is_in_bracket(x):
+            search.verdicts[x] = evaluate(x)
+    while len(search.verdicts) < MAX_SEARCH_POINTS and not stop() and (x := search.choose_point()):
+        search.verdicts[x] = evaluate(x)
+    return search.summarize(is_stopped=stop())
+
+
+class _Search:
+    """The points tested so far, and the choice of the next one."""
+
+    def __init__(self, space: SearchSpace) -> None:
+        self.space, self.sign = space, 1 if space.easiest <= space.hardest else -1
+        self.verdicts: dict[float, SearchPointVerdict] = {}
+        self._step_by_end: dict[float, float] = {}
+
+    def list_points(self, *statuses: Status) -> list[float]:
+        """Return the points with one of these statuses, the easiest first."""
+        points = (x for x, each in self.verdicts.items() if each.status in statuses)
+        return sorted(points, reverse=self.sign < 0)
+
+    def is_easier(self, a: float | None, b: float | None) -> bool:
+        return a is None or b is None or self.sign * a < self.sign * b
+
+    def get_bracket(self) -> tuple[float | None, float | None]:
+        failing = next(iter(self.list_points("fail")), None)
+        passing = (x for x in self.list_points("pass")[::-1] if self.is_easier(x, failing))
+        return next(passing, None), failing
+
+    def is_in_bracket(self, x: float) -> bool:
+        passing, failing = self.get_bracket()
+        return not (passing and self.is_easier(x, passing)) and not (
+            failing and self.is_easier(failing, x)
+        )
+
+    def list_bracket_points(self) -> list[float]:
+        return list(filter(self.is_in_bracket, self.list_points("pass", "inconclusive", "fail")))
+
+    def choose_point(self) -> float:
+        """Return the next point to test, or 0 if the search is complete."""
+        (passing, failing), points = self.get_bracket(), self.list_bracket_points()
+        if passing and failing and len(points) == 2 and self.space.is_close(passing, failing):
+            return 0
+        return self._approach(points[int(bool(passing and points[1:]))], passing, -1) or (
+            self._approach(points[-1 - bool(failing and points[1:])], failing, 1)
+        )
+
+    def _approach(self, inner: float, bound: float | None, direction: int) -> float:
+        """Return a point beyond `inner` that could become a new end of the bracket, or 0.
+
+        The step doubles each time, until it would pass the middle of the gap to the known `bound`.
+        `direction` is -1 for the passing end and 1 for the failing end.
+        """
+        space = self.space
+        end = bound or space.clamp(space.hardest if direction > 0 else space.easiest)
+        is_decided = self.verdicts[inner].status != "inconclusive"
+        if end == inner or (bound and space.is_close(inner, bound, 1 if is_decided else 0.6)):
+            return 0
+        if bound and is_decided and (crossing := self._interpolate(inner, bound)):
+            # Regula falsi can creep along one side, so each point removes at least a quarter.
+            fraction = sorted((0.25, math.log(crossing / inner) / math.log(bound / inner), 0.75))[1]
+            x = space.clamp(inner * (bound / inner) ** fraction)
+        else:
+            step = self._step_by_end.get(direction, math.log1p(space.tolerance) / 2 or math.log(2))
+            self._step_by_end[direction] = min(2 * step, math.log(MAX_STEP_FACTOR))
+            gap = math.log(end / inner) / (2 if bound else 1)
+            x = space.clamp(inner * math.exp(math.copysign(min(step, abs(gap)), gap)))
+            x = end if math.isclose(x, end) else x
+        if x in self.verdicts:  # Rounding undid the step.
+            x = space.clamp(inner + math.copysign(1 / (space.steps_per_unit or 1), end - inner))
+        return 0 if x in self.verdicts else x
+
+    def _interpolate(self, a: float, b: float) -> float | None:
+        """Return where the first check crosses its limit between two points, if one does."""
+        a, b = sorted((a, b), reverse=self.sign < 0)
+        before, after = self.verdicts[a].margins, self.verdicts[b].margins
+        # A check without a margin is met or not, so it crosses in the middle.
+        pairs = [(before.get(name, -margin), margin) for name, margin in after.items()]
+        fractions = [old / (old - new) for old, new in pairs if old >= 0 > new]
+        return a * (b / a) ** min(fractions) if fractions else None
+
+    def summarize(self, *, is_stopped: bool) -> SearchResult:
+        (passing, failing), points = self.get_bracket(), self.list_bracket_points()
+        ending: SearchEndReason = "wide"
+        if passing and failing and self.space.is_close(passing, failing, 2):
+            ending = "found"
+        elif len(points) == 1 and (passing or failing):
+            ending = "all_pass" if passing else "all_fail"
+        crossings = (self._interpolate(a, b) for a, b in pairwise(points))
+        return SearchResult(
+            "stopped" if is_stopped else ending,
+            passing,
+            failing,
+            next(filter(None, crossings), None),
+        )
