@@ -8,10 +8,11 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.advice import advise, steady_state
+from netsim.analysis.advice import advise
 from netsim.analysis.advice.advise import CompletedSimulation, build_capacity_and_advice_summary
 from netsim.analysis.advice.objectives import select_load_sensitive_objectives
 from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.experiment import run_length
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.summary import Summary
@@ -400,7 +401,7 @@ def test_search_does_not_go_far_beyond_port_exhaustion() -> None:
 
 def test_curve_omits_loads_that_are_too_expensive_to_simulate(monkeypatch) -> None:
     # The search may always try twice the current load.
-    monkeypatch.setattr(steady_state, "MAX_SIM_EVENTS_PER_TESTED_LOAD", 1.0)
+    monkeypatch.setattr(run_length, "MAX_EVENTS", 1.0)
 
     summary = summarize_at(20, NEW_CONNECTION_PER_CALL)
 
