@@ -10,7 +10,7 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
 from netsim.simulation.dataplane.commands import DataPlaneCommand
 from netsim.simulation.dataplane.engine import (
-    MAX_REQUEST_DRAIN_TIME_PS,
+    MIN_REQUEST_DRAIN_TIME_PS,
     REQUEST_DRAIN_STEP_PS,
     DataPlane,
 )
@@ -38,7 +38,7 @@ def build_plane(
 def run_to_completion(plane: DataPlane) -> RunRecord:
     """Drive a data plane without SimPy until the requests of the measured period have finished."""
     end_ps = plane.topology.scenario.duration
-    for until_ps in range(end_ps, end_ps + MAX_REQUEST_DRAIN_TIME_PS + 1, REQUEST_DRAIN_STEP_PS):
+    for until_ps in range(end_ps, end_ps + MIN_REQUEST_DRAIN_TIME_PS + 1, REQUEST_DRAIN_STEP_PS):
         plane.advance(until_ps)
         if plane.stopped or not plane.count_open_requests():
             break

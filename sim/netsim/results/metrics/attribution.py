@@ -24,7 +24,9 @@ def compute_latency_breakdown_s(record: WorkloadRecord, quantile: float) -> dict
     latency_ps = compute_latency_quantile_ps(record, quantile)
     if latency_ps is None:
         return None
-    components_ps = record.components_ps[find_quantile_bucket(record.counts_by_bucket, quantile)]
+    counts = record.counts_by_bucket.copy()
+    counts[-1] += len(record.unserved_ages_ps)  # That bucket has no breakdown.
+    components_ps = record.components_ps[find_quantile_bucket(counts, quantile)]
     total_ps = math.fsum(components_ps)
     if total_ps <= 0:
         return {"other": latency_ps / PS_PER_S}

@@ -24,9 +24,9 @@ def find_quantile_bucket(counts: npt.NDArray[np.integer], quantile: float) -> in
     return int(cumulative.searchsorted(get_quantile_index(quantile, int(cumulative[-1])) + 1))
 
 
-def count_completed_requests(record: WorkloadRecord) -> int:
-    """Return the number of requests that started in the measured period and succeeded."""
-    return int(record.counts_by_bucket.sum())
+def count_timed_requests(record: WorkloadRecord) -> int:
+    """Return the number of measured requests that succeeded or never finished."""
+    return int(record.counts_by_bucket.sum()) + len(record.unserved_ages_ps)
 
 
 def compute_mean_latency_ps(
@@ -51,25 +51,19 @@ def compute_mean_latency_ps(
     return (seconds * PS_PER_S + remainder_ps) / count
 
 
-def compute_max_latency_ps(record: WorkloadRecord) -> int | None:
-    """Return the exact maximum latency, or None if no request completed."""
-    return (
-        int(record.latency_sum_and_max_by_start_slice[:, 2].max())
-        if count_completed_requests(record)
-        else None
-    )
-
-
 def compute_latency_quantile_ps(record: WorkloadRecord, quantile: float) -> float | None:
-    """Return a latency quantile of the measured period, or None if no request completed.
+    """Return a latency quantile of the measured period, or None if all requests failed.
 
-    The value is the mean latency within the quantile's bucket, so its error is at most 1.6%.
+    The value is the mean latency within the quantile's bucket, so its error is at most 1.6%. A
+    request that never finished ranks above all that did. A quantile among those is a lower bound,
+    from the time that they had waited.
     """
-    if quantile >= 1:
-        return compute_max_latency_ps(record)
-    counts = record.counts_by_bucket
-    if not counts.any():
+    if not (count := count_timed_requests(record)):
         return None
-    bucket = find_quantile_bucket(counts, quantile)
+    counts, ages_ps = record.counts_by_bucket, record.unserved_ages_ps
+    bucket = int(counts.cumsum().searchsorted((rank := get_quantile_index(quantile, count)) + 1))
+    if bucket == len(counts) or quantile >= 1:
+        longest_ps = int(record.latency_sum_and_max_by_start_slice[:, 2].max())
+        return max(longest_ps, int(np.sort(ages_ps)[rank - count]) if len(ages_ps) else 0)
     total_ps = math.fsum(record.components_ps[bucket])
     return total_ps / int(counts[bucket]) if total_ps > 0 else get_bucket_midpoint(bucket)

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import compute_max_latency_ps
+from netsim.results.metrics.latency import compute_latency_quantile_ps
 from netsim.results.records.run_record import WorkloadRecord
 from netsim.results.schema.base import SamplesByMetric
 
@@ -49,4 +49,4 @@ def _compute_active_transfer_time_ps(
             np.flatnonzero(run.request_totals_by_end_slice[:, :2].any(axis=1)).max(initial=0)
         )
         return max((last_slice + 1) * run.slice_ps - start_ps, 1)
-    return compute_max_latency_ps(run)
+    return compute_latency_quantile_ps(run, 1)

@@ -31,7 +31,7 @@ from netsim.results.metrics.attribution import compute_latency_breakdown_s
 from netsim.results.metrics.latency import (
     compute_latency_quantile_ps,
     compute_mean_latency_ps,
-    count_completed_requests,
+    count_timed_requests,
     find_quantile_bucket,
     ps_to_seconds,
 )
@@ -94,10 +94,13 @@ def compute_per_run_workload_metrics(
         "offered_per_s": [int(counts.sum()) / duration_s for counts in outcomes],
         "throughput_per_s": [run.completed_in_measured_period / duration_s for run in runs],
         "goodput_bps": [run.goodput_bytes_in_period * 8 / duration_s for run in runs],
-        "error_rate": [_compute_error_rate(run.outcome_counts_by_start_slice) for run in runs],
+        "error_rate": [_compute_error_rate(run, slice(None)) for run in runs],
         "outage_s": [compute_outage_s(run, duration_ps) for run in runs],
         "completed": [int(counts[0]) for counts in outcomes],
-        "failed": [int(counts[1:-1].sum()) for counts in outcomes],
+        "failed": [
+            int(counts[1:-1].sum()) + len(run.unserved_ages_ps)
+            for counts, run in zip(outcomes, runs, strict=True)
+        ],
         "latency_s.mean": [ps_to_seconds(compute_mean_latency_ps(run)) for run in runs],
     }
     if any(run.jitter_count for run in runs):
@@ -108,7 +111,7 @@ def compute_per_run_workload_metrics(
     for name, quantile in LATENCY_QUANTILES.items():
         samples[f"latency_s.{name}"] = [
             ps_to_seconds(compute_latency_quantile_ps(run, quantile))
-            if count_completed_requests(run) >= min_samples_for_quantile(quantile)
+            if count_timed_requests(run) >= min_samples_for_quantile(quantile)
             else None
             for run in runs
         ]
@@ -150,8 +153,8 @@ def _compute_metric_for_run_segment(path: str, run: WorkloadRecord, part: slice)
     """
     outcomes = run.outcome_counts_by_start_slice[part]
     if path == "error_rate":
-        is_enough = outcomes[:, :-1].sum() >= MIN_REQUESTS_PER_RUN_SEGMENT
-        return _compute_error_rate(outcomes) if is_enough else None
+        is_enough = outcomes.sum() >= MIN_REQUESTS_PER_RUN_SEGMENT
+        return _compute_error_rate(run, part) if is_enough else None
     counts = run.histogram[part].sum(axis=0)
     if path == "latency_s.mean" and counts.sum() >= MIN_REQUESTS_PER_RUN_SEGMENT:
         return ps_to_seconds(compute_mean_latency_ps(run, part.start, part.stop))
@@ -199,9 +202,7 @@ def _compute_metrics(
         ),
         **{name: _estimate_percentile(name, runs, batches, samples) for name in LATENCY_QUANTILES},
     }
-    error_rate = estimate(
-        "error_rate", lambda batch: _compute_error_rate(first.outcome_counts_by_start_slice[batch])
-    )
+    error_rate = estimate("error_rate", lambda batch: _compute_error_rate(first, batch))
     outcomes = np.sum(
         [run.outcome_counts_by_start_slice.sum(axis=0) for run in runs], axis=0
     ).tolist()
@@ -257,7 +258,7 @@ def _estimate_percentile(
     it comes from `batches`, the equal periods into which that run is divided.
     """
     quantile, values = LATENCY_QUANTILES[name], samples[f"latency_s.{name}"]
-    fewest = min(filter(None, map(count_completed_requests, runs)), default=0)
+    fewest = min(filter(None, map(count_timed_requests, runs)), default=0)
     needed = min_samples_for_quantile(quantile)
     if fewest < needed:
         reason = message("estimate.few_requests", percentile=name, needed=needed, completed=fewest)
@@ -293,7 +294,9 @@ def _estimate_latency_breakdown(
     }
 
 
-def _compute_error_rate(outcomes_by_slice: Int64Array) -> float | None:
-    """Return the fraction of finished requests that failed, or None if none finished."""
-    finished = outcomes_by_slice.sum(axis=0)[:-1]
-    return float(finished[1:].sum() / finished.sum()) if finished.any() else None
+def _compute_error_rate(run: WorkloadRecord, part: slice) -> float | None:
+    """Return the fraction of the requests of some time slices that failed or never finished."""
+    # A bulk transfer that is still running has neither failed nor succeeded.
+    columns = slice(None if len(run.unserved_ages_ps) else -1)
+    counts = run.outcome_counts_by_start_slice[part, columns].sum(axis=0)
+    return float(counts[1:].sum() / counts.sum()) if counts.any() else None

@@ -19,6 +19,7 @@ from netsim.core.arrays import Float64Array, Int64Array, allocate_sparse_zeros
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
+from netsim.results.records.accounts import Account, Place
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.schema.failovers import RecoveryState
 
@@ -137,6 +138,8 @@ class WorkloadRecord:
         jitter_count: The number of differences in that sum.
         routes: A record for each route, if the workload spreads its requests over several.
         users: The number of users of a closed loop. None for any other workload.
+        unserved_ages_ps: How long each request that never finished had waited when the run ended.
+            Empty for bulk transfers, which a run does not wait for.
     """
 
     name: str
@@ -156,6 +159,7 @@ class WorkloadRecord:
     jitter_count: int = 0
     routes: dict[str, WorkloadRecord] = field(default_factory=dict)
     users: int | None = None
+    unserved_ages_ps: Int64Array = field(default_factory=lambda: np.zeros(0, np.int64))
 
     @cached_property
     def counts_by_bucket(self) -> Int64Array:
@@ -420,6 +424,7 @@ class RunRecord:
         services: The counters of each job and autoscaled service. An unknown value is None.
         warnings: Problems that the engine noticed.
         endpoints: The record of each service and standalone container that had a task, by name.
+        accounts: The work that has started, ended or is in progress at each place, over time.
     """
 
     seed: int
@@ -442,3 +447,4 @@ class RunRecord:
     services: dict[str, dict[str, float | None]] = field(default_factory=dict)
     warnings: list[Message] = field(default_factory=list)
     endpoints: dict[str, EndpointRecord] = field(default_factory=dict)
+    accounts: dict[Place, Account] = field(default_factory=dict)

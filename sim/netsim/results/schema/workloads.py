@@ -78,11 +78,12 @@ class WorkloadMetrics(ResultModel):
     errors: dict[str, int]
     """The number of failed requests by error, such as `timeout` or `refused`."""
     error_rate: Estimate
-    """The fraction of finished requests that failed, from 0 to 1."""
+    """The fraction of the requests that failed or never finished, from 0 to 1."""
     latency_s: Annotated[dict[str, Estimate], require_keys("mean", "p50", "p99")] = Field(
         json_schema_extra=_list_latency_statistics
     )
-    """The mean, percentiles and maximum of the latency of successful requests."""
+    """The mean, percentiles and maximum of the latency of successful requests. Requests that
+    never finished count in the percentiles and the maximum, with the time that they had waited."""
     outage_s: Estimate
     """The total time during which more than 1% of the requests failed."""
     jitter_s: Estimate | None = None

@@ -159,7 +159,7 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     Each record also contains separate statistics for the URL routes that the workload requests.
     """
     memory.flush_finished_requests()
-    _record_unfinished_requests(memory)
+    ages_ps = _record_unfinished_requests(memory)
     rows = [memory.run.workloads[number] for number in range(len(memory.builder.workloads.rows))]
     records = memory.topology.request_stats.build_records(
         [row.completed_count for row in rows],
@@ -167,6 +167,10 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
         [(row.jitter_sum_ps, row.jitter_sample_count) for row in rows],
     )
     scenario = memory.topology.scenario
+    bulk = {name for name, load in scenario.load.items() if load.bulk is not None}
+    for number, (name, record) in enumerate(records.items()):
+        if number in ages_ps and name not in bulk:
+            record.unserved_ages_ps = ages_ps[number]
     for name in sorted(scenario.load):
         records[name].users = scenario.load[name].users
         records[name].routes = {
@@ -176,14 +180,15 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     return records
 
 
-def _record_unfinished_requests(memory: DataPlaneMemory) -> None:
+def _record_unfinished_requests(memory: DataPlaneMemory) -> dict[int, Int64Array]:
     """Add the requests that are still unfinished to the statistics, marked as in flight.
 
-    Only requests that started in the measured period are counted.
+    Only requests that started in the measured period are counted. Returns their ages in
+    picoseconds, by the row of their workload or route.
     """
     requests, table = memory.run.requests, memory.view_table("requests", tables.RequestRow)
     if requests.left == requests.rows:
-        return
+        return {}
     used = np.ones(len(table), bool)
     free = requests.free
     next_free_ids = table["client_id"].tolist()
@@ -195,7 +200,10 @@ def _record_unfinished_requests(memory: DataPlaneMemory) -> None:
         open_rows["workload_id"]
     ]
     route_rows = open_rows[routes >= 0], (routes + open_rows["url_route_index"])[routes >= 0]
+    ages_ps = {}
     for rows, workload in ((open_rows, open_rows["workload_id"]), route_rows):
+        for number in np.unique(workload).tolist():
+            ages_ps[number] = memory.run.now_ps - rows["start_ps"][workload == number]
         memory.topology.request_stats.add(
             build_request_rows(
                 workload,
@@ -205,3 +213,4 @@ def _record_unfinished_requests(memory: DataPlaneMemory) -> None:
                 IN_FLIGHT_SENTINEL,
             )
         )
+    return ages_ps

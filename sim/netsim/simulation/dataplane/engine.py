@@ -26,6 +26,7 @@ from netsim.simulation.dataplane import (  # noqa: F401
     runtime_tasks,
     session_control,
 )
+from netsim.simulation.dataplane.accounting import Accounting
 from netsim.simulation.dataplane.collect import collect_run_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
 from netsim.simulation.dataplane.commands import DataPlaneCommand
@@ -37,7 +38,8 @@ from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.redelivery import Redelivery
 from netsim.simulation.dataplane.setup.topology import Topology
 
-MAX_REQUEST_DRAIN_TIME_PS = 30 * PS_PER_S  # The extra time that measured requests get to finish.
+#: The range of the extra time that measured requests get to finish.
+MIN_REQUEST_DRAIN_TIME_PS, MAX_REQUEST_DRAIN_TIME_PS = 30 * PS_PER_S, 3600 * PS_PER_S
 REQUEST_DRAIN_STEP_PS = PS_PER_S // 10
 #: A row for each column of `RequestAggregator.outcomes`. Only the first one is a success.
 _IS_FINISHED_AND_FAILED_BY_OUTCOME = np.array([(1, 0)] + [(1, 1)] * len(REQUEST_OUTCOMES), np.int64)
@@ -98,6 +100,7 @@ class DataPlane:
         self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)
         self.redelivery = Redelivery(proxy(self))  # A proxy avoids a reference cycle.
+        self._accounting = Accounting(self.memory)
         has_filters = self.link_conditions.drop_rules or self.memory.run.path_mtu_cache_size
         if has_filters or topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
@@ -117,9 +120,12 @@ class DataPlane:
         memory, pending, now_ps = self.memory, self._pending_commands, self.now_ps
         self.stopped = self.stopped or self.progress(now_ps)
         while not self.stopped:
-            due_ps = min(until_ps, pending[0][0]) if pending else until_ps
+            reading_ps = self._accounting.due_ps[-1:]
+            due_ps = min(until_ps, pending[0][0] if pending else until_ps, *reading_ps)
             self.stopped = due_ps > now_ps and not memory.advance(due_ps, self.progress)
             now_ps = memory.run.now_ps
+            if reading_ps and now_ps >= reading_ps[0]:
+                self._accounting.read_counters(self.redelivery.count_unacked_messages())
             while pending and pending[0][0] <= now_ps:
                 command = heappop(pending)[2]
                 self._run_command(command)
@@ -220,6 +226,7 @@ class DataPlane:
     def end_measured_period(self) -> None:
         """Stop recording statistics now instead of at the scenario's end. The load goes on."""
         self.memory.run.duration_ps = self.topology.request_stats.duration_ps = self.now_ps
+        self._accounting.read_counters(self.redelivery.count_unacked_messages())
 
     def count_finished_requests(self) -> npt.NDArray[np.int64]:
         """Return how many requests of each workload have finished so far, and how many failed.
@@ -269,6 +276,7 @@ class DataPlane:
     def collect_run_statistics(self, *, complete: bool) -> RunRecord:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         record = collect_run_record(self.memory, complete=complete)
+        record.accounts = self._accounting.collect_accounts()
         record.job_interruptions = self.redelivery.list_job_interruptions()
         record.sessions = session_control.collect_session_records(self.memory)
         return record

@@ -8,6 +8,7 @@ also reports a redelivery that takes an hour.
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sized
 from dataclasses import dataclass, field
 from itertools import chain
@@ -122,6 +123,15 @@ class Redelivery:
                 expiry_ps if expiry_ps > now_ps else self._find_redelivery_time_ps(dead, expiry_ps)
             )
         self._memory.deliver_queued_messages()
+
+    def count_unacked_messages(self) -> Counter[int]:
+        """Return the number of messages that await redelivery, by queue ID."""
+        return Counter(
+            self._memory.run.clients[self._get_id(dead.client)].message_queue_id
+            for dead in self._dead
+            for _, each in dead.expiring
+            if each and each[1] is not None
+        )
 
     def list_job_interruptions(self) -> list[JobInterruption]:
         """Return a record of each broker or consumer exit that lost or delayed queue messages.

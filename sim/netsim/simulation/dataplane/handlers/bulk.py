@@ -24,6 +24,7 @@ from netsim.simulation.dataplane.handlers.messages import (
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, PacketKind
 from netsim.simulation.dataplane.handlers.requests import (
     create_bulk_or_datagram_attempt,
+    free_request,
     record_finished_request,
     select_workload_client,
 )
@@ -231,7 +232,7 @@ def finish_bulk_flow(run: RunState, attempt_id: int, outcome: int) -> None:
             run.request_breakdowns[request_id], run.attempt_breakdowns[attempt_id], COMPONENT_COUNT
         )
         record_finished_request(run, request_id, outcome, attempt.workload_id, attempt.bulk_bytes)
-    primitives.free_row(run, run.requests, request_id)
+    free_request(run, request_id, outcome)
     if attempt.slot_id != NULL_ROW_INDEX:
         close_and_retire_pool_slot(run, attempt)
     primitives.release_attempt(run, attempt_id)

@@ -81,6 +81,7 @@ def create_request(
     """
     request_id = primitives.allocate_row(run, run.requests)
     request, client = run.requests[request_id], run.clients[client_id]
+    client.started_count += 1
     init_row(
         request,
         client_id=client_id,
@@ -444,6 +445,14 @@ def finish_request(run: RunState, request_id: int, outcome: int) -> None:
         call_at(
             run.session_handler_address, run, Opcode.RETRY_OR_FINISH_REQUEST, request_id, outcome
         )
+    free_request(run, request_id, outcome)
+
+
+def free_request(run: RunState, request_id: int, outcome: int) -> None:
+    """Count a request as ended at its client, and free its row."""
+    client = run.clients[run.requests[request_id].client_id]
+    client.ended_count += 1
+    client.failed_count += outcome != RequestOutcome.COMPLETED
     primitives.free_row(run, run.requests, request_id)
 
 

@@ -132,6 +132,10 @@ class ClientRow(Row):
     # Whether it is the client of sessions or a call of a proxy, whose connections a session keeps.
     opens_or_proxies_sessions: int
     dead_peer_timeout_ps: int  # When a proxy's TCP keepalive closes a dead connection, or `NEVER`.
+    # Its requests, including those of the warm-up.
+    started_count: int
+    ended_count: int
+    failed_count: int
 
 
 class BackendPolicy(Row, line=False):

@@ -1,0 +1,45 @@
+"""The accounts of a run: how much work has started, ended or is in progress, over time."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from netsim.core.arrays import Int64Array
+
+
+class Place(NamedTuple):
+    """Where work is counted.
+
+    Attributes:
+        kind: `workload` for requests, `session` for attempts to open a session, `call` and
+            `async_call` for calls with and without `wait`, `queue` for jobs from their publication
+            until a consumer has processed them, or `service` for the work of its workers.
+        name: The workload, queue, service or container. For a call, the one that is called.
+        caller: The service or container that makes a call.
+    """
+
+    kind: str
+    name: str
+    caller: str = ""
+
+
+class Account(NamedTuple):
+    """The running totals of one place, from the start of the measured period to its end.
+
+    At each time, started = completed + failed + in progress. Retries are not counted separately.
+
+    Attributes:
+        times_ps: When the totals were read.
+        started: The work that has started, including what the warm-up left in progress.
+        completed: The work that has succeeded.
+        failed: The work that has failed, or was dropped or lost.
+        in_progress: The work that has not ended.
+        waiting: The part of it that waits for a pooled connection, a worker or a consumer.
+    """
+
+    times_ps: Int64Array
+    started: Int64Array
+    completed: Int64Array
+    failed: Int64Array
+    in_progress: Int64Array
+    waiting: Int64Array

@@ -1,0 +1,54 @@
+"""How long the requests of a scenario take by their own settings, without any queueing."""
+
+from __future__ import annotations
+
+from netsim.scenario.call_graph import (
+    iter_clients,
+    list_route_handlers,
+    resolve_target_to_endpoint,
+)
+from netsim.scenario.schema.root import Scenario
+
+#: One in 100,000 exponential durations exceeds the mean by this many standard deviations.
+EXTREME_STANDARD_DEVIATIONS = 10.5
+
+
+def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 0.0) -> float:
+    """Return the time of an endpoint's slowest route, including the calls that it waits for.
+
+    Each CPU time and I/O wait is taken `deviations` standard deviations above its mean. The result
+    is 0 if there is no such service or container.
+    """
+    specs, times_ps = scenario.endpoints, dict[str, float]()
+
+    def visit(name: str) -> float:
+        if name in specs and name not in times_ps:
+            times_ps[name] = 0.0  # A cycle of calls is followed once.
+            times_ps[name] = max(
+                sum(
+                    max(time.high, time.mean * (1 + deviations * time.cv))
+                    for time in (handler.cpu, handler.io_wait)
+                )
+                + sum(
+                    call.count * visit(resolve_target_to_endpoint(scenario, call.to))
+                    for call in handler.calls
+                    if call.wait
+                )
+                for handler in list_route_handlers(specs[name])
+            )
+        return times_ps.get(name, 0.0)
+
+    return visit(endpoint)
+
+
+def estimate_longest_request_ps(scenario: Scenario) -> int:
+    """Return a time within which practically every request of a workload ends, with its retries."""
+    targets = (resolve_target_to_endpoint(scenario, w.to, w.from_) for w in scenario.load.values())
+    handling_ps = (
+        estimate_handling_ps(scenario, name, EXTREME_STANDARD_DEVIATIONS) for name in targets
+    )
+    retries_ps = (
+        client.retries.max * ((client.timeout or 0) + client.retries.backoff)
+        for _, _, client in iter_clients(scenario)
+    )
+    return round(max(handling_ps, default=0) + max(retries_ps, default=0))

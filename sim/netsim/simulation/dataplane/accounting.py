@@ -1,0 +1,134 @@
+"""Reads the counters of clients, workers and queues during a run, and adds them up by place."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+import numpy as np
+
+from netsim.core.arrays import Int64Array
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.results.records.accounts import Account, Place
+from netsim.scenario.call_graph import resolve_target_to_endpoint
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+
+#: The readings before the first fault or operation, after the last one, and over the whole run.
+READINGS_PER_PERIOD = 16
+
+
+class Accounting:
+    """Keeps the accounts of a run. Reading the counters changes no other result.
+
+    Attributes:
+        due_ps: The times of the remaining readings, the next one last.
+    """
+
+    def __init__(self, memory: DataPlaneMemory) -> None:
+        scenario, self._memory = memory.topology.scenario, memory
+        end_ps, events = scenario.duration, (*scenario.faults, *scenario.operations)
+        last_ps = max((event.at for event in events if event.at < end_ps), default=0)
+        times_ps = {
+            since_ps + (until_ps - since_ps) * step // READINGS_PER_PERIOD
+            for since_ps, until_ps in ((0, scenario.undisturbed_ps), (last_ps, end_ps), (0, end_ps))
+            for step in range(READINGS_PER_PERIOD + 1)
+        }
+        self.due_ps = sorted(times_ps, reverse=True)
+        #: By time: for clients, servers and queues, the totals of `Account` with a column per row.
+        self._readings: dict[int, tuple[Int64Array, ...]] = {}
+
+    def read_counters(self, unacked_by_queue: Mapping[int, int]) -> None:
+        """Record the current totals, given the jobs that dead consumers hold, by queue ID."""
+        run = self._memory.run
+        self._readings[run.now_ps] = (
+            self._read_clients(),
+            self._read_servers(),
+            self._read_queues(unacked_by_queue),
+        )
+        self.due_ps = [at_ps for at_ps in self.due_ps if run.now_ps < at_ps <= run.duration_ps]
+
+    def collect_accounts(self) -> dict[Place, Account]:
+        """Return the account of each place. There are none until the warm-up has ended."""
+        if not self._readings:
+            return {}
+        times_ps, stacks = np.array(list(self._readings)), []
+        for readings, rows in zip(
+            zip(*self._readings.values(), strict=True),
+            (self._memory.run.clients, self._memory.run.servers, self._memory.run.message_queues),
+            strict=True,
+        ):
+            stacks.append(np.zeros((len(readings[0]), len(readings), rows.rows), np.int64))
+            for index, reading in enumerate(readings):  # New tasks have added rows.
+                stacks[-1][:, index, : reading.shape[1]] = reading
+        rows_by_place: dict[tuple[Place, int], list[int]] = {}
+        for place, table, row in self._iter_rows():
+            rows_by_place.setdefault((place, table), []).append(row)
+        accounts = {}
+        for (place, table), row_ids in rows_by_place.items():
+            started, completed, failed, in_progress, waiting = stacks[table][..., row_ids].sum(2)
+            started += in_progress[0] - started[0]
+            accounts[place] = Account(
+                times_ps,
+                started,
+                completed - completed[0],
+                failed - failed[0],
+                in_progress,
+                waiting,
+            )
+        return accounts
+
+    def _iter_rows(self) -> Iterator[tuple[Place, int, int]]:
+        """Yield each place with the position of its table in a reading, and one of its rows."""
+        builder, topology = self._memory.builder, self._memory.topology
+        scenario = topology.scenario
+        for client, row in builder.client_ids.items():
+            if call := client.call:
+                callee = resolve_target_to_endpoint(scenario, call.to)
+                caller = topology.servers[client.source].task.endpoint
+                yield Place("call" if call.wait else "async_call", callee, caller), 0, row
+            elif not client.delivered_queue and (
+                (name := client.name.partition("@")[0]) in scenario.workloads
+            ):
+                yield Place("workload" if name in scenario.load else "session", name), 0, row
+        for name, row in builder.server_ids.items():
+            yield Place("service", topology.servers[name].task.endpoint), 1, row
+        for (name, _), row in builder.queue_ids.items():
+            yield Place("queue", name), 2, row
+
+    def _read_clients(self) -> Int64Array:
+        rows = self._memory.view_table("clients", tables.ClientRow)
+        started, ended, failed = rows["started_count"], rows["ended_count"], rows["failed_count"]
+        is_full = rows["waiting_attempts"]["head"] != NULL_ROW_INDEX
+        waiting = is_full * np.maximum(0, started - ended - rows["max_connections"])
+        return np.array([started, ended - failed, failed, started - ended, waiting])
+
+    def _read_servers(self) -> Int64Array:
+        servers = self._memory.view_table("servers", tables.ServerRow)
+        pools = self._memory.view_table("resources", tables.ResourceCounters)
+        started, completed, failed = (
+            pools[counter][servers["resource_counters_id"]]
+            for counter in ("arrival_count", "served_count", "total_drop_count")
+        )
+        in_progress = started - completed - failed
+        waiting = np.maximum(0, in_progress - servers["max_workers"])
+        return np.array([started, completed, failed, in_progress, waiting])
+
+    def _read_queues(self, unacked_by_queue: Mapping[int, int]) -> Int64Array:
+        memory, run = self._memory, self._memory.run
+        totals = np.zeros((len(Account._fields) - 1, run.message_queues.rows), np.int64)
+        for key, row in memory.builder.queue_ids.items():
+            queue = run.message_queues[row]
+            waiting, taken = queue.depth, unacked_by_queue.get(row, 0)
+            for delivery in memory.topology.deliveries[key]:
+                client = run.clients[memory.builder.client_ids[delivery]]
+                waiting += len(memory.list_queue_entries(client.prefetched_messages.head))
+                taken += client.started_count - client.ended_count
+            failed = queue.failed_count + queue.dropped_count + queue.lost_count
+            totals[:, row] = (
+                queue.published_count,
+                queue.done_count,
+                failed,
+                waiting + taken,
+                waiting,
+            )
+        return totals
