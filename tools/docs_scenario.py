@@ -7,7 +7,6 @@ from typing import Any, NamedTuple
 
 from netsim.core.units import BIT_RATE_UNITS, DURATION_UNITS, SIZE_UNITS
 from netsim.scenario.renamed_keys import RENAMED_KEYS
-from netsim.scenario.schema.connection import PoolForm
 from netsim.scenario.schema.distributions import DistributionForm
 from netsim.scenario.schema.load import ArrivalsForm
 from netsim.scenario.schema.root import Scenario
@@ -152,7 +151,7 @@ services:
             "CallSpec": "Call",
             "RouteSpec": "Route",
             "RouteWork": "Route work",
-            "PoolForm": "Connection",
+            "ConnectionPolicy": "Connection",
             "KeepaliveSpec": "Keepalive",
             "ReconnectSpec": "Reconnection",
             "RetrySpec": "Retries",
@@ -281,10 +280,7 @@ def render_page() -> str:
     root = Scenario.model_json_schema(by_alias=True)
     models = {**root["$defs"], "Scenario": root}
     # These forms are inlined wherever they are used, so they have no definition.
-    models |= {
-        form.__name__: form.model_json_schema()
-        for form in (ArrivalsForm, DistributionForm, PoolForm)
-    }
+    models |= {form.__name__: form.model_json_schema() for form in (ArrivalsForm, DistributionForm)}
     blocks = [INTRO]
     for section in SECTIONS:
         blocks += [f"## {section.title}", f"```yaml\nnetsim: 1\n{section.example}```"]
@@ -341,8 +337,9 @@ def _format_default(schema: Schema) -> str:
     """Format a default in scenario notation, or as a dash if it is empty or has its own table."""
     value, units = schema.get("default"), _UNITS_BY_TYPE.get(_describe_type(schema))
     if isinstance(value, dict) and "kind" in value:
-        forms = {"constant": "0s", "new": "new", "pool": f"{{pool: {value.get('pool')}}}"}
-        return f"`{forms[value['kind']]}`"
+        return "`0s`"
+    if isinstance(value, dict) and "pool" in value:
+        return f"`{{pool: {value['pool']}}}`" if value["pool"] else "`new`"
     if value in (None, []) or isinstance(value, dict):
         return "-"
     if isinstance(value, list):

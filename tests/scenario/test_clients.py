@@ -7,7 +7,6 @@ import pytest
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.loading import loads
 from netsim.core.messages import message
-from netsim.scenario.clients import resolve_connect_timeout_ps
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -83,7 +82,7 @@ def test_sentinels_vote_by_default(overrides: dict[str, str], expected: tuple[st
 def test_default_connect_timeout(settings: dict[str, str], expected_s: int | None) -> None:
     overrides = {f"load.calls.{key}": value for key, value in settings.items()}
     caller = load_with(overrides).load["calls"]
-    assert resolve_connect_timeout_ps(caller) == (expected_s and expected_s * SECOND_PS)
+    assert caller.connect_timeout_ps == (expected_s and expected_s * SECOND_PS)
 
 
 def test_session_client_on_a_call_is_rejected_at_its_name() -> None:

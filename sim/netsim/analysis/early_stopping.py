@@ -24,6 +24,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.scenario.call_graph import iter_endpoint_calls
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
@@ -53,8 +54,8 @@ TIME_INVARIANT_KEYS = {
     "nodes": "count machine role cores memory sockets smt profile cpu_model kernel nic hostnames "
     "labels engine_labels engine live_restore price cpu_baseline ipvs",
     "nic": "name rate mtu rx_queues ring offloads qdisc bond pps",
-    "load": "from_ to route rate request_size response_size connection timeout connect_timeout "
-    "retries",
+    # The keys of a client act within one request, except `dns` and `connection` (checked below).
+    "load": " ".join({"from_", "rate", *ClientSpec.model_fields} - {"dns"}),
 }
 #: The threshold metrics whose value does not depend on the length of a run.
 TIME_INVARIANT_METRICS = ("latency", "errors", "throughput", "goodput", "utilization", "cpu")
@@ -145,7 +146,7 @@ def _iter_short_scenarios(scenario: Scenario, events_per_run: float) -> Iterator
             MIN_SIM_EVENTS_PER_SHORT_RUN * full_s / events_per_run,
             max([MIN_REQUESTS_PER_SHORT_RUN, *requests]) / min(rates.values()),
             # The warm-up uses each connection twice.
-            *(4 * scenario.load[name].connection.pool / rate for name, rate in rates.items()),
+            *(4 * scenario.load[name].connection.size / rate for name, rate in rates.items()),
         )
     )
     while SHORT_RUN_COUNT * 1.5 * window_s <= MAX_SHORT_RUN_COST_FRACTION * scenario.runs * full_s:
@@ -179,7 +180,8 @@ def _is_time_invariant(scenario: Scenario) -> bool:
         )
         # Closed connections use up ports and conntrack entries over minutes.
         and all(
-            replace(policy, pool=1, tls=False) == ConnectionPolicy("pool", requests=None)
+            policy.pool
+            and dict(policy.replace(pool=None, tls=False)) == dict(ConnectionPolicy.defaults())
             for policy in (*(load.connection for load in loads), *(c.connection for c in calls))
         )
         and all(

@@ -182,7 +182,7 @@ def _describe_workload(load: WorkloadSpec) -> Message:
         arrivals=arrivals,
         request_bytes=load.request_size,
         response_bytes=load.response_size,
-        pool=None if load.connection.kind == "new" else load.connection.pool,
+        pool=load.connection.pool,
         tls=bool(load.connection.tls),
         congestion=load.connection.congestion,
         timeout_s=None if load.timeout is None else load.timeout / PS_PER_S,

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, TypeVar
 from zlib import crc32
 
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -19,6 +20,21 @@ from netsim.scenario.schema.targets import MultiServiceTarget
 from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX, CallSpec
 
 ClientSpecT = TypeVar("ClientSpecT", WorkloadSpec, CallSpec)
+#: The keys of a call that say what is requested and when. `client_options` acts through other keys.
+_KEYS_THAT_POOLS_IGNORE = frozenset(
+    {
+        "route",
+        "publish",
+        "request_size",
+        "response_size",
+        "share",
+        "count",
+        "wait",
+        "optional",
+        "parallel",
+        "client_options",
+    }
+)
 
 
 def resolve_target_to_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
@@ -177,6 +193,19 @@ def iter_calls(spec: EndpointSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
     yield from _flatten_groups(spec.calls)
     for name, route in getattr(spec, "routes", {}).items():
         yield from _flatten_groups(route.calls or (), ("routes", name))
+
+
+def group_calls_by_pool(spec: EndpointSpec) -> list[dict[PathTuple, CallSpec]]:
+    """Return the items of `iter_calls`, grouped by the connection pool that they use in a task.
+
+    Calls share a pool if they have the same target and client settings, as they would share one
+    client object in a program. A call without a pool is a group of its own.
+    """
+    pools: dict[object, dict[PathTuple, CallSpec]] = {}
+    for path, call in iter_calls(spec):
+        settings = tuple(value for key, value in call if key not in _KEYS_THAT_POOLS_IGNORE)
+        pools.setdefault(settings if call.connection.pool else path, {})[path] = call
+    return list(pools.values())
 
 
 def _flatten_groups(
@@ -361,7 +390,7 @@ def has_conditional_calls(scenario: Scenario) -> bool:
     )
 
 
-def has_custom_backend_selection(client: Any) -> bool:
+def has_custom_backend_selection(client: ClientSpec) -> bool:
     """Return whether a call or workload has non-default rules for choosing a backend.
 
     These rules are DNS address selection, passive health checks, and when and where to retry.

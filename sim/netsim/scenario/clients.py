@@ -9,17 +9,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import iter_clients, resolve_target_to_endpoint
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.programs import identify_endpoint
-from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import get_replica_set_name
-from netsim.scenario.schema.work import CallSpec
-
-
-def resolve_connect_timeout_ps(caller: CallSpec | WorkloadSpec) -> int | None:
-    """Return the time after which a caller stops trying to connect, or None for the kernel's."""
-    if caller.connect_timeout or caller.client:
-        return caller.connect_timeout
-    return caller.connection.choose_connect_timeout_ps(caller.timeout)
 
 
 def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
@@ -41,7 +32,7 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
         if caller.client or policy.needs_connection_manager or source not in scenario.endpoints:
             continue
         replica_set = get_replica_set_name(caller.to)
-        has_one_connection = (policy.kind, policy.pool) == ("pool", 1) and not replica_set
+        has_one_connection = policy.pool == 1 and not replica_set
         if replica_set and policy.on_promotion == "drain":
             detail = message("scenario.follows_primary", caller=source, replica_set=replica_set)
             yield make_finding("replica-set-client", location, detail)

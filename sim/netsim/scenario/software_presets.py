@@ -26,6 +26,7 @@ from netsim.scenario.call_graph import (
     transform_endpoints,
 )
 from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.queues import compute_consumer_queue_defaults
 from netsim.scenario.replica_sets import (
@@ -34,6 +35,7 @@ from netsim.scenario.replica_sets import (
     compute_replica_set_preset,
     identify_replica_set_software,
 )
+from netsim.scenario.schema.client import merge_client_settings
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, Image
 from netsim.scenario.schema.software import (
@@ -109,7 +111,9 @@ def _apply_preset(
             spec = spec.model_copy(update={section: model.model_copy(update=update)})
             used |= {f"{section}.{key}": own[key] for key in update}
     if _select_section(facts, "calls"):
-        spec = transform_calls(spec, lambda _, call: _apply_to_call(scenario, name, call, used))
+        spec = transform_calls(
+            spec, lambda path, call: _apply_to_call(scenario, name, path, call, used)
+        )
     if getattr(spec, "consume", None):
         # Only shown here. A simulation resolves them anew, so that it follows changed options.
         completed = scenario.model_copy(update={"services": scenario.services | {name: spec}})
@@ -175,7 +179,7 @@ def _select_section(values: Mapping[str, Any], section: str) -> _ValuesByKey:
 def _has_explicit_connection_on_all_calls(scenario: Scenario, callee: str) -> bool:
     """Return whether every call to a service has an explicit `connection` setting."""
     return all(
-        "connection" in call.model_fields_set
+        not call.connection.is_pool_assumed
         for _, _, call in iter_endpoint_calls(scenario)
         if resolve_target_to_endpoint(scenario, call.to) == callee
     )
@@ -192,10 +196,13 @@ def describe_preset_entry(key: str, entry: Mapping[str, Any], value: Any) -> Pre
     return PresetValue(key, str(value).replace("'", "").lower(), entry["source"])
 
 
-def _apply_to_call(scenario: Scenario, caller: str, call: CallSpec, used: _ValuesByKey) -> CallSpec:
+def _apply_to_call(
+    scenario: Scenario, caller: str, path: PathTuple, call: CallSpec, used: _ValuesByKey
+) -> CallSpec:
     """Fill in a call's omitted settings with the defaults of the software that the caller runs.
 
-    The settings that were filled in are also added to `used`, for the report.
+    `path` is the key path of the call below its caller. The settings that were filled in are also
+    added to `used`, for the report.
     """
     if call.publish is not None:
         return call
@@ -208,18 +215,36 @@ def _apply_to_call(scenario: Scenario, caller: str, call: CallSpec, used: _Value
     has_many_addresses = sees_tasks or call.to.startswith(TASKS_DNS_PREFIX)
     if isinstance(call.to, MultiServiceTarget):  # These settings follow the tasks of one service.
         sees_tasks = has_many_addresses = False
+    if call.connection.is_channel:  # The preset describes a pool, which a channel does not use.
+        entries.pop("connection", None)
     values = {
         key: value
         for key, value in entries.items()
-        if key not in call.model_fields_set
-        and (has_many_addresses or not _is_multi_backend_call_setting(key, value))
+        if has_many_addresses or not _is_multi_backend_call_setting(key, value)
     }
-    update = _parse_values(CallSpec, values, to=call.to)
-    used |= {f"calls.{key}": values[key] for key in update}
+    written = scenario.get_input_at((*scenario.get_endpoint_path(caller), *path))
+    given = CallSpec.expand_short_form(written)
+    merged = merge_client_settings(values, given)
+    changed = {key: merged[key] for key in values if merged[key] != given.get(key)}
+    update = _parse_values(CallSpec, changed, to=callee)
+    used |= {
+        f"calls.{key}": _omit_keys(values[key], given.get(key))
+        for key in update
+        if key not in given or getattr(call, key) != update[key]
+    }
     used |= {"calls.tasks": True} if sees_tasks and bypasses_vip else {}
     if sees_tasks and "discovery" in update:
         update["to"] = f"{TASKS_DNS_PREFIX}{call.to}"
     return call.model_copy(update=update)
+
+
+def _omit_keys(value: Any, given: Any) -> Any:
+    """Return the part of a preset's value that the given mapping does not replace."""
+    return (
+        {k: v for k, v in value.items() if k not in given}
+        if given and isinstance(value, dict)
+        else value
+    )
 
 
 def _is_multi_backend_call_setting(key: str, value: Any) -> bool:

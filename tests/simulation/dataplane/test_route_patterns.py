@@ -151,7 +151,7 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
                     client.source,
                     name,
                     entry,
-                    udp=client.settings.is_udp,
+                    udp=client.is_udp,
                 )
                 assert read_route_rows(memory, connection_routes_id) == build_expected_rows(
                     memory, connection_routes

@@ -11,7 +11,6 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterable
-from dataclasses import replace
 from typing import Literal
 
 from netsim.analysis.advice.capacity import MAX_LOAD_FACTOR, CapacitySearchResult, LoadTester
@@ -235,7 +234,7 @@ def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:
     the callee does. For example, nginx did so for over 95% of its calls to Node.js, but for less
     than 25% of those to gunicorn.
     """
-    pool = ConnectionPolicy("pool", EXTERNAL_CLIENT_POOL_SIZE, None)
+    pool = ConnectionPolicy.model_construct(pool=EXTERNAL_CLIENT_POOL_SIZE)
 
     def keep(_: PathTuple, call: CallSpec) -> CallSpec:
         is_kept = call.connection.max_kept_connections
@@ -254,8 +253,10 @@ def _shrink_idle_client_pools(scenario: Scenario, factor: float) -> Scenario:
     load = dict(scenario.load)
     for name, rps in get_peak_rates(scenario).items():
         policy = load[name].connection
-        pool = min(policy.pool, math.ceil(rps * factor * MAX_CLIENT_CONNECTION_IDLE_S))
-        load[name] = load[name].model_copy(update={"connection": replace(policy, pool=pool or 1)})
+        pool = min(policy.size, math.ceil(rps * factor * MAX_CLIENT_CONNECTION_IDLE_S))
+        load[name] = load[name].model_copy(
+            update={"connection": policy.replace(pool=policy.pool and (pool or 1))}
+        )
     return scenario.model_copy(update={"load": load})
 
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import dataclasses
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import reduce
 from typing import Any
 
@@ -13,6 +12,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
 from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.client_presets import load_client_preset
 from netsim.scenario.schema.connection import ConnectionPolicy, KeepaliveSpec, ReconnectSpec
 from netsim.scenario.schema.distributions import Distribution
@@ -33,28 +33,19 @@ _DURATION_KEYS = (
     "max_backoff",
 )
 
-Caller = CallSpec | WorkloadSpec
-
 
 def format_connection_as_yaml(policy: ConnectionPolicy) -> str:
     """Format the settings of a pool or channel as `--set` takes them, without the defaults."""
-    defaults = ConnectionPolicy(
-        "pool", 0, None, on_timeout="keep" if policy.streams > 1 else "close"
-    )
-    keys = dict.fromkeys(("pool", "max_idle", *(each.name for each in dataclasses.fields(policy))))
-    return _format_value(
-        {
-            key: getattr(policy, key)
-            for key in keys
-            if getattr(policy, key) != getattr(defaults, key)
-        }
-    )
+    fields = ConnectionPolicy.model_fields
+    return _format_value({key: value for key, value in policy if value != fields[key].default})
 
 
-def change_connection(path: PathTuple, policy: ConnectionPolicy, step: Message) -> ScenarioChange:
-    """Return the change that sets the `connection` key at `path`, with the instruction `step`."""
+def change_connection(
+    paths: Sequence[PathTuple], policy: ConnectionPolicy, step: Message
+) -> ScenarioChange:
+    """Return the change that sets the `connection` keys at `paths`, described by `step`."""
     return ScenarioChange.from_keys_and_value(
-        [path], policy, step, format_connection_as_yaml(policy)
+        paths, policy, step, format_connection_as_yaml(policy)
     )
 
 
@@ -76,7 +67,7 @@ def _format_value(value: Any, key: str = "") -> str:
     return format_exact_duration(value) if key in _DURATION_KEYS else str(value).lower()
 
 
-def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, Caller]]:
+def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, ClientSpec]]:
     """Return the workloads and calls that send requests to a service, with their key paths."""
     return [
         (path, caller)
@@ -85,7 +76,9 @@ def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, C
     ]
 
 
-def _propose_client_library_fix(path: PathTuple, caller: Caller, fix: str) -> ScenarioChange | None:
+def _propose_client_library_fix(
+    path: PathTuple, caller: ClientSpec, fix: str
+) -> ScenarioChange | None:
     """Return a change that sets the client library options that fix a known problem.
 
     Args:
@@ -103,7 +96,7 @@ def _propose_client_library_fix(path: PathTuple, caller: Caller, fix: str) -> Sc
         for each in (caller.client_options, caller.client_options | options)
     )
     values: dict[PathTuple, Any] = {}
-    policy_keys = [("connection", each.name) for each in dataclasses.fields(ConnectionPolicy)]
+    policy_keys = [("connection", key) for key in ConnectionPolicy.model_fields]
     for keys in (("timeout",), ("connect_timeout",), ("retries",), ("dns",), *policy_keys):
         own, before, after = (reduce(getattr, keys, each) for each in (caller, old, new))
         # A value that differs from the preset's is explicit, and wins over the options.
@@ -121,14 +114,14 @@ def _propose_client_library_fix(path: PathTuple, caller: Caller, fix: str) -> Sc
     return ScenarioChange(values, overrides, (step,))
 
 
-def _propose_keepalive(path: PathTuple, caller: Caller) -> ScenarioChange | None:
+def _propose_keepalive(path: PathTuple, caller: ClientSpec) -> ScenarioChange | None:
     """Return a change that adds a keepalive and `user_timeout`, unless the caller has both."""
     old, timeout_s = caller.connection, PROPOSED_KEEPALIVE_TIMEOUT_S
     if old.kind == "new" or (old.keepalive and old.user_timeout):
         return None
     probes = {"interval": f"{PROPOSED_KEEPALIVE_INTERVAL_S}s", "timeout": f"{timeout_s}s"}
-    new = dataclasses.replace(
-        old, keepalive=KeepaliveSpec.model_validate(probes), user_timeout=timeout_s * PS_PER_S
+    new = old.replace(
+        keepalive=KeepaliveSpec.model_validate(probes), user_timeout=timeout_s * PS_PER_S
     )
     step = message(
         "change.connection_keepalive",
@@ -136,7 +129,7 @@ def _propose_keepalive(path: PathTuple, caller: Caller) -> ScenarioChange | None
         interval_s=PROPOSED_KEEPALIVE_INTERVAL_S,
         timeout_s=timeout_s,
     )
-    return change_connection((*path, "connection"), new, step)
+    return change_connection([(*path, "connection")], new, step)
 
 
 def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -152,7 +145,7 @@ def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterato
             changes.append(_propose_client_library_fix(path, caller, "dead_connection"))
         elif caller.connection.is_channel:
             changes.append(_propose_keepalive(path, caller))
-        if caller.connection.is_channel and caller.connection.on_timeout == "keep":
+        if not caller.connection.closes_on_timeout:
             notes = [message("change.timeout_keeps_connection")]
     if any(changes):
         yield reduce(ScenarioChange.combine, filter(None, changes))._replace(notes=tuple(notes))

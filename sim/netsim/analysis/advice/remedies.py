@@ -33,10 +33,10 @@ from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import Healthcheck, ServiceSpec
-from netsim.scenario.schema.work import RetrySpec
 
 # Far longer than a normal call, and far shorter than TCP's retransmission timeout.
 PROPOSED_CALL_TIMEOUT_S = 1

@@ -24,7 +24,7 @@ from netsim.network.linux.sysctl import (
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
+from netsim.scenario.call_graph import group_calls_by_pool, iter_callers, resolve_target_to_endpoint
 from netsim.scenario.fan_out import RequestFanOut, list_session_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
@@ -64,6 +64,12 @@ class ConnectionUsageEstimate(NamedTuple):
 def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
     """Estimate the connections of every workload and of the calls that its requests cause."""
     scenario = model.scenario
+    pool_paths = {
+        (name, path): next(iter(pool))
+        for name, spec in scenario.endpoints.items()
+        for pool in group_calls_by_pool(spec)
+        for path in pool
+    }
     call_rates: dict[tuple[str, PathTuple], tuple[CallSpec, float]] = {}
     demands = []
     for name, load in scenario.load.items():
@@ -87,8 +93,9 @@ def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
             )
         )
         for made in RequestFanOut(scenario, load.to, source, load.route).list_calls():
-            _, previous_rate = call_rates.get((made.caller, made.path), (made.call, 0.0))
-            call_rates[made.caller, made.path] = (
+            path = pool_paths[made.caller, made.path]
+            _, previous_rate = call_rates.get((made.caller, path), (made.call, 0.0))
+            call_rates[made.caller, path] = (
                 made.call,
                 previous_rate + rate * made.expected_calls_per_request,
             )
@@ -378,7 +385,7 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
         if connection.kind == "new" or load.bulk is not None or not rate:
             continue
         if _uses_ipvs(model, load):
-            idle_s = connection.pool / rate
+            idle_s = connection.size / rate
             if connection.idle is not None and connection.idle < timeout_s * PS_PER_S:
                 idle_s = min(idle_s, connection.idle / PS_PER_S)
             if connection.keepalive is not None:
@@ -408,7 +415,7 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
         connection = load.connection
         if service is None or load.bulk is not None or connection.kind == "new" or node_count < 2:
             continue
-        tasks, reached = len(model.services[service]), -(-connection.pool // node_count)
+        tasks, reached = len(model.services[service]), -(-connection.size // node_count)
         is_round_robin = model.scenario.services[service].ipvs.scheduler in ("rr", "wrr")
         is_permanent = connection.requests is None and connection.max_age is None
         if is_round_robin and is_permanent and reached < tasks:
@@ -424,7 +431,7 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
                     service=service,
                     tasks=tasks,
                     reached=reached,
-                    connections=connection.pool,
+                    connections=connection.size,
                     entry_nodes=node_count,
                 ),
                 message("limit.fix_round_robin_coverage"),
@@ -448,7 +455,7 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
         ):
             continue
         service = resolve_target_to_endpoint(scenario, caller.to)
-        if service not in scenario.services or policy.max_age or policy.requests:
+        if service not in scenario.services or policy.max_age or policy.max_requests_per_connection:
             continue
         sees_tasks = (
             caller.to.startswith(TASKS_DNS_PREFIX)
@@ -456,7 +463,7 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
         )
         tasks, senders = len(model.services[service]), len(model.tasks_of(source))
         is_total = path[0] == "load" and caller.client is None
-        reached = max(senders, policy.pool) if is_total else senders * policy.pool
+        reached = max(senders, policy.size) if is_total else senders * policy.size
         if 0 < reached < tasks and not (sees_tasks and policy.balance == "round_robin"):
             text = message(
                 "limit.channel_coverage",

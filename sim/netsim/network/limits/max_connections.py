@@ -10,7 +10,7 @@ from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import estimate_session_connections
 from netsim.network.limits.open_files import check_open_files, open_file_limit
 from netsim.network.model.entities import Model, Task, cached_per_model
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import group_calls_by_pool, iter_calls, resolve_target_to_endpoint
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
@@ -60,20 +60,20 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
         for name, caller in scenario.endpoints.items():
             calls = [
                 call
-                for _, call in iter_calls(caller)
+                for call, *_ in map(dict.values, group_calls_by_pool(caller))
                 if resolve_target_to_endpoint(scenario, call.to) == server
             ]
             if calls:
                 pools = [
-                    call.connection.max_idle or call.connection.pool
+                    call.connection.max_idle or call.connection.size
                     for call in calls
-                    if "connection" in call.model_fields_set
+                    if not call.connection.is_pool_assumed
                 ]
                 count = len(model.tasks_of(name))
                 default = _estimate_pool_size(scenario, name)
                 assumed_pool = max(assumed_pool, default * (len(pools) < len(calls)))
                 calling_tasks += count
-                connections += count * max(pools, default=default)
+                connections += count * (sum(pools) or default)
         sessions = sum(
             demand.keep_alive_connection_count
             for demand in estimate_session_connections(model)
@@ -163,7 +163,7 @@ def _find_default_connection_limits(model: Model) -> dict[str, int]:
     assumed = {
         resolve_target_to_endpoint(scenario, call.to)
         for call in calls
-        if "connection" not in call.model_fields_set
+        if call.connection.is_pool_assumed
     }
     is_pool_assumed = any("connection" in each.path for each in scenario.assumptions)
     callees = {resolve_target_to_endpoint(scenario, call.to) for call in calls}

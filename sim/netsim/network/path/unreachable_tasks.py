@@ -67,7 +67,7 @@ def choose_connection_policy(model: Model, caller: str, call: CallSpec) -> Conne
         each.assumes_new_connections and (each.source, each.target) == (caller, call.to)
         for each in list_unreachable_tasks(model)
     )
-    return ConnectionPolicy() if is_assumed else call.connection
+    return call.connection.without_reuse() if is_assumed else call.connection
 
 
 def _has_default_pool(client: object) -> bool:
@@ -75,7 +75,8 @@ def _has_default_pool(client: object) -> bool:
     return (
         isinstance(client, CallSpec)
         and client.publish is None
-        and client.model_fields_set.isdisjoint({"connection", "client"})
+        and client.client is None
+        and client.connection.is_pool_assumed
     )
 
 

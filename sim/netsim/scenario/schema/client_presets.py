@@ -33,7 +33,11 @@ def list_client_presets() -> tuple[str, ...]:
 def load_client_preset(name: str) -> dict[str, Any]:
     """Return a client preset, merged with the one that it `extends`. Do not modify the result."""
     preset = load_data_table(f"clients/{name}.yaml")
-    return _merge(load_client_preset(preset["extends"]), preset) if "extends" in preset else preset
+    return (
+        merge_mappings(load_client_preset(preset["extends"]), preset)
+        if "extends" in preset
+        else preset
+    )
 
 
 ClientName = Annotated[
@@ -42,17 +46,13 @@ ClientName = Annotated[
 ClientOptions = dict[str, OptionValue]
 
 
-def expand_client_preset(caller: Any) -> Any:
-    """Add the keys that its `client` preset supplies to a call or workload, as written in YAML.
-
-    Keys that the caller gives win, also inside a mapping such as `connection`.
+def compute_client_preset(caller: dict[str, Any]) -> dict[str, Any]:
+    """Return the keys that its `client` preset supplies to a call or workload, in YAML notation.
 
     Raises:
         PydanticCustomError: An entry of `client_options` is invalid, or the preset is only for
             sessions.
     """
-    if not isinstance(caller, dict):
-        return caller
     name, given = caller.get("client"), caller.get("client_options") or {}
     if given and name is None:
         text, help = (
@@ -61,7 +61,7 @@ def expand_client_preset(caller: Any) -> Any:
         )
         raise make_schema_error("BAD_VALUE", text, help=help, at=("client_options",))
     if name is None or name not in list_client_presets() or not isinstance(given, dict):
-        return caller  # The fields report their own errors.
+        return {}  # The fields report their own errors.
     preset = load_client_preset(name)
     options = _parse_options(name, given)
     defaults: dict[str, Any] = {}
@@ -71,12 +71,12 @@ def expand_client_preset(caller: Any) -> Any:
             value = _format_seconds(value) if "formula" in entry else value
             for key in reversed(path.split(".")):
                 value = {key: value}
-            defaults = _merge(defaults, value)
+            defaults = merge_mappings(defaults, value)
     if "session" in defaults and "sessions" not in caller:
         text = f'the client "{name}" applies only to a workload with "sessions"'
         help = 'add "sessions" to the workload; a proxy passes sessions on without "client"'
         raise make_schema_error("BAD_VALUE", text, help=help, at=("client",))
-    return _merge(defaults, caller)
+    return defaults
 
 
 def _parse_options(name: str, given: dict[str, Any]) -> dict[str, Any]:
@@ -118,8 +118,10 @@ def _format_seconds(value: Any) -> Any:
     return format_exact_duration(round(value * PS_PER_S)) if isinstance(value, float) else value
 
 
-def _merge(defaults: Any, given: Any) -> Any:
+def merge_mappings(defaults: Any, given: Any) -> Any:
     """Merge nested mappings. Where both have a value that is not a mapping, `given` wins."""
     if not (isinstance(defaults, dict) and isinstance(given, dict)):
         return given
-    return defaults | {key: _merge(defaults.get(key), value) for key, value in given.items()}
+    return defaults | {
+        key: merge_mappings(defaults.get(key), value) for key, value in given.items()
+    }

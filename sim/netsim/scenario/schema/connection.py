@@ -1,15 +1,12 @@
 """How a client opens, shares, checks and replaces its TCP connections."""
 
-from dataclasses import dataclass, replace
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.types import (
-    InputForm,
-    ParsedFromInputForm,
     PositiveDurationPs,
     SchemaModel,
     StrictBoolean,
@@ -23,9 +20,9 @@ from netsim.scenario.schema.types import (
 #: The supported TCP congestion control algorithms. The first is the default.
 TCP_CONGESTION_ALGORITHMS = ("cubic", "reno", "bbr")
 #: The keys of `connection` that have no meaning for a channel, which owns its connections.
-_POOL_ONLY_KEYS = frozenset({"min_size", "order", "on_error", "detect_close"})
-#: MIN_CONNECT_TIMEOUT in https://github.com/grpc/grpc/blob/master/doc/connection-backoff.md.
-_CHANNEL_CONNECT_TIMEOUT_PS = 20 * PS_PER_S
+_POOL_ONLY_KEYS = ("detect_close", "min_size", "on_error", "order")
+#: The keys that have no meaning if each request opens its own connection.
+_REUSE_KEYS = (*_POOL_ONLY_KEYS, "idle", "max_age", "max_idle")
 
 
 class KeepaliveSpec(SchemaModel):
@@ -72,13 +69,15 @@ class ReconnectSpec(SchemaModel):
     expected_description = "a reconnection policy such as {backoff: 1s, max_backoff: 30s}"
 
 
-class PoolForm(InputForm):
+class ConnectionPolicy(SchemaModel):
     """How a client uses TCP connections: `new` for one per request, or a keep-alive pool."""
 
-    pool: Annotated[int, make_integer_range_parser(1, 1_000_000)] = Field(
-        default=1,
+    pool: Annotated[int, make_integer_range_parser(1, 1_000_000)] | None = Field(
+        default=None,
         description="Maximum number of keep-alive connections. A call opens them on demand. A "
-        "workload stands for many clients and uses all of them in turn, unless it sets `max_idle`.",
+        "workload stands for many clients and uses all of them in turn, unless it sets `max_idle`. "
+        "Default: 64 for a call, no pool for a workload or with `requests: 1`, and 1 for a channel "
+        "(see `reconnect`).",
     )
     max_idle: Annotated[int, make_integer_range_parser(0, 1_000_000)] | None = Field(
         default=None,
@@ -173,74 +172,64 @@ class PoolForm(InputForm):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Expand the shorthand `connection: new` to `{requests: 1}`, one request per connection."""
+        """Expand the shorthand `connection: new` to `{pool: null}`."""
         if value == "new":
-            return {"requests": 1}
+            return {"pool": None}
         if not isinstance(value, dict) or set(value) == {"new"}:
             code = "BAD_VALUE" if isinstance(value, (str, dict)) else "WRONG_TYPE"
             raise make_schema_error(code, expected=cls.expected_description)
         return value
 
-    def resolve(self) -> "ConnectionPolicy":
-        """Convert the settings to a `ConnectionPolicy`. Connections are reused if `pool` is set."""
-        given = {key for key in self.model_fields_set if getattr(self, key) is not None}
-        default_on_timeout = "keep" if self.streams > 1 else "close"
-        policy = ConnectionPolicy("pool", **dict(self))
-        policy = replace(policy, on_timeout=self.on_timeout or default_on_timeout)
-        misplaced = sorted(given & _POOL_ONLY_KEYS)
-        if policy.is_channel:
-            if misplaced:
-                text = f'"{misplaced[0]}" applies only to a pool with one request per connection'
+    def resolve_pool(self, default_size: int | None) -> Self:
+        """Return the policy with the client's default pool, unless its own keys decide that.
+
+        Raises:
+            PydanticCustomError: A key would have no effect on this kind of connection.
+        """
+        if self.is_channel:
+            if key := self._find_changed_key(_POOL_ONLY_KEYS):
+                text = f'"{key}" applies only to a pool with one request per connection'
                 help = (
                     'remove it, or remove "streams", "balance", "reconnect" and "on_timeout: keep"'
                 )
-                raise make_schema_error("BAD_VALUE", text, help=help, at=(misplaced[0],))
-            return policy
-        if "pool" in given:
-            return policy
-        if misplaced := misplaced or sorted(given & {"max_idle", "max_age"}):
-            text = f'the key "{misplaced[0]}" requires a connection pool'
+                raise make_schema_error("BAD_VALUE", text, help=help, at=(key,))
+            return self.replace(pool=self.size)
+        size = self.pool if "pool" in self.model_fields_set or self.requests == 1 else default_size
+        keys = _REUSE_KEYS if self.requests == 1 else (*_REUSE_KEYS, "requests")
+        if size is None and (key := self._find_changed_key(keys)):
+            text = f'the key "{key}" requires a connection pool'
             help = 'add the size of the pool, such as "pool: 100"'
-            raise make_schema_error("BAD_VALUE", text, help=help, at=(misplaced[0],))
-        return replace(policy, kind="new", requests=1)
+            raise make_schema_error("BAD_VALUE", text, help=help, at=(key,))
+        return self.model_construct(self.model_fields_set, **{**dict(self), "pool": size})
 
+    def _find_changed_key(self, keys: tuple[str, ...]) -> str | None:
+        fields = type(self).model_fields
+        return next((key for key in keys if getattr(self, key) != fields[key].default), None)
 
-@dataclass(frozen=True, slots=True)
-class ConnectionPolicy:
-    """How a client opens and reuses TCP connections.
+    def without_reuse(self) -> Self:
+        """Return the policy that opens the same type of connection anew for each request."""
+        return self.model_construct(tls=self.tls, congestion=self.congestion)
 
-    Attributes:
-        kind: "new" for one connection per request, or "pool" for keep-alive connections.
-        pool: The maximum number of connections in the pool.
-        requests: The number of requests after which a connection is closed; None for no limit.
-        idle: The idle timeout in picoseconds; None for no timeout.
-        tls: Whether connections use TLS 1.3.
-        congestion: One of `TCP_CONGESTION_ALGORITHMS`.
-        max_idle: The maximum number of idle connections that are kept; None to keep all.
+    @property
+    def kind(self) -> Literal["new", "pool"]:
+        """Whether each request opens a connection ("new"), or connections are kept ("pool")."""
+        return "new" if self.pool is None else "pool"
 
-    The remaining attributes are the keys of `PoolForm`, with durations in picoseconds.
-    """
+    @property
+    def size(self) -> int:
+        """The maximum number of connections in the pool, or 1 without a pool."""
+        return self.pool or 1
 
-    kind: str = "new"
-    pool: int = 1
-    requests: int | None = 1
-    idle: int | None = None
-    tls: bool = False
-    congestion: str = "cubic"
-    max_idle: int | None = None
-    min_size: int = 0
-    order: str = "fifo"
-    on_error: str = "discard_one"
-    detect_close: str = "idle"
-    streams: int = 1
-    balance: str = "pick_first"
-    max_age: int | None = None
-    on_timeout: str = "close"
-    timeout_from: str = "start"
-    on_promotion: str = "drain"
-    keepalive: KeepaliveSpec | None = None
-    user_timeout: int | None = None
-    reconnect: ReconnectSpec | None = None
+    @property
+    def is_pool_assumed(self) -> bool:
+        """Whether there is a pool although neither the scenario nor a preset says so."""
+        is_given = "pool" in self.model_fields_set or self.max_idle is not None
+        return self.pool is not None and not is_given
+
+    @property
+    def closes_on_timeout(self) -> bool:
+        """Whether a request's timeout closes its connection."""
+        return self.on_timeout == "close" if self.on_timeout else self.streams == 1
 
     @property
     def is_channel(self) -> bool:
@@ -254,17 +243,6 @@ class ConnectionPolicy:
             or self.on_timeout == "keep"
             or self.reconnect is not None
         )
-
-    def choose_connect_timeout_ps(self, request_timeout_ps: int | None) -> int | None:
-        """Return the default `connect_timeout` without a client preset, or None for no limit.
-
-        In a pool, a request connects for itself, so its timeout ends the attempt. A channel
-        connects in the background and needs a limit of its own.
-        """
-        if not self.is_channel:
-            return None
-        closing_timeout_ps = request_timeout_ps if self.on_timeout == "close" else None
-        return closing_timeout_ps or _CHANNEL_CONNECT_TIMEOUT_PS
 
     @property
     def needs_connection_manager(self) -> bool:
@@ -283,13 +261,10 @@ class ConnectionPolicy:
         if self.kind == "new":
             return 0
         return (
-            self.pool if self.max_idle is None or self.is_channel else min(self.pool, self.max_idle)
+            self.size if self.max_idle is None or self.is_channel else min(self.size, self.max_idle)
         )
 
     @property
     def max_requests_per_connection(self) -> int | None:
         """The most requests that one connection serves, or None without a limit."""
         return self.requests if self.max_kept_connections else 1
-
-
-ConnectionPolicyField = Annotated[ConnectionPolicy, ParsedFromInputForm(PoolForm)]

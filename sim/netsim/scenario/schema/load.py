@@ -12,8 +12,8 @@ from netsim.core.units import (
     parse_events_per_second,
 )
 from netsim.scenario.problems import format_yaml_value
-from netsim.scenario.schema.client_presets import ClientName, ClientOptions, expand_client_preset
-from netsim.scenario.schema.connection import ConnectionPolicy, ConnectionPolicyField
+from netsim.scenario.schema.client import ClientSpec
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.types import (
     PER_SECOND_PATTERN,
@@ -25,7 +25,6 @@ from netsim.scenario.schema.types import (
     PositiveSizeBytes,
     RatePerSecond,
     SchemaModel,
-    SizeBytes,
     ValueParser,
     build_any_of_json_schema,
     build_string_json_schema,
@@ -34,12 +33,6 @@ from netsim.scenario.schema.types import (
     make_number_range_parser,
     make_schema_error,
     require_single_key,
-)
-from netsim.scenario.schema.work import (
-    DnsSpec,
-    RetrySpec,
-    UrlRouteName,
-    split_url_route_from_target,
 )
 
 #: A point of a load profile: a time in picoseconds and a rate in requests per second.
@@ -211,7 +204,7 @@ def needs_default_session_client(workload: Any) -> bool:
     return not (isinstance(connection, dict) and connection.keys() & {"keepalive", "reconnect"})
 
 
-class WorkloadSpec(SchemaModel):
+class WorkloadSpec(ClientSpec):
     """A source of traffic: requests, sessions, a bulk transfer or a stream of UDP datagrams.
 
     Exactly one of `rate`, `users`, `sessions` and `bulk` must be given.
@@ -228,11 +221,6 @@ class WorkloadSpec(SchemaModel):
         description="Destination: a service (`web:8080`, `db`), a route (`web:8080/search`), a "
         "task, a container, `outside`, or a port published on a node (`node-2:8080`). From a "
         "node, `localhost:8080` also works."
-    )
-    route: UrlRouteName | None = Field(
-        default=None,
-        description="Route of the target to request; can also be appended to `to`. Default: a "
-        "random route, weighted by `share`.",
     )
     rate: Annotated[ArrivalRate, ParsedFromInputForm(ArrivalsForm)] | None = Field(
         default=None,
@@ -257,38 +245,10 @@ class WorkloadSpec(SchemaModel):
         default=ZERO_DURATION,
         description="Pause between a response and the user's next request. Requires `users`.",
     )
-    request_size: SizeBytes = Field(default=400, description="Size of each request.")
-    response_size: SizeBytes = Field(default=4096, description="Size of each response.")
-    client: ClientName | None = Field(
-        default=None,
-        description="Client library, such as `grpcio` or `sqlalchemy`. Its preset supplies the "
-        "keys of `connection`, `dns`, the timeouts and `retries` that are not given.",
-    )
-    client_options: ClientOptions = Field(
-        default_factory=dict,
-        description="Settings of the `client` library under their real names, such as "
-        "`{keepalive_time: 10s}`.",
-    )
-    connection: ConnectionPolicyField = Field(
-        default=ConnectionPolicy(),
+    connection: ConnectionPolicy = Field(
+        default=ConnectionPolicy.defaults(),
         description="`new` for one connection per request, or a connection pool whose size is the "
         "total over all clients. With `client`, each sending task has a pool of this size.",
-    )
-    dns: DnsSpec = Field(
-        default=DnsSpec.defaults(),
-        description="How a source inside the swarm resolves the target's name.",
-    )
-    timeout: PositiveDurationPs | None = Field(
-        default=None, description="Time after which an attempt fails. Default: no timeout."
-    )
-    connect_timeout: PositiveDurationPs | None = Field(
-        default=None,
-        description="Time after which an attempt to connect fails. Default: the kernel gives up "
-        "after about two minutes. A channel without `client` gives up after 20s as in gRPC, or "
-        "after `timeout` with `on_timeout: close`.",
-    )
-    retries: RetrySpec = Field(
-        default=RetrySpec.defaults(), description="Retry policy. A number is short for `{max: N}`."
     )
     bulk: PositiveSizeBytes | None = Field(
         default=None, description="Total size of a bulk transfer, split over `flows` connections."
@@ -318,10 +278,10 @@ class WorkloadSpec(SchemaModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Expand `to: web:8080/search` to `to` and `route`, and apply the `client` preset."""
+        """Give sessions their default `client`, and expand the short forms of any client."""
         if needs_default_session_client(value):
             value = {**value, "client": DEFAULT_SESSION_CLIENT}
-        return split_url_route_from_target(expand_client_preset(value))
+        return super().expand_short_form(value)
 
     @property
     def request_and_response_bytes(self) -> tuple[int, int]:

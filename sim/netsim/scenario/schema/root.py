@@ -439,6 +439,11 @@ class Scenario(SchemaModel):
         later = (connect[name] for connect in connects if name in connect)
         return tuple(dict.fromkeys((*self.containers[name].networks, *later)))
 
+    def get_input_at(self, path: PathTuple) -> Any:
+        """Return the value at a key path as it was written, or None if it was omitted."""
+        node = self._tree and self._tree.find(path)
+        return node and node.to_python()
+
     def to_input_data(self) -> Any:
         """Return the scenario's YAML input as dicts and lists, with overrides already applied.
 

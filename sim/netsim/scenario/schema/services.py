@@ -9,6 +9,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.schema.attachments import NetworkAttachmentList
+from netsim.scenario.schema.client import UrlRouteName
 from netsim.scenario.schema.distributions import RandomDuration
 from netsim.scenario.schema.networks import PublishedPortSpec
 from netsim.scenario.schema.software import OptionValue, PresetName
@@ -34,7 +35,7 @@ from netsim.scenario.schema.types import (
     make_schema_error,
     parse_text,
 )
-from netsim.scenario.schema.work import CallSpec, RouteSpec, UrlRouteName, WorkSpec
+from netsim.scenario.schema.work import CallSpec, RouteSpec, WorkSpec
 
 #: The syntax that SwarmKit accepts (manager/constraint/constraint.go).
 _PLACEMENT_CONSTRAINT_PATTERN = re.compile(

@@ -386,6 +386,10 @@ class SchemaModel(BaseModel):
         """Return an instance with all defaults, without building the model's validator."""
         return cls.model_construct()
 
+    def replace(self, **values: Any) -> Self:
+        """Return a copy with other values, given in internal units. They are not validated."""
+        return self.model_copy(update=values)
+
     @classmethod
     def get_fields_by_key(cls) -> dict[str, FieldInfo]:
         """Return the model's fields by their YAML keys, such as `from` for the field `from_`."""

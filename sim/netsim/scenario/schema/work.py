@@ -6,8 +6,8 @@ from pydantic import ConfigDict, Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
-from netsim.scenario.schema.client_presets import ClientName, ClientOptions, expand_client_preset
-from netsim.scenario.schema.connection import ConnectionPolicy, ConnectionPolicyField
+from netsim.scenario.schema.client import ClientSpec
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.types import (
     DURATION_PATTERN,
@@ -22,63 +22,16 @@ from netsim.scenario.schema.types import (
     ZeroToOneFraction,
     build_any_of_json_schema,
     build_string_json_schema,
-    choice,
     make_integer_range_parser,
-    make_name_parser,
     make_schema_error,
 )
 
-#: The values of `retries.retry_on`, in the order of the data plane's `RETRY_ON_*` constants.
-RETRY_CONDITIONS = ("any", "no-response", "no-connection", "connection-error")
 #: In Docker's DNS, `tasks.NAME` resolves to the addresses of a service's tasks instead of its VIP.
 TASKS_DNS_PREFIX = "tasks."
 #: The target by which a workload on a node reaches that node's published ports.
 LOCALHOST = "localhost"
 #: The loader rewrites the target `node-2:80` as `web:80@node-2`, naming the port's owner.
 TARGET_NODE_SEPARATOR = "@"
-
-
-class RetrySpec(SchemaModel):
-    """When and how a client retries a failed attempt."""
-
-    max: Annotated[int, make_integer_range_parser(0, 100)] = Field(
-        default=0, description="Maximum number of retries."
-    )
-    backoff: DurationPs = Field(default=0, description="Delay before the first retry.")
-    max_backoff: PositiveDurationPs | None = Field(
-        default=None, description="Longest delay before a retry. Default: no limit."
-    )
-    jitter: ZeroToOneFraction = Field(
-        default=0.0, description="Fraction of the delay that is randomized."
-    )
-    exponential: StrictBoolean = Field(
-        default=True,
-        description="Double the delay after each retry. If false, the delay is fixed and counts "
-        "from the start of the previous attempt.",
-    )
-    retry_on: Annotated[str, choice(*RETRY_CONDITIONS)] = Field(
-        default="any",
-        description="Failures to retry. `any` includes error responses, `no-response` covers "
-        "attempts that got no response, `connection-error` covers those except for an expired "
-        "`timeout`, and `no-connection` covers only failures to connect.",
-    )
-    try_all_backends: StrictBoolean = Field(
-        default=False,
-        description="Try each discovered backend once, as nginx does, instead of using `max`. See "
-        "`discovery`.",
-    )
-    same_backend: StrictBoolean = Field(
-        default=False,
-        description="Retry the same backend, as HAProxy does. If false, a retry goes to the next "
-        "known backend.",
-    )
-
-    short_form_json_schema = make_integer_range_parser(0, 100).json_schema
-
-    @classmethod
-    def expand_short_form(cls, value: Any) -> Any:
-        """Expand a number to `{max: N}`."""
-        return {"max": value} if type(value) is int else value
 
 
 class PassiveCheck(SchemaModel):
@@ -107,31 +60,6 @@ class ActiveCheck(SchemaModel):
     expected_description = "an active health check such as {interval: 30s, timeout: 5s}"
 
 
-class DnsSpec(SchemaModel):
-    """How a client resolves names through Docker's embedded DNS server."""
-
-    cache: StrictBoolean = Field(
-        default=False,
-        description="Cache a response for its TTL of 600s, even if the address goes away. If "
-        "false, every new connection does a lookup.",
-    )
-    once: StrictBoolean = Field(
-        default=False,
-        description="Resolve the name once and keep the result forever, as many proxies do.",
-    )
-    min_interval: DurationPs = Field(
-        default=0,
-        description="Shortest time between a successful lookup and the next one, which is 30s in "
-        "gRPC. Until then, the client connects to the addresses that it has.",
-    )
-    address_selection: Annotated[str, choice("any", "nearest")] = Field(
-        default="any",
-        description="How to choose among several addresses. `any` takes the first in Docker's "
-        "shuffled order (musl, Go). `nearest` takes the one with the longest prefix in common "
-        "with the caller's address (glibc, RFC 6724).",
-    )
-
-
 #: The value of `CallSpec.discovery` for `once`: resolve the tasks only at startup.
 DISCOVERY_ONLY_AT_STARTUP = 0
 #: The size of a broker's confirmation: an AMQP frame (8 bytes) with `basic.ack` (13 bytes).
@@ -149,19 +77,6 @@ DiscoveryIntervalPs = Annotated[
         build_any_of_json_schema({"const": "once"}, build_string_json_schema(DURATION_PATTERN)),
     ),
 ]
-UrlRouteName = Annotated[str, make_name_parser(r"^/[^\s?#]*$", "a route such as /search", 200)]
-
-
-def split_url_route_from_target(value: Any) -> Any:
-    """Expand `to: web:8080/search` in a call or workload to `to: web:8080, route: /search`."""
-    target = value.get("to") if isinstance(value, dict) else None
-    if not isinstance(target, str) or "/" not in target:
-        return value
-    if "route" in value:
-        text = 'the route is given both in "to" and as "route"'
-        raise make_schema_error("BAD_VALUE", text, help="remove one of them", at=("to",))
-    endpoint, _, route = target.partition("/")
-    return {**value, "to": endpoint, "route": f"/{route}"}
 
 
 def _require_target_queue_or_group_in_schema(schema: dict[str, Any]) -> None:
@@ -169,7 +84,7 @@ def _require_target_queue_or_group_in_schema(schema: dict[str, Any]) -> None:
     schema["anyOf"] = [{"required": ["to"]}, {"required": ["publish"]}, {"required": ["calls"]}]
 
 
-class CallSpec(SchemaModel):
+class CallSpec(ClientSpec):
     """A call that a task makes to another service while it handles a request, or a group."""
 
     model_config = ConfigDict(json_schema_extra=_require_target_queue_or_group_in_schema)
@@ -177,11 +92,6 @@ class CallSpec(SchemaModel):
     to: NonEmptyText = Field(
         description="Service or container to call, such as `db` or `db:5432`. Use `tasks.db` to "
         "bypass the VIP, and `api/search` to call a route."
-    )
-    route: UrlRouteName | None = Field(
-        default=None,
-        description="Route of the target to call; can also be appended to `to`. Default: a random "
-        "route, weighted by `share`.",
     )
     share: ZeroToOneFraction = Field(
         default=1.0,
@@ -227,42 +137,15 @@ class CallSpec(SchemaModel):
     count: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
         default=1, description="Number of times that each request makes this call."
     )
-    request_size: SizeBytes = Field(default=400, description="Size of the request.")
-    response_size: SizeBytes = Field(default=4096, description="Size of the response.")
     parallel: StrictBoolean = Field(
         default=False,
         description="Make these calls concurrently, together with adjacent calls that are also "
         "parallel.",
     )
-    client: ClientName | None = Field(
-        default=None,
-        description="Client library, such as `grpcio` or `sqlalchemy`. Its preset supplies the "
-        "keys of `connection`, `dns`, the timeouts and `retries` that are not given.",
-    )
-    client_options: ClientOptions = Field(
-        default_factory=dict,
-        description="Settings of the `client` library under their real names, such as "
-        "`{keepalive_time: 10s}`.",
-    )
-    connection: ConnectionPolicyField = Field(
-        default=ConnectionPolicy("pool", 64, None),
+    connection: ConnectionPolicy = Field(
+        default=ConnectionPolicy.defaults().resolve_pool(64),
         description="`new` for one connection per call, or a connection pool for each calling "
-        "task.",
-    )
-    dns: DnsSpec = Field(
-        default=DnsSpec.defaults(), description="How the caller resolves the target's name."
-    )
-    timeout: PositiveDurationPs | None = Field(
-        default=None, description="Time after which an attempt fails. Default: no timeout."
-    )
-    connect_timeout: PositiveDurationPs | None = Field(
-        default=None,
-        description="Time after which an attempt to connect fails. Default: the kernel gives up "
-        "after about two minutes. A channel without `client` gives up after 20s as in gRPC, or "
-        "after `timeout` with `on_timeout: close`.",
-    )
-    retries: RetrySpec = Field(
-        default=RetrySpec.defaults(), description="Retry policy. A number is short for `{max: N}`."
+        "task. Its calls to the same target with the same client settings share the pool.",
     )
 
     @classmethod
@@ -280,14 +163,14 @@ class CallSpec(SchemaModel):
                 help = "move the key to the calls in the group"
                 raise make_schema_error("BAD_VALUE", text, help=help, at=(extra[0],))
             return {**value, "to": "group"}
-        value = expand_client_preset(value)
         if not isinstance(value, dict) or "publish" not in value:
-            return split_url_route_from_target(value)
+            return super().expand_short_form(value)
         if "to" in value or "route" in value:
             text = '"publish" cannot be combined with "to" or "route"'
             raise make_schema_error("BAD_VALUE", text, help="write two calls", at=("publish",))
         # The loader later replaces `to` with the queue's broker.
-        return {"response_size": BROKER_CONFIRMATION_SIZE, **value, "to": value["publish"]}
+        defaults = {"response_size": BROKER_CONFIRMATION_SIZE, "to": value["publish"]}
+        return defaults | super().expand_short_form(value)
 
     @property
     def mean_calls_per_request(self) -> float:

@@ -36,7 +36,7 @@ def _change_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
             ServerSocketState.RESET,
         )
     for client in topology.clients_by_replica_set.get(name, ()):
-        if primary is None or client.settings.connection.on_promotion != "close":
+        if primary is None or client.spec.connection.on_promotion != "close":
             _point_client_at_primary(plane, client, primary)
 
 
@@ -68,7 +68,7 @@ def _point_client_at_primary(
     copy_new_clients_to_tables(plane)
     pool = memory.run.clients[pool_id]
     pool.client_row_id_for_current_network = pool.client_row_id_after_next_dns_lookup = new_id
-    if (policy := client.settings.connection.on_promotion) != "keep":
+    if (policy := client.spec.connection.on_promotion) != "keep":
         memory.call_handler_until_done(
             changes.close_connections_to_old_primary, old_id, int(policy == "close")
         )

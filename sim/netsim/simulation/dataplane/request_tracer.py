@@ -106,16 +106,14 @@ class RequestTracer:
                 self.traces.append(RequestTrace(workload, randomness, self._threshold, siblings))
         if siblings is None:
             return None
-        target = resolve_target_to_endpoint(
-            topology.scenario, client.settings.target, client.source
-        )
+        target = resolve_target_to_endpoint(topology.scenario, client.target, client.source)
         spec = get_endpoint_spec(topology.scenario, target)
         routes = [handler.route for handler in list_route_handlers(spec)] if spec else []
         trace = self._attempts[attempt.entity_key] = AttemptTrace(
             self._locate(client.source) or TraceLocation(workload or client.source),
             TraceLocation(target),
             "".join(routes[attempt.url_route_index : attempt.url_route_index + 1]),
-            client.delivered_queue or client.settings.publish_queue_name or "",
+            client.delivered_queue or (client.call and client.call.publish) or "",
             client.delivered_queue is not None,
             request.attempt_count - 1,
             request.latency_recorded_until_ps,

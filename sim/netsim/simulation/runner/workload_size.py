@@ -118,7 +118,13 @@ def _list_endpoint_pair_traffic(
     `requests` is the number of requests that the workload itself sends.
     """
     if load.bulk is not None:  # Each skb counts as a request. Transfers cause no calls.
-        yield _EndpointPairTraffic(load.from_, load.to, requests, (0, 0), ConnectionPolicy("pool"))
+        yield _EndpointPairTraffic(
+            load.from_,
+            load.to,
+            requests,
+            (0, 0),
+            ConnectionPolicy.model_construct(pool=1, requests=1),
+        )
         return
     yield _EndpointPairTraffic(
         load.from_,
@@ -162,7 +168,7 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByWor
     opened = (
         calls.request_count
         if is_short_lived
-        else min(calls.request_count, tasks * calls.connection.pool)
+        else min(calls.request_count, tasks * calls.connection.size)
     )
     tracked = (
         opened

@@ -16,7 +16,7 @@ load:
   logs: {from: b, to: sink, arrivals: {constant: 500/s}, datagram: 300B, flows: 4}
   mesh: {from: outside, to: 'sink:80', arrivals: {constant: 200/s}, connection: {pool: 4, requests: 5}, timeout: 50ms}
   asks: {from: a, to: rr, arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
-  keeps: {from: b, to: rr, arrivals: {constant: 200/s}, connection: {requests: 3}, timeout: 50ms, dns: {cache: true}}
+  keeps: {from: b, to: rr, arrivals: {constant: 200/s}, connection: new, timeout: 50ms, dns: {cache: true}}
   vip: {from: b, to: db, arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
   one: {from: a, to: rr.2, arrivals: {constant: 100/s}, connection: new, timeout: 50ms}
   bulk: {from: a, to: tasks.db, bulk: 3MB, flows: 2, start: 700ms}

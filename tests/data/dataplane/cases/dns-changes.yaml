@@ -11,7 +11,7 @@ services:
 containers: {a: {node: m-1, networks: [net]}, b: {node: m-2, networks: [net]}}
 load:
   asks: {from: a, to: rr, arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
-  keeps: {from: b, to: rr, arrivals: {constant: 200/s}, connection: {requests: 3}, timeout: 50ms, dns: {cache: true}}
+  keeps: {from: b, to: rr, arrivals: {constant: 200/s}, connection: new, timeout: 50ms, dns: {cache: true}}
   vip: {from: b, to: db, arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
   one: {from: a, to: rr.2, arrivals: {constant: 100/s}, connection: new, timeout: 50ms}
   bulk: {from: a, to: tasks.db, bulk: 3MB, flows: 2, start: 700ms}

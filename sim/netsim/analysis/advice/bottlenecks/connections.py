@@ -35,7 +35,7 @@ from netsim.results.metrics.connection_limits import add_response_time_to_think_
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
     count_calls_per_request,
-    iter_calls,
+    group_calls_by_pool,
     iter_endpoint_calls,
     resolve_target_to_endpoint,
 )
@@ -76,11 +76,11 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
                 load.timeout or 0
             )
         pool = load.connection
-        demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.pool
+        demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.size
         demand /= pool.streams
-        description = message("bottleneck.workload_pool", workload=name, size=pool.pool)
+        description = message("bottleneck.workload_pool", workload=name, size=pool.size)
         candidate = _build_pool_bottleneck_candidate(
-            ("load", name, "connection"), pool, description, demand, None
+            [("load", name, "connection")], pool, description, demand, None
         )
         yield dataclasses.replace(candidate, is_on_load_generator=True)
 
@@ -92,11 +92,12 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
     """
     for name, service in trial.scenario.services.items():
         tasks = trial.model.services.get(name, [])
-        for call_path, call in iter_calls(service) if tasks else ():
+        for calls in group_calls_by_pool(service) if tasks else ():
+            call = next(iter(calls.values()))
             if call.connection.kind != "pool":
                 continue
             task_rps = max(trial.get_task_rps(task.name) for task in tasks)
-            call_rps = task_rps * count_calls_per_request(service, call_path)
+            call_rps = task_rps * sum(count_calls_per_request(service, path) for path in calls)
             callee = resolve_target_to_endpoint(trial.scenario, call.to)
             response_s = max(
                 (
@@ -106,23 +107,27 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
                 default=0.0,
             )
             yield _build_pool_bottleneck_candidate(
-                ("services", name, *call_path, "connection"),
+                [("services", name, *path, "connection") for path in calls],
                 call.connection,
                 message("bottleneck.service_pool", service=name, callee=callee),
-                min(1.0, call_rps * response_s / call.connection.pool / call.connection.streams),
+                min(1.0, call_rps * response_s / call.connection.size / call.connection.streams),
                 callee,
             )
 
 
 def _build_pool_bottleneck_candidate(
-    path: PathTuple, pool: ConnectionPolicy, description: Message, demand: float, callee: str | None
+    paths: Sequence[PathTuple],
+    pool: ConnectionPolicy,
+    description: Message,
+    demand: float,
+    callee: str | None,
 ) -> BottleneckCandidate:
     """Build the bottleneck candidate for a connection pool, with a proposal to enlarge it.
 
-    `path` is the pool's key path in the scenario. `demand` is the number of connections needed,
+    `paths` are the keys that describe the pool. `demand` is the number of connections needed,
     divided by the size of the pool. `callee` names the service that is called, if any.
     """
-    client = str(path[1])
+    client = str(paths[0][1])
     if pool.streams > 1:  # More connections would also change which tasks get the requests.
         streams = math.ceil(pool.streams * max(demand / TARGET_UTILIZATION, 2.0))
         step = message("change.streams", client=client, old=pool.streams, new=streams)
@@ -131,19 +136,26 @@ def _build_pool_bottleneck_candidate(
             client,
             message("bottleneck.streams", client=client, streams=pool.streams),
             min(1.0, demand),
-            {(*path, "streams"): max(1000, pool.streams * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)},
-            [ScenarioChange.from_keys_and_value([(*path, "streams")], streams, step)],
+            {
+                (*path, "streams"): max(1000, pool.streams * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)
+                for path in paths
+            },
+            [
+                ScenarioChange.from_keys_and_value(
+                    [(*path, "streams") for path in paths], streams, step
+                )
+            ],
         )
-    relief_size = min(MAX_POOL_SIZE, max(1000, pool.pool * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
-    size = math.ceil(pool.pool * max(demand / TARGET_UTILIZATION, 2.0))
-    step = message("change.pool", client=client, callee=callee, old=pool.pool, new=size)
+    relief_size = min(MAX_POOL_SIZE, max(1000, pool.size * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
+    size = math.ceil(pool.size * max(demand / TARGET_UTILIZATION, 2.0))
+    step = message("change.pool", client=client, callee=callee, old=pool.size, new=size)
     return BottleneckCandidate(
         "client_pool",
         client,
         description,
         min(1.0, demand),
-        {path: dataclasses.replace(pool, pool=relief_size)},
-        [change_connection(path, dataclasses.replace(pool, pool=size), step)],
+        dict.fromkeys(paths, pool.replace(pool=relief_size)),
+        [change_connection(paths, pool.replace(pool=size), step)],
     )
 
 
@@ -166,7 +178,7 @@ def propose_connection_reuse(
             _propose_keeping_connections(path, call)
             for path, _, call in iter_endpoint_calls(trial.scenario)
             if resolve_target_to_endpoint(trial.scenario, call.to) == callee
-            and call.connection.max_kept_connections < call.connection.pool
+            and call.connection.max_kept_connections < call.connection.size
         ]
         if changes:
             fraction = min(1.0, cost_ps / max(1, total_ps))
@@ -182,13 +194,13 @@ def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioCha
     """
     old, client = call.connection, str(path[1])
     if old.max_idle is None:
-        new = dataclasses.replace(old, kind="pool", pool=PROPOSED_IDLE_CONNECTIONS, requests=None)
-        step = message("change.reuse_connections", client=client, callee=call.to, size=new.pool)
+        new = old.replace(pool=PROPOSED_IDLE_CONNECTIONS, requests=None)
+        step = message("change.reuse_connections", client=client, callee=call.to, size=new.size)
     else:
-        idle = min(old.pool, max(PROPOSED_IDLE_CONNECTIONS, 4 * old.max_idle))
-        new = dataclasses.replace(old, max_idle=idle)
+        idle = min(old.size, max(PROPOSED_IDLE_CONNECTIONS, 4 * old.max_idle))
+        new = old.replace(max_idle=idle)
         step = message("change.max_idle", client=client, callee=call.to, old=old.max_idle, new=idle)
-    return change_connection((*path, "connection"), new, step)
+    return change_connection([(*path, "connection")], new, step)
 
 
 def _measure_mean_response_time_s(trial: TrialMeasurements, task: Task) -> float:
@@ -213,8 +225,8 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             if not limit.max:
                 continue
             *_, caller = iter_values_along_key_path(trial.scenario, limit.key_path)
-            size = max(caller.connection.pool, PROPOSED_POOL_SIZE)
-            pool = dataclasses.replace(caller.connection, kind="pool", pool=size, requests=None)
+            size = max(caller.connection.size, PROPOSED_POOL_SIZE)
+            pool = caller.connection.replace(pool=size, requests=None)
             path: PathTuple = (*limit.key_path, "connection")
             client = str(limit.key_path[1])
             is_workload = limit.key_path[0] == "load"
@@ -229,7 +241,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 ),
                 limit.used / limit.max,
                 {path: pool},
-                [change_connection(path, pool, step)],
+                [change_connection([path], pool, step)],
                 is_utilization_analytical_estimate=True,
             )
 

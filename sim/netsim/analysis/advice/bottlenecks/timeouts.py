@@ -17,7 +17,7 @@ from netsim.network.model.mtu_checks import iter_largest_packet_per_network, lar
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.work import DnsSpec
+from netsim.scenario.schema.client import DnsSpec
 
 MIN_ERROR_RATE_FOR_BOTTLENECK = 0.01
 # These candidates have no utilization. This value ranks them behind saturated resources.

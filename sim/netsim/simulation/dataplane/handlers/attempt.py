@@ -71,6 +71,20 @@ def draw_residual_duration_ps(run: RunState, distribution: int, key: int, purpos
     return NEVER if value > MAX_DRAWN_DURATION_PS else int(value)
 
 
+def compute_backoff_ps(
+    first_ps: int, multiplier: float, exponent: int, jitter_factor: float, max_ps: int
+) -> float:
+    """Return `first_ps * multiplier ** exponent * jitter_factor`, but at most `max_ps`.
+
+    Retries, channels and sessions all wait by this rule. It uses floats, which cannot wrap around.
+    """
+    wait_ps = float(first_ps)
+    while exponent > 0 and multiplier > 1.0 and wait_ps < NEVER:
+        wait_ps *= multiplier
+        exponent -= 1
+    return min(wait_ps * jitter_factor, float(max_ps))
+
+
 def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> int:
     """Create the record of one try of a request (the first or a retry), and return its ID.
 
@@ -92,6 +106,8 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
         deferred_outcome=UNSET,
     )
     if request_id != NULL_ROW_INDEX:
+        caller = run.clients[run.requests[request_id].client_id]
+        attempt.request_bytes, attempt.response_bytes = caller.request_bytes, caller.response_bytes
         attempt.url_route_index = run.requests[request_id].url_route_index
         attempt.call_depth = run.requests[request_id].call_depth
         attempt.skips_latency_breakdown = run.requests[request_id].skips_latency_breakdown

@@ -204,7 +204,7 @@ def dispatch_request_step(
     elif op == Opcode.REQUEST_WRITE_DONE:
         add_cpu_wait_to_latency(run, attempt_id)
         if is_connection_open(run, attempt_id):
-            size_bytes = get_sending_client(run, attempt_id).request_bytes
+            size_bytes = run.attempts[attempt_id].request_bytes
             messages.create_and_start_message_transfer(
                 run, attempt_id, size_bytes, RandomKeyPurpose.REQUEST, MessageKind.REQUEST
             )

@@ -135,11 +135,11 @@ def send_request(run: RunState, attempt_id: int) -> None:
     A request that is larger than the send buffer is written piece by piece, as the TCP window
     allows.
     """
-    client = get_sending_client(run, attempt_id)
+    attempt = run.attempts[attempt_id]
     thread_id = get_client_thread_id(run, attempt_id)
-    if thread_id == NULL_ROW_INDEX or client.request_bytes > TCP.send_buffer_bytes:
+    if thread_id == NULL_ROW_INDEX or attempt.request_bytes > TCP.send_buffer_bytes:
         transfer_id = create_and_start_message_transfer(
-            run, attempt_id, client.request_bytes, RandomKeyPurpose.REQUEST, MessageKind.REQUEST
+            run, attempt_id, attempt.request_bytes, RandomKeyPurpose.REQUEST, MessageKind.REQUEST
         )
         run.transfers[transfer_id].writer_thread_id = thread_id
         return
@@ -150,7 +150,7 @@ def send_request(run: RunState, attempt_id: int) -> None:
         run,
         attempt_id,
         route_id,
-        client.request_bytes,
+        attempt.request_bytes,
         is_sender=True,
     )
     start_cpu_work(run, thread_id, cost_ps, Opcode.REQUEST_WRITE_DONE, attempt_id)
@@ -192,7 +192,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             create_and_start_message_transfer(
                 run,
                 attempt_id,
-                client.response_bytes,
+                attempt.response_bytes,
                 RandomKeyPurpose.RESPONSE,
                 MessageKind.RESPONSE,
             )
@@ -207,7 +207,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.response_outcome, 1)
             return
         size_bytes = (
-            client.response_bytes if attempt.response_outcome == RequestOutcome.COMPLETED else 0
+            attempt.response_bytes if attempt.response_outcome == RequestOutcome.COMPLETED else 0
         )
         cost_ps = compute_and_record_message_cpu_ps(
             run,
@@ -218,7 +218,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
         )
         if client.uses_tls:
             cost_ps += compute_and_record_tls_cpu_ps(
-                run, attempt_id, client.node_id, client.request_bytes + size_bytes
+                run, attempt_id, client.node_id, attempt.request_bytes + size_bytes
             )
         start_cpu_work(run, thread_id, cost_ps, Opcode.RESPONSE_READ_DONE, attempt_id)
     elif kind >= MessageKind.PING:

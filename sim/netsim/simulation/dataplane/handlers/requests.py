@@ -8,6 +8,7 @@ from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyCo
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
+    compute_backoff_ps,
     create_attempt,
     draw_duration_ps,
     draw_residual_duration_ps,
@@ -48,6 +49,7 @@ from netsim.simulation.dataplane.tables import (
     UNSET,
     AttemptKind,
     ClientRow,
+    RequestRow,
     RunState,
     WorkloadRow,
     has_exited,
@@ -182,7 +184,8 @@ def start_attempt(run: RunState, request_id: int) -> None:
     """Start a request's first attempt or a retry: set its timeout and ask for a connection."""
     request = run.requests[request_id]
     request.attempt_count += 1
-    client_id, client = request.client_id, run.clients[request.client_id]
+    client = run.clients[request.client_id]
+    client_id = client.pool_client_id
     key = derive_key(request.entity_key, RandomKeyPurpose.ATTEMPT, request.attempt_count)
     if client.dns_mode == DNS_MODE_API_DISCOVERY:
         client_id = call_at(
@@ -378,35 +381,26 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
     if request.attempt_count > retries:
         finish_request(run, request_id, outcome)
         return
-    wait_ps = (
-        client.backoff_ps << min(request.attempt_count - 1, 20)
-        if client.backoff_ps >= 0
-        else -client.backoff_ps - spent_ps
-    )
-    jitter = float64_view_at(run.float_parameters_array_address)[
-        client.retry_jitter_parameter_offset
-    ]
-    if jitter != 0.0 and wait_ps:
-        wait_ps = int(
-            np.rint(
-                wait_ps
-                * (
-                    1
-                    - jitter
-                    * draw_uniform(
-                        run, request.entity_key, BACKOFF_RANDOM_KEY, request.attempt_count
-                    )
-                )
-            )
-        )
     primitives.schedule_after(
         run,
-        min(wait_ps, client.max_backoff_ps),
+        draw_retry_wait_ps(run, request, spent_ps),
         SimultaneousEventPriority.TIMEOUT,
         derive_key(request.entity_key, RandomKeyPurpose.RETRY, request.attempt_count),
         Opcode.RETRY_REQUEST,
         request_id,
     )
+
+
+def draw_retry_wait_ps(run: RunState, request: RequestRow, spent_ps: int) -> int:
+    """Draw the wait before a request's next attempt, after one that failed in `spent_ps`."""
+    client = run.clients[request.client_id]
+    first_ps, exponent = client.backoff_ps, request.attempt_count - 1
+    if client.has_fixed_retry_interval:
+        first_ps, exponent = max(0, first_ps - spent_ps), 0
+    floats = float64_view_at(run.float_parameters_array_address)
+    draw = draw_uniform(run, request.entity_key, BACKOFF_RANDOM_KEY, request.attempt_count)
+    factor = 1 - floats[client.retry_jitter_parameter_offset] * draw
+    return int(np.rint(compute_backoff_ps(first_ps, 2.0, exponent, factor, client.max_backoff_ps)))
 
 
 def finish_request(run: RunState, request_id: int, outcome: int) -> None:

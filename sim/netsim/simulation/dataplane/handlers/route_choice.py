@@ -64,7 +64,7 @@ def select_discovered_backend(run: RunState, request_id: int) -> int:
     """
     request = run.requests[request_id]
     client, tables = (
-        run.clients[request.client_id],
+        run.clients[run.clients[request.client_id].pool_client_id],
         conntrack_state_at(run.conntrack_tables_address),
     )
     if (

@@ -197,7 +197,7 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
         else conn.connection_routes_id
     ]
     cost_ps += compute_and_record_message_cpu_ps(
-        run, attempt_id, route_set.request_route_id, client.request_bytes, is_sender=False
+        run, attempt_id, route_set.request_route_id, attempt.request_bytes, is_sender=False
     )
     work_ps = draw_duration_ps(
         run,
@@ -211,7 +211,7 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
         cost_ps += add_cpu_time_to_latency(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
     if client.uses_tls:
         cost_ps += compute_and_record_tls_cpu_ps(
-            run, attempt_id, server.node_id, client.request_bytes + client.response_bytes
+            run, attempt_id, server.node_id, attempt.request_bytes + attempt.response_bytes
         )
     prefetch_if_due_soon(run, cost_ps, PrefetchStep.SERVED_ATTEMPT, attempt_id, server_id)
     start_cpu_work(run, run.workers[worker_id].thread_id, cost_ps, Opcode.APP_WORK_DONE, attempt_id)
@@ -398,9 +398,10 @@ def send_response(run: RunState, attempt_id: int) -> None:
     if run.connections[conn_id].is_closed:
         push_release_worker_operation(run, attempt_id)
         return
-    client = get_sending_client(run, attempt_id)
     size_bytes = (
-        client.response_bytes if attempt.downstream_calls_outcome == RequestOutcome.COMPLETED else 0
+        attempt.response_bytes
+        if attempt.downstream_calls_outcome == RequestOutcome.COMPLETED
+        else 0
     )
     # The response exceeds the send buffer, so the worker writes it as the window opens.
     if size_bytes > TCP.send_buffer_bytes:

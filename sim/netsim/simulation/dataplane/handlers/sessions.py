@@ -13,7 +13,11 @@ from netsim.network.linux.conntrack.steps import send_request_on_connection
 from netsim.network.traffic import TrafficKind
 from netsim.results.records.run_record import RECONNECT_BUCKET_PS, RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
-from netsim.simulation.dataplane.handlers.attempt import draw_duration_ps, draw_uniform
+from netsim.simulation.dataplane.handlers.attempt import (
+    compute_backoff_ps,
+    draw_duration_ps,
+    draw_uniform,
+)
 from netsim.simulation.dataplane.handlers.opcodes import (
     Opcode,
     ServerRequestPhase,
@@ -200,11 +204,10 @@ def draw_backoff_ps(run: RunState, session: SessionRow) -> int:
         group.backoff_parameters_offset,
     )
     draw = draw_uniform(run, key, RECONNECT_RANDOM_KEY, session.attempt_count)
-    wait_ps = floats[offset] * (1 + floats[offset + 2] * (2 * draw - 1))
-    while exponent > 0 and wait_ps < floats[offset + 3]:
-        wait_ps *= floats[offset + 1]
-        exponent -= 1
-    return int(min(wait_ps, floats[offset + 3]))
+    factor = 1 + floats[offset + 1] * (2 * draw - 1)
+    return int(
+        compute_backoff_ps(group.backoff_ps, floats[offset], exponent, factor, group.max_backoff_ps)
+    )
 
 
 def mark_session_open(run: RunState, session_id: int) -> None:

@@ -12,6 +12,7 @@ from netsim.network.linux.conntrack.names import find_backend_of_nth_dns_record
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
+    compute_backoff_ps,
     create_internal_attempt,
     draw_duration_ps,
     draw_uniform,
@@ -79,14 +80,13 @@ def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: in
         float64_view_at(run.float_parameters_array_address),
         channel.backoff_parameters_offset,
     )
-    wait_ps = float(channel.backoff_ps)
-    for _ in range(failure_count - 1):
-        wait_ps *= floats[offset]
-        if wait_ps > NEVER or floats[offset] == 1.0:
-            break
     sample = draw_uniform(run, make_channel_random_key(run, channel), CHANNEL_RANDOM_KEY)
-    wait_ps *= 1 + floats[offset + 1] * (2 * sample - 1)
-    return channel.max_backoff_ps if wait_ps > channel.max_backoff_ps else int(wait_ps)
+    factor = 1 + floats[offset + 1] * (2 * sample - 1)
+    return int(
+        compute_backoff_ps(
+            channel.backoff_ps, floats[offset], failure_count - 1, factor, channel.max_backoff_ps
+        )
+    )
 
 
 def resolve_channel_addresses(run: RunState, channel: ConnectionManager) -> bool:

@@ -21,7 +21,7 @@ from netsim.simulation.dataplane.random_streams import (
     DistributionKind,
 )
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
-from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.client_fields import (
     add_backend_policy,
     add_dns_cost,
@@ -122,7 +122,7 @@ class TableBuilder:
         self.client_ids_by_network: dict[tuple[SimulatedClient, str], int] = {}
         self.client_ids: dict[SimulatedClient, int] = {}
         self._backend_list_fields: dict[BackendSet, dict[str, int]] = {}
-        self._client_templates: dict[RequestSettings, Int64RowValues] = {}
+        self._client_templates: dict[int, Int64RowValues] = {}  # By the `id` of a call or client.
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
         self.max_calls_per_request = 1
         self._clients_with_new_shared_names: list[SimulatedClient] = []
@@ -316,8 +316,8 @@ class TableBuilder:
         """
         topology, dns_lookup = self.topology, client.dns_lookup
         source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
-        if client.settings not in self._client_templates:
-            self._client_templates[client.settings] = self._build_client_template(client)
+        if (key := id(client.call or client)) not in self._client_templates:
+            self._client_templates[key] = self._build_client_template(client)
         if (
             source is not None
             and dns_lookup is not None
@@ -329,62 +329,60 @@ class TableBuilder:
             self._clients_with_new_shared_names.append(client)
         row = self.client_ids[client] = self._reserve_client_id(client, client.networks[0])
         return self.clients.add(
-            self._client_templates[client.settings],
+            self._client_templates[key],
             node_id=self.node_ids.get(client.node, NULL_ROW_INDEX),
             server_id=NULL_ROW_INDEX if source is None else self.server_ids[source.name],
+            pool_client_id=self.client_ids[client.pool_owner or client],
             connection_manager_id=add_connection_manager(self, client, row),
             ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
             dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else add_dns_cost(self, dns_lookup),
             flow_hash_random_seed=client.flow_hash_random_seed,
             client_row_id_for_current_network=row,
             client_row_id_after_next_dns_lookup=row,
-            backend_policy_id=add_backend_policy(self, client.settings),
+            backend_policy_id=add_backend_policy(self, client.spec),
             **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
             **build_reachability_fields(self, client, client.networks[0]),
         )
 
     def _build_client_template(self, client: SimulatedClient) -> Int64RowValues:
         """Return the prefilled `ClientRow` for all callers that share this one's settings."""
-        settings, topology = client.settings, self.topology
-        spec, outside = settings.connection, client.source == OUTSIDE_ENDPOINT
+        spec, topology = client.spec, self.topology
+        policy, outside = spec.connection, client.source == OUTSIDE_ENDPOINT
         jitter_offset = len(self.floats)
-        self.floats.append(settings.retries.jitter)
-        connect_timeouts_ps = filter(None, (settings.connect_timeout_ps, spec.user_timeout))
+        self.floats.append(spec.retries.jitter)
+        connect_timeouts_ps = filter(None, (spec.connect_timeout_ps, policy.user_timeout))
         return self.clients.make_template(
-            request_bytes=settings.request_bytes,
-            response_bytes=settings.response_bytes,
-            connection_pool_mode=(spec.kind == "pool" and not spec.is_channel)
+            request_bytes=spec.request_and_response_bytes[0],
+            response_bytes=spec.request_and_response_bytes[1],
+            connection_pool_mode=(policy.kind == "pool" and not policy.is_channel)
             * (tables.POOL_ON_DEMAND if client.opens_on_demand else tables.POOL_ROUND_ROBIN),
             max_connections=client.max_connections,
             # The tasks that send a workload divide its idle connections like its pool.
             max_idle_connections=tables.NEVER
-            if spec.max_idle is None
-            else -(-spec.max_idle * client.max_connections // spec.pool),
+            if policy.max_idle is None
+            else -(-policy.max_idle * client.max_connections // policy.size),
             first_empty_slot_id=NULL_ROW_INDEX,
-            min_connections=spec.min_size,
-            is_lifo_pool=spec.order == "lifo",
-            user_timeout_ps=encode_none_as_unset(spec.user_timeout),
-            max_requests_per_connection=encode_none_as_unset(spec.requests),
-            idle_timeout_ps=encode_none_as_unset(spec.idle),
-            uses_tls=spec.tls,
-            timeout_ps=encode_none_as_unset(settings.timeout_ps),
-            max_retries=settings.retries.max,
-            backoff_ps=settings.retries.backoff
-            if settings.retries.exponential
-            else -settings.retries.backoff,
+            min_connections=policy.min_size,
+            is_lifo_pool=policy.order == "lifo",
+            user_timeout_ps=encode_none_as_unset(policy.user_timeout),
+            max_requests_per_connection=encode_none_as_unset(policy.requests if policy.pool else 1),
+            idle_timeout_ps=encode_none_as_unset(policy.idle),
+            uses_tls=policy.tls,
+            timeout_ps=encode_none_as_unset(spec.timeout),
+            max_retries=spec.retries.max,
+            backoff_ps=spec.retries.backoff,
+            has_fixed_retry_interval=not spec.retries.exponential,
             retry_jitter_parameter_offset=jitter_offset,
-            max_backoff_ps=settings.retries.max_backoff or tables.NEVER,
+            max_backoff_ps=spec.retries.max_backoff or tables.NEVER,
             calls_per_request=client.calls_per_request,
             is_cpu_time_modeled=not outside,
             external_client_host_count=topology.model.outside.clients if outside else 1,
             timeout_queue_id=NULL_ROW_INDEX
-            if settings.timeout_ps is None
-            else self.timeout_queue_ids.setdefault(
-                settings.timeout_ps, len(self.timeout_queue_ids)
-            ),
-            dns_cache_ps=compute_dns_cache_time_ps(settings.dns),
+            if spec.timeout is None
+            else self.timeout_queue_ids.setdefault(spec.timeout, len(self.timeout_queue_ids)),
+            dns_cache_ps=compute_dns_cache_time_ps(spec.dns),
             dns_valid_until_ps=-tables.NEVER,
-            congestion_algorithm=TCP_CONGESTION_ALGORITHMS.index(spec.congestion),
+            congestion_algorithm=TCP_CONGESTION_ALGORITHMS.index(policy.congestion),
             first_idle_pool_slot_id=NULL_ROW_INDEX,
             waiting_attempts=NULL_ROW_INDEX,
             connect_timeout_ps=min(connect_timeouts_ps, default=tables.UNSET),

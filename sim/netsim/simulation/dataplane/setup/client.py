@@ -2,47 +2,22 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 from weakref import proxy
 
 from netsim.network.path.dns import DnsLookup, plan_dns_lookup
 from netsim.network.path.reachability import Reachability
+from netsim.scenario.schema.client import ClientSpec
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import get_replica_set_name, list_targets
-from netsim.scenario.schema.work import DnsSpec
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, resolve_target
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from netsim.scenario.call_graph import CallCondition
-    from netsim.scenario.schema.connection import ConnectionPolicy
-    from netsim.scenario.schema.work import CallSpec, PassiveCheck, RetrySpec
+    from netsim.scenario.schema.work import CallSpec
     from netsim.simulation.dataplane.setup.topology import Topology
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class RequestSettings:
-    """The destination, sizes, timeouts, retries and connection reuse of a caller's requests.
-
-    Only the tasks of a service that make the same call share an instance. They then also share
-    most values of their table rows.
-    """
-
-    target: str
-    request_bytes: int
-    response_bytes: int
-    connection: ConnectionPolicy
-    timeout_ps: int | None
-    retries: RetrySpec
-    dns: DnsSpec = DnsSpec()
-    is_udp: bool = False
-    route: str | None = None  # The target's route. None: drawn by the routes' shares.
-    # How often the task list is polled, or `DISCOVERY_ONLY_AT_STARTUP`.
-    discovery_interval_ps: int | None = None
-    publish_queue_name: str | None = None  # The queue that receives a message.
-    passive_check: PassiveCheck | None = None
-    connect_timeout_ps: int | None = None
 
 
 class SimulatedClient:
@@ -52,8 +27,8 @@ class SimulatedClient:
         topology: The run's hardware, tasks and callers, to which this client adds itself.
         name: A unique name, which seeds the client's random numbers.
         source: The task or node that sends, or `OUTSIDE_ENDPOINT` for an external host.
-        settings: The destination, sizes, timeouts and retries of its requests.
-        pool: The maximum number of connections.
+        spec: The destination, sizes, timeouts and retries of its requests.
+        pool: The maximum number of connections, if it has only a part of the pool in `spec`.
         call: The service-to-service call that it makes. None if it sends a workload's requests or
             delivers queue messages.
         conditions: The random conditions that must all hold for a request to make that call.
@@ -64,33 +39,41 @@ class SimulatedClient:
         topology: Topology,
         name: str,
         source: str,
-        settings: RequestSettings,
+        spec: ClientSpec,
         *,
-        pool: int,
+        pool: int | None = None,
         call: CallSpec | None = None,
         conditions: Sequence[CallCondition] = (),
     ) -> None:
         self.topology: Topology = proxy(topology)  # A proxy avoids a reference cycle.
-        self.name, self.source, self.settings = name, source, settings
+        self.name, self.source, self.spec = name, source, spec
+        self.target = spec.to
+        self.is_udp = isinstance(spec, WorkloadSpec) and spec.protocol == "udp"
+        #: How often it polls the task list, `DISCOVERY_ONLY_AT_STARTUP`, or None if it uses DNS.
+        self.discovery_interval_ps = call.discovery if call else None
+        #: The client of an earlier call whose connections it uses, or None if it has its own.
+        self.pool_owner: SimulatedClient | None = None
         #: One target for each service that can serve its requests.
-        self.targets = list_targets(settings.target)
+        self.targets = list_targets(spec.to)
         #: The task to which it connects, if its target is a replica set.
         self.primary: str | None = None
-        if replica_set := get_replica_set_name(settings.target):
+        if replica_set := get_replica_set_name(spec.to):
             topology.clients_by_replica_set.setdefault(replica_set, []).append(self)
             if first := topology.model.find_initial_replica_set_primary(replica_set):
                 self.primary = first.name
-                self.settings = replace(
-                    settings, target=self.get_replica_set_member_target(first.name)
-                )
+                self.target = self.get_replica_set_member_target(first.name)
         self.node = topology.servers[source].node if source in topology.servers else source
-        self.max_connections, self.call, self.conditions = pool, call, conditions
+        self.max_connections, self.call, self.conditions = (
+            pool or spec.connection.size,
+            call,
+            conditions,
+        )
         self.calls_per_request = 1 if call is None else call.count
         #: A workload stands for many machines, so it uses all its connections in turn.
         self.opens_on_demand = (
             call is not None
-            or settings.connection.max_idle is not None
-            or settings.connection.order == "lifo"
+            or spec.connection.max_idle is not None
+            or spec.connection.order == "lifo"
         )
         self.delivered_queue: str | None = None  # The queue whose messages it delivers.
         self.flow_hash_random_seed = topology.make_stream_key(name, "flow")
@@ -99,8 +82,8 @@ class SimulatedClient:
         self._targets: dict[str, tuple[Reachability, BackendSet]] = {}  # By network.
         reach = self.add_network(None)
         self.dns_lookup: DnsLookup | None = None
-        if settings.discovery_interval_ps is None and not replica_set:
-            self.dns_lookup = plan_dns_lookup(topology.model, reach, source, settings.target)
+        if self.discovery_interval_ps is None and not replica_set:
+            self.dns_lookup = plan_dns_lookup(topology.model, reach, source, spec.to)
         topology.clients.append(self)
 
     def get_replica_set_member_target(self, task: str) -> str:
@@ -119,7 +102,7 @@ class SimulatedClient:
 
         None selects the network that it would use by default.
         """
-        source, target = self.source, self.settings.target
+        source, target = self.source, self.target
         reach = resolve_target(self.topology.model, source, target, network)
         self.networks.append(network or reach.network)
         backends = self.topology.backend_sets.get_or_create(source, target, reach)

@@ -21,14 +21,15 @@ from netsim.scenario.call_graph import (
     list_route_handlers,
     resolve_target_to_endpoint,
 )
-from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, RETRY_CONDITIONS
+from netsim.scenario.schema.client import RETRY_CONDITIONS, ClientSpec
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.random_streams import (
     PROBABILITY_FIXED_POINT_SCALE,
     make_random_stream_key,
 )
-from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.setup.builder import TableBuilder
@@ -62,28 +63,24 @@ def build_outgoing_call_fields(builder: TableBuilder, client: SimulatedClient) -
     if client.delivered_queue is not None:
         columns |= {
             "message_queue_id": builder.queue_ids[client.delivered_queue, client.source],
-            "consumer_server_id": builder.server_ids[client.settings.target],
+            "consumer_server_id": builder.server_ids[client.target],
             "free_consumer_workers": client.max_connections,
             "free_prefetch_slots": builder.topology.get_consumer_queue_spec(client).prefetch,
             "prefetched_messages": NULL_ROW_INDEX,
             "consumer_connects_at_ps": -tables.NEVER,
         }
-    endpoint = resolve_target_to_endpoint(
-        builder.topology.scenario, client.settings.target, client.node
-    )
+    endpoint = resolve_target_to_endpoint(builder.topology.scenario, client.target, client.node)
     service = builder.topology.scenario.services.get(endpoint)
-    if service is not None and client.settings.publish_queue_name is not None:
-        index = list_broker_queues(builder.topology.scenario, endpoint).index(
-            client.settings.publish_queue_name
-        )
+    if service is not None and call is not None and call.publish is not None:
+        index = list_broker_queues(builder.topology.scenario, endpoint).index(call.publish)
         return {**columns, "url_route_index": len(list_route_handlers(service)) + index}
     if service is None or not service.routes:
         return columns
     works = list_route_handlers(service)
-    if client.settings.route is not None:
+    if client.spec.route is not None:
         return {
             **columns,
-            "url_route_index": [handler.route for handler in works].index(client.settings.route),
+            "url_route_index": [handler.route for handler in works].index(client.spec.route),
         }
     shares = builder.int_lists.add(
         round(share * PROBABILITY_FIXED_POINT_SCALE)
@@ -99,14 +96,14 @@ def build_reachability_fields(
 
     They cover its DNS mode, IPVS services, ingress nodes and possible backends.
     """
-    settings, topology, reach = client.settings, builder.topology, client.get_reachability(network)
+    topology, reach = builder.topology, client.get_reachability(network)
     flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
     backends = client.get_backends(network)
     balancers = builder.int_lists.add(
         flow_tables.get_or_create_ipvs_service_id(name, backends, reach) for name in nodes
     )
     destinations = builder.int_lists.add(
-        flow_tables.hash_connection_destination(name, settings.target, reach, "") for name in nodes
+        flow_tables.hash_connection_destination(name, client.target, reach, "") for name in nodes
     )
     backend_fields = builder.store_backend_list_and_get_fields(backends)
     if reach.entry_nodes:
@@ -127,18 +124,18 @@ def build_reachability_fields(
         if dns_lookup
         else NULL_ROW_INDEX
     )
-    if settings.discovery_interval_ps is not None:
+    if client.discovery_interval_ps is not None:
         drawn = make_random_stream_key(
             topology.seed, topology.replication, client.source, "discovery"
         )
         first = (
             0
-            if settings.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
-            else drawn % settings.discovery_interval_ps
+            if client.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
+            else drawn % client.discovery_interval_ps
         )
         dns = tables.DNS_MODE_API_DISCOVERY
         names = flow_tables.get_or_create_api_discovery_list_id(
-            client.source, backends, reach, settings.discovery_interval_ps, first
+            client.source, backends, reach, client.discovery_interval_ps, first
         )
     if client.source == OUTSIDE_ENDPOINT:
         names = flow_tables.get_host_port_backend_list_id(backends, reach)
@@ -148,7 +145,7 @@ def build_reachability_fields(
         "is_backend_chosen_by_sender": not balanced or reach.kind == "vip",
         "ingress_node_count": len(reach.entry_nodes),
         "shared_routes_group_id": builder.templates.get_shared_routes_group_id(
-            client.node, reach, udp=settings.is_udp
+            client.node, reach, udp=client.is_udp
         ),
         **backend_fields,
         "ipvs_service_list_offset": balancers,
@@ -162,16 +159,16 @@ def build_reachability_fields(
     }
 
 
-def add_backend_policy(builder: TableBuilder, settings: RequestSettings) -> int:
+def add_backend_policy(builder: TableBuilder, spec: ClientSpec) -> int:
     """Store a client's rules for choosing and retrying backends, and return the new row's ID.
 
     If the client uses the default rules, nothing is stored and the result is `NULL_ROW_INDEX`.
     """
-    if not has_custom_backend_selection(settings):
+    if not has_custom_backend_selection(spec):
         return NULL_ROW_INDEX
-    retries, passive = settings.retries, settings.passive_check
+    retries, passive = spec.retries, spec.passive_check if isinstance(spec, CallSpec) else None
     return builder.backend_policies.add(
-        prefers_nearest_address=settings.dns.address_selection == "nearest",
+        prefers_nearest_address=spec.dns.address_selection == "nearest",
         retry_condition=RETRY_CONDITIONS.index(retries.retry_on),
         retries_same_backend=retries.same_backend,
         tries_all_backends=retries.try_all_backends,

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.path.dns import load_dns_constants
+from netsim.scenario.schema.client import DnsSpec
 from netsim.scenario.schema.connection import ReconnectSpec
-from netsim.scenario.schema.work import DnsSpec
 from netsim.simulation.dataplane.tables import NEVER
 
 if TYPE_CHECKING:
@@ -26,10 +26,10 @@ def add_connection_manager(builder: TableBuilder, client: SimulatedClient, clien
     """Add the row with a client's keepalive, maximum age and reconnect settings.
 
     Return the ID of this `ConnectionManager` row, or `NULL_ROW_INDEX` if the client has no such
-    settings or uses UDP.
+    settings, uses UDP or has no connections of its own.
     """
-    policy = client.settings.connection
-    if not policy.needs_connection_manager or client.settings.is_udp:
+    policy = client.spec.connection
+    if not policy.needs_connection_manager or client.is_udp or client.pool_owner:
         return NULL_ROW_INDEX
     keepalive, reconnect = policy.keepalive, policy.reconnect or ReconnectSpec.defaults()
     delay_distribution = builder.add_distribution(reconnect.delay)
@@ -54,7 +54,7 @@ def add_connection_manager(builder: TableBuilder, client: SimulatedClient, clien
         is_channel=policy.is_channel,
         max_streams=policy.streams,
         connects_to_each_address=policy.balance == "round_robin" and sees_tasks,
-        closes_on_timeout=policy.on_timeout == "close",
+        closes_on_timeout=policy.closes_on_timeout,
         has_offline_queue=reconnect.offline_queue,
         reconnect_delay_distribution=delay_distribution,
         backoff_ps=reconnect.backoff,

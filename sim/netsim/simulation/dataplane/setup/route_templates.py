@@ -186,7 +186,7 @@ class RouteTemplateBuilder:
             entry,
             topology.servers[target].node if target in topology.servers else target,
         )
-        model, is_udp = topology.model, client.settings.is_udp
+        model, is_udp = topology.model, client.is_udp
         key = _describe_route_ends(model, nodes), _get_route_kind(reach), is_udp
         # An earlier run may have built the routes for equivalent nodes, which give the same rows.
         nodes, routes = model.packet_routes.get(key) or (

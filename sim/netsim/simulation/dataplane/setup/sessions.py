@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.units import parse_duration
 from netsim.scenario.programs import identify_endpoint
-from netsim.scenario.schema.connection import ConnectionPolicy, ReconnectSpec
+from netsim.scenario.schema.connection import ReconnectSpec
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NEVER, UNSET
 
 if TYPE_CHECKING:
@@ -47,25 +47,14 @@ def add_sessions(builder: TableBuilder) -> None:
 
 def _add_session_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
     """Add the row with a session workload's ping and reconnect settings, and return its ID."""
-    settings = RequestSettings(
-        load.to,
-        *load.request_and_response_bytes,
-        ConnectionPolicy(tls=load.connection.tls, congestion=load.connection.congestion),
-        load.timeout,
-        load.retries,
-        route=load.route,
-        connect_timeout_ps=load.connect_timeout,
-    )
-    client_id = builder.add_client(
-        SimulatedClient(builder.topology, name, load.from_, settings, pool=1)
-    )
+    spec = load.replace(connection=load.connection.without_reuse())
+    client_id = builder.add_client(SimulatedClient(builder.topology, name, load.from_, spec))
     builder.clients.set(client_id, opens_or_proxies_sessions=1)
     keepalive, reconnect = load.connection.keepalive, load.connection.reconnect or ReconnectSpec()
     delay = builder.add_distribution(reconnect.delay)
     first = load.session.first_backoff
     first_backoff = UNSET if first is None else builder.add_distribution(first)
-    backoff = (reconnect.backoff, reconnect.multiplier, reconnect.jitter, reconnect.max_backoff)
-    builder.floats += map(float, backoff)
+    builder.floats += [reconnect.multiplier, reconnect.jitter]
     return builder.session_groups.add(
         client_id=client_id,
         ping_interval_ps=keepalive.interval if keepalive else 0,
@@ -75,7 +64,9 @@ def _add_session_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> 
         stop_condition=("never", "error_status", "disconnect").index(load.session.stop_on),
         reconnect_delay_distribution=delay,
         first_backoff_distribution=first_backoff,
-        backoff_parameters_offset=len(builder.floats) - len(backoff),
+        backoff_parameters_offset=len(builder.floats) - 2,
+        backoff_ps=reconnect.backoff,
+        max_backoff_ps=reconnect.max_backoff,
         outages=NULL_ROW_INDEX,
         attempts=NULL_ROW_INDEX,
     )

@@ -3,27 +3,28 @@
 from __future__ import annotations
 
 from bisect import insort
-from dataclasses import replace
 
 from netsim.network.build import TaskAddedDuringRun, add_runtime_task, copy_model_with_runtime_tasks
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import Model, Task
 from netsim.network.path.unreachable_tasks import choose_connection_policy
 from netsim.scenario.call_graph import (
     CallCondition,
+    group_calls_by_pool,
     iter_calls,
     list_call_conditions,
     list_workload_url_routes,
+    transform_calls,
 )
-from netsim.scenario.clients import resolve_connect_timeout_ps
 from netsim.scenario.queues import resolve_consumer_queue_settings
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import CallSpec, RetrySpec
+from netsim.scenario.schema.work import CallSpec
 from netsim.simulation.dataplane.random_streams import make_random_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, BackendSets
-from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.flow_tables import ConntrackAndIpvsRegistry
 from netsim.simulation.dataplane.setup.resources import ResourceInventory
 from netsim.simulation.dataplane.setup.server import SimulatedServer
@@ -34,7 +35,8 @@ AMQP_ACK_BYTES = 21
 #: The capacity reported for a message queue without a size limit.
 UNBOUNDED_QUEUE_SIZE = 10**9
 
-_DownstreamCall = tuple[CallSpec, list[CallCondition], RequestSettings]
+#: A call, the conditions for making it, and the index of the first call that uses its pool.
+_DownstreamCall = tuple[CallSpec, list[CallCondition], int]
 
 
 class Topology:
@@ -131,7 +133,7 @@ class Topology:
 
     def get_consumer_queue_spec(self, client: SimulatedClient) -> QueueSpec:
         """Return a consumer's queue settings, given the broker's connection pool to it."""
-        return self._delivery_by_consumer[self.servers[client.settings.target].task.endpoint]
+        return self._delivery_by_consumer[self.servers[client.target].task.endpoint]
 
     def copy_client_for_target(self, client: SimulatedClient, target: str) -> SimulatedClient:
         """Return a copy of a caller with another destination, such as a new database primary.
@@ -139,8 +141,7 @@ class Topology:
         The copy is used only to work out how that destination is reached. It has no pool of its
         own.
         """
-        settings = replace(client.settings, target=target)
-        other = SimulatedClient(self, client.name, client.source, settings, pool=1)
+        other = SimulatedClient(self, client.name, client.source, client.spec.replace(to=target))
         other.dns_lookup = client.dns_lookup and other.dns_lookup
         return other
 
@@ -153,31 +154,41 @@ class Topology:
         return key - (1 << 64) if key >= 1 << 63 else key
 
     def _add_downstream_call_clients(self, server: SimulatedServer) -> None:
-        spec, endpoint = server.task.spec, server.task.endpoint
-        if (key := (endpoint, id(spec))) not in self._calls:
-            self._calls[key] = [
-                (call, list_call_conditions(spec, path), self._build_call_settings(endpoint, call))
-                for path, call in iter_calls(spec)
-            ]
-        server.call_clients += [
-            SimulatedClient(
-                self,
-                f"{server.name}/{index}",
-                server.name,
-                settings,
-                pool=settings.connection.pool,
-                call=call,
-                conditions=conditions,
+        for index, (call, conditions, owner) in enumerate(self._resolve_calls(server.task)):
+            name = f"{server.name}/{index}"
+            client = SimulatedClient(
+                self, name, server.name, call, call=call, conditions=conditions
             )
-            for index, (call, conditions, settings) in enumerate(self._calls[key])
-        ]
+            client.pool_owner = server.call_clients[owner] if owner < index else None
+            server.call_clients.append(client)
         for client in server.call_clients:
-            if client.settings.discovery_interval_ps is not None:
+            if client.discovery_interval_ps is not None and client.pool_owner is None:
                 backends = client.get_backends(client.networks[0])
                 self.discovering_clients.setdefault(backends, []).append(client)
                 server.backend_clients[client] = []
                 for task in backends.names:
                     self._add_backend_client(client, task)
+
+    def _resolve_calls(self, task: Task) -> list[_DownstreamCall]:
+        """Return the calls of a task. Tasks with the same spec get the same objects."""
+        if (key := (task.endpoint, id(task.spec))) not in self._calls:
+            spec = transform_calls(
+                task.spec,
+                lambda _, call: call.replace(
+                    connection=choose_connection_policy(self.model, task.endpoint, call)
+                ),
+            )
+            calls = dict(iter_calls(spec))
+            owners = {
+                path: list(calls).index(next(iter(pool)))
+                for pool in group_calls_by_pool(spec)
+                for path in pool
+            }
+            self._calls[key] = [
+                (call, list_call_conditions(spec, path), owners[path])
+                for path, call in calls.items()
+            ]
+        return self._calls[key]
 
     def _add_backend_client(self, client: SimulatedClient, task: str) -> None:
         """Give a caller a separate connection pool that sends requests directly to one task.
@@ -192,28 +203,11 @@ class Topology:
             self,
             f"{client.source}/{server.call_clients.index(client)}>{task}",
             client.source,
-            replace(client.settings, target=task, discovery_interval_ps=None),
-            pool=client.max_connections,
+            client.spec.replace(to=task),
         )
         backend_client.dns_lookup, backend_client.opens_on_demand = None, True
         server.backend_clients[client].append(backend_client)
         server.other_clients.append(backend_client)
-
-    def _build_call_settings(self, caller: str, call: CallSpec) -> RequestSettings:
-        return RequestSettings(
-            call.to,
-            call.request_size,
-            call.response_size,
-            choose_connection_policy(self.model, caller, call),
-            call.timeout,
-            call.retries,
-            call.dns,
-            route=call.route,
-            discovery_interval_ps=call.discovery,
-            publish_queue_name=call.publish,
-            passive_check=call.passive_check,
-            connect_timeout_ps=resolve_connect_timeout_ps(call),
-        )
 
     def _add_queue_delivery_clients(self, server: SimulatedServer) -> None:
         """Create the connection pools over which message brokers deliver to their consumers.
@@ -229,9 +223,7 @@ class Topology:
                         self._add_queue_delivery_client(name, server, consumer)
             elif self._is_consumer(server, name):
                 for (other, broker), clients in self.deliveries.items():
-                    if other == name and all(
-                        client.settings.target != server.name for client in clients
-                    ):
+                    if other == name and all(client.target != server.name for client in clients):
                         self._add_queue_delivery_client(name, self.servers[broker], server)
 
     def _is_consumer(self, server: SimulatedServer, queue: str) -> bool:
@@ -246,21 +238,13 @@ class Topology:
             call for service in self.scenario.services.values() for _, call in iter_calls(service)
         ]
         size = max((call.request_size for call in calls if call.publish == queue), default=0)
-        settings = RequestSettings(
-            consumer.name,
-            size,
-            AMQP_ACK_BYTES,
-            ConnectionPolicy("pool", consumer.work.workers, None),
-            None,
-            RetrySpec(),
+        spec = ClientSpec.model_construct(
+            to=consumer.name,
+            request_size=size,
+            response_size=AMQP_ACK_BYTES,
+            connection=ConnectionPolicy.model_construct(pool=consumer.work.workers),
         )
-        client = SimulatedClient(
-            self,
-            f"{queue}@{broker.name}/{consumer.name}",
-            broker.name,
-            settings,
-            pool=consumer.work.workers,
-        )
+        client = SimulatedClient(self, f"{queue}@{broker.name}/{consumer.name}", broker.name, spec)
         client.delivered_queue, client.dns_lookup = queue, None
         broker.other_clients.append(client)
-        insort(self.deliveries[queue, broker.name], client, key=lambda c: c.settings.target)
+        insort(self.deliveries[queue, broker.name], client, key=lambda c: c.target)

@@ -8,11 +8,10 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.udp import compute_truesize_bytes
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Task
 from netsim.scenario.call_graph import list_workload_url_routes
-from netsim.scenario.clients import resolve_connect_timeout_ps
 from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import INTERARRIVAL_DISTRIBUTIONS
-from netsim.simulation.dataplane.setup.client import RequestSettings, SimulatedClient
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import CLOSED_LOOP, UNSET
 
 if TYPE_CHECKING:
@@ -89,7 +88,7 @@ class WorkloadSenders:
         tasks = self.topology.model.services.get(load.from_)
         names = [load.from_] if tasks is None else [task.name for task in tasks]
         sharing_count = 1 if load.client else max(1, len(names))
-        self._pool_sizes[workload] = -(-load.connection.pool // sharing_count)
+        self._pool_sizes[workload] = -(-load.connection.size // sharing_count)
         self.clients[workload] = [self._create_client(workload, name) for name in names]
 
     def create_task_clients(self, task: Task) -> None:
@@ -106,21 +105,8 @@ class WorkloadSenders:
     def _create_client(self, workload: str, source: str) -> SimulatedClient:
         """Create the connection pool with which one task or host sends a workload's requests."""
         load = self.topology.scenario.load[workload]
-        settings = RequestSettings(
-            load.to,
-            *load.request_and_response_bytes,
-            load.connection,
-            load.timeout,
-            load.retries,
-            load.dns,
-            is_udp=load.datagram is not None,
-            route=load.route,
-            connect_timeout_ps=resolve_connect_timeout_ps(load),
-        )
         name = workload if source == OUTSIDE_ENDPOINT else f"{workload}@{source}"
-        client = SimulatedClient(
-            self.topology, name, source, settings, pool=self._pool_sizes[workload]
-        )
+        client = SimulatedClient(self.topology, name, source, load, pool=self._pool_sizes[workload])
         client.opens_on_demand |= load.client is not None
         if source in self.topology.servers:
             self.topology.servers[source].other_clients.append(client)

@@ -43,6 +43,7 @@ class ClientRow(Row):
     server_id: int  # The task that the client belongs to.
     request_bytes: int
     response_bytes: int
+    pool_client_id: int  # The client whose connections it uses: itself, or an earlier call.
     uses_tls: int
     is_parallel_call: int  # Whether it runs at the same time as adjacent parallel calls.
     calls_per_request: int  # How often the call is made for each request.
@@ -83,7 +84,8 @@ class ClientRow(Row):
     shared_routes_group_id: int  # Clients of one class have equal routes between the same nodes.
     backend_list_offset: int  # For each candidate, see `route_cache.get_target_node`.
     ipvs_service_list_offset: int  # For each ingress node, its IPVS service.
-    backoff_ps: int  # Doubles with each retry. If negative: a fixed retry interval.
+    backoff_ps: int  # Before the first retry.
+    has_fixed_retry_interval: int  # Otherwise, the backoff doubles with each retry.
     retry_jitter_parameter_offset: int
     is_cpu_time_modeled: int  # False for external clients, whose CPU time is not modeled.
     external_client_host_count: int  # The number of external machines that this row stands for.

@@ -74,6 +74,8 @@ class RequestAttempt(Row):
     deferred_outcome: int  # Applied once the caller's thread is off the CPU, or `UNSET`.
     call_depth: int
     server_arrived_at_ps: int
+    request_bytes: int  # Calls of different sizes can share the pool `client_id`.
+    response_bytes: int
     # A request on an open connection without a timeout reads only the fields above.
     deadline_ps: int
     timeout_tiebreak_key: int

@@ -32,7 +32,9 @@ class WorkloadSessionSettings(Row, line=False):
     stop_condition: int
     reconnect_delay_distribution: int
     first_backoff_distribution: int  # Or `UNSET`.
-    backoff_parameters_offset: int  # Floats: the backoff (ps), multiplier, jitter and maximum (ps).
+    backoff_ps: int
+    max_backoff_ps: int
+    backoff_parameters_offset: int  # Locates two floats: the multiplier and the jitter.
     outages: LinkedQueueHeadAndTail  # Entries: the times of the loss, its detection and the end.
     attempts: LinkedQueueHeadAndTail  # Entries: time bucket, number of attempts to reconnect.
 

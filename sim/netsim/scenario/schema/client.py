@@ -1,0 +1,202 @@
+"""The settings that calls and workloads share, and the rule by which presets supply them."""
+
+from typing import Annotated, Any
+
+from pydantic import Field, field_validator
+
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.schema.client_presets import (
+    ClientName,
+    ClientOptions,
+    compute_client_preset,
+    merge_mappings,
+)
+from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.types import (
+    DurationPs,
+    NonEmptyText,
+    PositiveDurationPs,
+    SchemaModel,
+    SizeBytes,
+    StrictBoolean,
+    ZeroToOneFraction,
+    choice,
+    make_integer_range_parser,
+    make_name_parser,
+    make_schema_error,
+)
+
+#: The values of `retries.retry_on`, in the order of the data plane's `RETRY_ON_*` constants.
+RETRY_CONDITIONS = ("any", "no-response", "no-connection", "connection-error")
+#: MIN_CONNECT_TIMEOUT in https://github.com/grpc/grpc/blob/master/doc/connection-backoff.md.
+_CHANNEL_CONNECT_TIMEOUT_PS = 20 * PS_PER_S
+
+
+class RetrySpec(SchemaModel):
+    """When and how a client retries a failed attempt."""
+
+    max: Annotated[int, make_integer_range_parser(0, 100)] = Field(
+        default=0, description="Maximum number of retries."
+    )
+    backoff: DurationPs = Field(default=0, description="Delay before the first retry.")
+    max_backoff: PositiveDurationPs | None = Field(
+        default=None, description="Longest delay before a retry. Default: no limit."
+    )
+    jitter: ZeroToOneFraction = Field(
+        default=0.0, description="Fraction of the delay that is randomized."
+    )
+    exponential: StrictBoolean = Field(
+        default=True,
+        description="Double the delay after each retry. If false, the delay is fixed and counts "
+        "from the start of the previous attempt.",
+    )
+    retry_on: Annotated[str, choice(*RETRY_CONDITIONS)] = Field(
+        default="any",
+        description="Failures to retry. `any` includes error responses, `no-response` covers "
+        "attempts that got no response, `connection-error` covers those except for an expired "
+        "`timeout`, and `no-connection` covers only failures to connect.",
+    )
+    try_all_backends: StrictBoolean = Field(
+        default=False,
+        description="Try each discovered backend once, as nginx does, instead of using `max`. See "
+        "`discovery`.",
+    )
+    same_backend: StrictBoolean = Field(
+        default=False,
+        description="Retry the same backend, as HAProxy does. If false, a retry goes to the next "
+        "known backend.",
+    )
+
+    short_form_json_schema = make_integer_range_parser(0, 100).json_schema
+
+    @classmethod
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand a number to `{max: N}`."""
+        return {"max": value} if type(value) is int else value
+
+
+class DnsSpec(SchemaModel):
+    """How a client resolves names through Docker's embedded DNS server."""
+
+    cache: StrictBoolean = Field(
+        default=False,
+        description="Cache a response for its TTL of 600s, even if the address goes away. If "
+        "false, every new connection does a lookup.",
+    )
+    once: StrictBoolean = Field(
+        default=False,
+        description="Resolve the name once and keep the result forever, as many proxies do.",
+    )
+    min_interval: DurationPs = Field(
+        default=0,
+        description="Shortest time between a successful lookup and the next one, which is 30s in "
+        "gRPC. Until then, the client connects to the addresses that it has.",
+    )
+    address_selection: Annotated[str, choice("any", "nearest")] = Field(
+        default="any",
+        description="How to choose among several addresses. `any` takes the first in Docker's "
+        "shuffled order (musl, Go). `nearest` takes the one with the longest prefix in common "
+        "with the caller's address (glibc, RFC 6724).",
+    )
+
+
+UrlRouteName = Annotated[str, make_name_parser(r"^/[^\s?#]*$", "a route such as /search", 200)]
+
+
+def _split_url_route_from_target(value: Any) -> Any:
+    """Expand `to: web:8080/search` in a call or workload to `to: web:8080, route: /search`."""
+    target = value.get("to") if isinstance(value, dict) else None
+    if not isinstance(target, str) or "/" not in target:
+        return value
+    if "route" in value:
+        text = 'the route is given both in "to" and as "route"'
+        raise make_schema_error("BAD_VALUE", text, help="remove one of them", at=("to",))
+    endpoint, _, route = target.partition("/")
+    return {**value, "to": endpoint, "route": f"/{route}"}
+
+
+def merge_client_settings(preset: dict[str, Any], given: dict[str, Any]) -> dict[str, Any]:
+    """Lay the keys of a call or workload over those of a preset. Both are in YAML notation.
+
+    Mappings merge key by key, and any other given value wins. A short form counts as the mapping
+    that it stands for, except that a given `connection: new` discards the preset's pool settings.
+    """
+    if preset.get("connection") == "new":
+        preset = {**preset, "connection": ConnectionPolicy.expand_short_form("new")}
+    retries = RetrySpec.expand_short_form(given.get("retries"))
+    if isinstance(retries, dict) and "max" in retries:  # `try_all_backends` would override it.
+        given = {**given, "retries": {"try_all_backends": False, **retries}}
+    return dict(merge_mappings(preset, given))
+
+
+class ClientSpec(SchemaModel):
+    """Where a call or workload sends its requests, and how it connects, waits and retries.
+
+    A key that is added here exists for both, and reaches the data plane as `SimulatedClient.spec`.
+    """
+
+    to: NonEmptyText
+    route: UrlRouteName | None = Field(
+        default=None,
+        description="Route of the target to request; can also be appended to `to`. Default: a "
+        "random route, weighted by `share`.",
+    )
+    request_size: SizeBytes = Field(default=400, description="Size of each request.")
+    response_size: SizeBytes = Field(default=4096, description="Size of each response.")
+    client: ClientName | None = Field(
+        default=None,
+        description="Client library, such as `grpcio` or `sqlalchemy`. Its preset supplies the "
+        "keys of `connection`, `dns`, the timeouts and `retries` that are not given.",
+    )
+    client_options: ClientOptions = Field(
+        default_factory=dict,
+        description="Settings of the `client` library under their real names, such as "
+        "`{keepalive_time: 10s}`.",
+    )
+    connection: ConnectionPolicy = ConnectionPolicy.defaults()
+    dns: DnsSpec = Field(
+        default=DnsSpec.defaults(),
+        description="How a client in the swarm resolves the target's name.",
+    )
+    timeout: PositiveDurationPs | None = Field(
+        default=None, description="Time after which an attempt fails. Default: no timeout."
+    )
+    connect_timeout: PositiveDurationPs | None = Field(
+        default=None,
+        description="Time after which an attempt to connect fails. Default: the kernel gives up "
+        "after about two minutes. A channel without `client` gives up after 20s as in gRPC, or "
+        "after `timeout` with `on_timeout: close`.",
+    )
+    retries: RetrySpec = Field(
+        default=RetrySpec.defaults(), description="Retry policy. A number is short for `{max: N}`."
+    )
+
+    @classmethod
+    def expand_short_form(cls, value: Any) -> Any:
+        """Apply the `client` preset, and expand `to: web:8080/search` to `to` and `route`."""
+        if not isinstance(value, dict):
+            return value
+        return _split_url_route_from_target(
+            merge_client_settings(compute_client_preset(value), value)
+        )
+
+    @field_validator("connection")
+    @classmethod
+    def _resolve_pool(cls, policy: ConnectionPolicy) -> ConnectionPolicy:
+        return policy.resolve_pool(cls.model_fields["connection"].default.pool)
+
+    @property
+    def connect_timeout_ps(self) -> int | None:
+        """The time after which the client stops trying to connect, or None for the kernel's.
+
+        In a pool, a request connects for itself, so its timeout ends the attempt. A channel
+        connects in the background, and needs a limit of its own if no `client` preset decides.
+        """
+        if self.connect_timeout or self.client or not self.connection.is_channel:
+            return self.connect_timeout
+        return (self.connection.closes_on_timeout and self.timeout) or _CHANNEL_CONNECT_TIMEOUT_PS
+
+    @property
+    def request_and_response_bytes(self) -> tuple[int, int]:
+        """The sizes of a request and its response."""
+        return self.request_size, self.response_size
