@@ -21,8 +21,7 @@ from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
 from netsim.results.records.run_record import RunRecord
-from netsim.results.thresholds.evaluate import evaluate_thresholds
-from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
+from netsim.results.thresholds.judge import judge
 from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
@@ -198,16 +197,10 @@ def _is_time_invariant(scenario: Scenario) -> bool:
 
 
 def _are_thresholds_decided(metrics: RunMetrics) -> bool:
-    scenario = metrics.model.scenario
-    explicit = (
-        verdict
-        for verdict, threshold in zip(
-            evaluate_thresholds(scenario, metrics), parse_thresholds(scenario), strict=True
-        )
-        if threshold.kind != "failure_matrix"
+    return all(
+        each.status != "inconclusive" or each.metric.startswith("failure_matrix.")
+        for each in judge(metrics)
     )
-    verdicts = (*explicit, *evaluate_implicit_thresholds(metrics))
-    return all(verdict.status != "inconclusive" for verdict in verdicts)
 
 
 def _has_reached_steady_state(metrics: RunMetrics) -> bool:

@@ -38,7 +38,7 @@ from netsim.results.schema.manifest import Manifest, ScenarioIdentity
 from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
-from netsim.results.thresholds.judge import judge
+from netsim.results.thresholds.judge import judge, select_reported
 from netsim.results.versions import get_versions
 
 _KEY_BY_TASK_RESOURCE_KIND = {
@@ -93,11 +93,7 @@ def build_result(
     result = ResultData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         summary=Summary(is_load_assumed=scenario.is_load_assumed),
-        thresholds=[
-            each
-            for each in judge(metrics, baseline_samples)
-            if not (scenario.thresholds and each.implicit and each.status == "pass")
-        ],
+        thresholds=select_reported(judge(metrics, baseline_samples)),
         findings=findings,
         workloads=add_latency_and_throughput_ranges(
             model, metrics.workloads, busiest, load_network_stack_uncertainty()

@@ -6,4 +6,4 @@ SATURATED_UTILIZATION = 0.98
 #: The fraction of requests, calls, jobs or sessions that may fail, unless a threshold sets another.
 MAX_ERROR_RATE = 0.01
 #: The fraction of the arriving work by which a backlog may grow.
-MAX_BACKLOG_GROWTH_FRACTION = 0.02
+MAX_BACKLOG_GROWTH_FRACTION = 0.01

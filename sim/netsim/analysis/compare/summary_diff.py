@@ -203,11 +203,12 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
                 is_ongoing=after.is_ongoing,
                 cause=after.cause.message if after.cause else None,
             )
-    met = {threshold.text for threshold in a.thresholds if threshold.status == "pass"}
+    # A result leaves out most of the implicit thresholds that pass.
+    before_by_text = {each.text: each.status for each in a.thresholds}
+    has_failed_default = any(each.implicit and each.status == "fail" for each in a.thresholds)
     for threshold in b.thresholds:
-        if threshold.status == "fail" and (
-            threshold.text in met or (threshold.implicit and a.status == "pass")
-        ):
+        unlisted = "pass" if threshold.implicit and not has_failed_default else None
+        if threshold.status == "fail" and before_by_text.get(threshold.text, unlisted) == "pass":
             yield message(
                 "analysis.threshold_fails", threshold=threshold.implicit or threshold.text
             )

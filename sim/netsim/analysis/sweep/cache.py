@@ -42,6 +42,9 @@ def get_cache_file(scenario: Scenario, seed: int, runs: int, engine: str) -> Pat
     digest.update(
         f"{seed} {runs} {engine} {_hash_netsim_code_and_data()} {scenario.ignores_limits}".encode()
     )
+    # These change the verdict, but are not part of the dump.
+    rules = scenario.has_implicit_thresholds, scenario.assumptions, scenario.ignore_rules
+    digest.update(repr(rules).encode())
     key = digest.hexdigest()
     return get_cache_directory() / key[:2] / f"{key}.json"
 

@@ -8,6 +8,8 @@ from pydantic import Field
 
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
+from netsim.results.schema.thresholds import Status
+from netsim.results.thresholds.verdict import combine_statuses
 
 #: The metric with the hourly cost of all nodes. It exists only if every node group has a price.
 PRICE_METRIC = "price_per_h"
@@ -26,9 +28,9 @@ class SweepPoint(AnalysisModel):
         status: "ok" (simulated), "invalid" (not a valid scenario), "limit" (exceeds a hard
             limit), "error" (the simulation failed) or "not run" (the sweep was interrupted).
         reason: Why the point is invalid, exceeds a limit or failed.
-        thresholds: "pass", "fail" or "inconclusive" for each threshold of the scenario.
-        sustained: Whether every workload is served without a growing backlog or many errors.
-            None if the scenario has no workload, or has faults or operations.
+        thresholds: "pass", "fail" or "inconclusive" for each threshold that `netsim run` lists
+            for this point, including the implicit ones.
+        sustained: Whether no implicit threshold fails. None if the point was not simulated.
         metrics: Values by metric path, such as `users.latency.p99` (seconds). The paths that end
             in `.low` and `.high` hold the 95% confidence interval.
         cached: Whether the results come from an earlier sweep.
@@ -38,7 +40,7 @@ class SweepPoint(AnalysisModel):
     values: dict[str, str]
     status: PointStatus = "not run"
     reason: Message | None = None
-    thresholds: dict[str, str] = {}
+    thresholds: dict[str, Status] = {}
     sustained: bool | None = None
     metrics: MetricValues = {}
     cached: bool = Field(default=False, exclude=True)
@@ -46,10 +48,7 @@ class SweepPoint(AnalysisModel):
     @property
     def result(self) -> str | None:
         """The overall result: "pass", "fail", "inconclusive", or None if nothing was checked."""
-        results = set(self.thresholds.values())
-        if self.sustained is not None:
-            results.add("pass" if self.sustained else "fail")
-        return next((name for name in ("fail", "inconclusive", "pass") if name in results), None)
+        return combine_statuses(self.thresholds.values()) if self.thresholds else None
 
     @property
     def currency(self) -> str | None:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-import numpy as np
-
 from netsim.analysis.rejections import describe_first_exceeded_hard_limit
 from netsim.analysis.run import Execution, run
 from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
@@ -13,8 +11,6 @@ from netsim.core.errors import Interrupted
 from netsim.core.messages import message
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.core.stats.intervals import Estimate, round_for_output
-from netsim.results.criteria import MAX_ERROR_RATE
-from netsim.results.metrics.backlog import MAX_BACKLOG_GROWTH_FRACTION, measure_backlog_growth
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.workloads import WorkloadMetrics
@@ -57,42 +53,9 @@ def simulate_point(
         point=point.point,
         values=point.values,
         status="ok",
-        thresholds={each.text: each.status for each in result.thresholds if not each.implicit},
-        sustained=_is_load_sustained(scenario, result),
+        thresholds={each.text: each.status for each in result.thresholds},
+        sustained=not any(each.implicit and each.status == "fail" for each in result.thresholds),
         metrics=_collect_metrics(result),
-    )
-
-
-def _is_load_sustained(scenario: Scenario, result: ResultData) -> bool | None:
-    """Return whether the load was served without many errors or a growing request backlog.
-
-    Return None if the scenario's faults or operations may explain the errors or the backlog.
-    """
-    if scenario.has_task_changes or not scenario.load:
-        return None
-    limits_errors = any(".errors" in text or ".failed" in text for text in scenario.thresholds)
-    return not any(
-        (not limits_errors and (workload.error_rate.value or 0.0) >= MAX_ERROR_RATE)
-        or (scenario.load[name].bulk is None and workload.sent and not workload.completed)
-        or _has_growing_backlog(scenario, name, result)
-        for name, workload in result.workload_metrics.items()
-    )
-
-
-def _has_growing_backlog(scenario: Scenario, workload: str, result: ResultData) -> bool:
-    """Return whether a workload's unanswered requests pile up over time.
-
-    This can be detected only for a workload with a constant open-loop request rate.
-    """
-    rate = scenario.load[workload].rate
-    rows = [row for row in result.series if row.workload == workload]
-    if rate is None or len(rate.points) > 1 or len(rows) < 2:
-        return False
-    slice_s = rows[1].t_s - rows[0].t_s
-    started = np.array([row.started_per_s for row in rows]) * slice_s
-    ended = np.array([row.completed_per_s + row.failed_per_s for row in rows]) * slice_s
-    return (
-        measure_backlog_growth(started, ended, result.manifest.runs) > MAX_BACKLOG_GROWTH_FRACTION
     )
 
 

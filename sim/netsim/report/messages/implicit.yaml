@@ -1,12 +1,15 @@
 # The conditions of implicit thresholds.
 errors: "{{ threshold }}{{ ' except during faults and updates' if has_events }}"
-sustained: no growing backlog in workload "{{ workload }}"
-queue: no growing backlog in queue "{{ queue }}"
+sustained: >-
+  no growing backlog in
+  {% if caller %}the calls from {{ caller }} to {{ name }}{% else %}{{ kind }} "{{ name }}"{% endif %}
+capacity: no resource is saturated
+healthy: health checks pass under load
 cpu_credits: node group "{{ group }}" keeps its CPU credits
 recovers: workload "{{ workload }}" recovers
 # A limit is listed only if it is exceeded.
 limit: "{{ limit | finding_title }}"
-update: the update of {{ service }} completes
+rollout: the {{ "update" if verb == "update" else "scaling" }} of {{ service }} completes
 # Listed only if it is not met.
 reachable: all tasks are reachable
 # Listed only if it is in doubt.
@@ -21,4 +24,17 @@ still_failing: >-
 may_be_saturated: >-
   {{ service }} needs {{ utilization | percent }} of its CPU if a request takes {{ cpu_s | duration }}
   {%- if ratio > 1.1 %}; the load is {{ "%.1f" | format(ratio) }}x the measured one, so record a higher load{% endif %}
-update_in_progress: the run ended during the update; use a longer duration
+rollout_in_progress: >-
+  the run ended during the {{ "update" if verb == "update" else "scaling" }}; use a longer duration
+piles_up: >-
+  {% if kind == "queue" %}jobs of the "{{ name }}" queue
+  {%- elif kind == "service" %}requests to {{ name }}
+  {%- elif caller %}calls from {{ caller }} to {{ name }}
+  {%- else %}requests from the "{{ name }}" workload{% endif %}
+  pile up ({{ growth | percent(2) }} are not served)
+  {%- if not is_final %}; use a longer duration to see whether that lasts{% endif %}
+excess_demand: the load needs at least {{ demand | percent }} of the capacity of {{ resource }}
+saturated: >-
+  {{ resource }} is {{ utilization | percent }} utilized, and these runs cannot rule out an overload
+near_cpu_baseline: >-
+  {{ node }} uses {{ ratio | number(2) }} times its CPU baseline, which is too close to decide; use more runs

@@ -166,8 +166,7 @@ def _describe_sweep_point_outcome(point: SweepPoint, *, verbose: bool) -> str:
     if point.result is None:
         return "-" if point.status == "ok" else "not run"
     causes = [text for text, status in point.thresholds.items() if status == point.result != "pass"]
-    causes = causes if verbose else []
-    causes += ["overloaded"] if point.sustained is False else []
+    causes = causes if verbose or not point.sustained else []
     return point.result.upper() + (f": {', '.join(causes)}" if causes else "")
 
 

@@ -1,112 +1,65 @@
-"""Detects a growing backlog of requests, which reveals overload even in a short run."""
+"""Measures whether work piles up in an account, which reveals overload even in a short run."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from netsim.results.metrics.latency import compute_mean_latency_ps
-from netsim.results.records.run_record import WorkloadRecord
+from netsim.results.criteria import MAX_BACKLOG_GROWTH_FRACTION
+from netsim.results.metrics.periods import Period
+from netsim.results.records.accounts import Account
 
-# A backlog counts as growing if it gains more than this fraction of the arriving requests. A busy
-# but stable queue drifts by less.
-MAX_BACKLOG_GROWTH_FRACTION = 0.02
-# In a stable system, the number of requests in flight varies at least like a Poisson variable.
-# Growth must exceed this many standard deviations. Less is enough if a resource is saturated,
-# because growth is expected then.
-MIN_BACKLOG_GROWTH_Z_SCORE = 3.0
-MIN_BACKLOG_Z_SCORE_IF_SATURATED = 1.0
+#: Growth by this many standard deviations of the drift of a fully loaded queue proves overload.
+OVERLOAD_Z_SCORE = 3.0
+#: The examined time is divided into this many steps.
+STEP_COUNT = 8
 
 
-def measure_workload_backlog_growth(
-    records: Sequence[WorkloadRecord], *, is_saturated: bool
-) -> float:
-    """Return the fraction of a workload's arriving requests that pile up unanswered.
+class BacklogGrowth(NamedTuple):
+    """How fast a backlog grows.
 
-    `records` has one record of the workload for each run. The result is 0 if sampling noise can
-    explain the growth.
+    Attributes:
+        fraction: The fraction of the arriving work that was added to the backlog.
+        limit: The fraction up to which the backlog counts as stable.
+        is_certain: Whether it grew in every run, and by more than chance can explain.
     """
-    slices = min(
-        min(len(record.outcome_counts_by_start_slice), len(record.request_totals_by_end_slice))
-        for record in records
-    )
-    started = np.mean(
-        [record.outcome_counts_by_start_slice[:slices].sum(axis=1) for record in records], axis=0
-    )
-    ended = np.mean(
-        [record.request_totals_by_end_slice[:slices, :2].sum(axis=1) for record in records], axis=0
-    )
-    return measure_backlog_growth(started, ended, len(records), is_saturated=is_saturated)
+
+    fraction: float
+    limit: float
+    is_certain: bool
 
 
 def measure_backlog_growth(
-    started: npt.NDArray[np.floating],
-    ended: npt.NDArray[np.floating],
-    runs: int,
-    *,
-    is_saturated: bool = False,
-) -> float:
-    """Measure how fast requests pile up in a workload with a constant rate.
+    accounts: Sequence[Account], period: Period, usual_time_ps: float
+) -> BacklogGrowth:
+    """Measure the growth of a backlog in the second half of a period.
 
-    The measured period is cut into quarters. The first is ignored, because queues fill at any
-    load. The mean number of requests in flight must rise from each of the others to the next.
+    The backlog is the work that waits, or that exceeds the arrivals of the last `usual_time_ps`.
+    By Little's law, a system that is merely filling has none. A stable queue drifts at most like a
+    fully loaded one, which is a random walk of its arrivals and departures (Kingman, "On Queues in
+    Heavy Traffic", Journal of the Royal Statistical Society B 24, 1962).
 
     Args:
-        started: Requests started in each of equal time slices, averaged over the runs.
-        ended: Requests that completed or failed in the same slices.
-        runs: The number of runs behind the averages.
-        is_saturated: Whether some resource is known to be saturated.
-
-    Returns:
-        The fraction of the arriving requests that is added to the backlog, or 0 if sampling noise
-        can explain the growth.
+        accounts: The account of one place in each run.
+        period: The period. Its first half is ignored, because queues fill at any load.
+        usual_time_ps: How long the work may take without queueing.
     """
-    quarter = len(started) // 4
-    if quarter == 0 or not started.any():
-        return 0.0
-    in_flight = np.cumsum(started - ended)
-    second, third, last = (
-        float(in_flight[k * quarter : (k + 1) * quarter].mean()) for k in (1, 2, 3)
-    )
-    deviations = MIN_BACKLOG_Z_SCORE_IF_SATURATED if is_saturated else MIN_BACKLOG_GROWTH_Z_SCORE
-    if not second < third < last or last - second < deviations * math.sqrt((second + 1) / runs):
-        return 0.0
-    return (last - second) / (2 * quarter * float(started.mean()))
-
-
-def measure_overload_fraction(
-    records: Sequence[WorkloadRecord], until_ps: int, *, is_saturated: bool
-) -> float:
-    """Return the fraction of a workload's requests that pile up because of overload, or 0.
-
-    A rising number of requests in flight does not prove overload. It also rises with the request
-    rate, and when responses take longer than the warm-up. So it counts only if a resource is
-    saturated, the latency rises too, or requests never finish.
-
-    Args:
-        records: The workload's record from each run.
-        until_ps: The end of the period to examine.
-        is_saturated: Whether some resource is known to be saturated.
-    """
-    slices = until_ps // records[0].slice_ps
-    outcomes = np.sum([run.outcome_counts_by_start_slice[:slices] for run in records], axis=0)
-    ended = np.sum([run.request_totals_by_end_slice[:slices, :2] for run in records], axis=0)
-    runs, started, quarter = len(records), outcomes.sum(axis=1), slices // 4
-    growth = measure_backlog_growth(
-        started / runs, ended.sum(axis=1) / runs, runs, is_saturated=is_saturated
-    )
-    if is_saturated:
-        return growth
-    # A queue just below its capacity drifts like a random walk of its arrivals and departures.
-    if growth**2 * started.sum() < 4 * MIN_BACKLOG_GROWTH_Z_SCORE**2:
-        return 0.0
-    earlier_ps, later_ps = (
-        [compute_mean_latency_ps(run, k * quarter, (k + 1) * quarter) for run in records]
-        for k in (1, 3)
-    )
-    rise_ps = np.mean([ps or math.inf for ps in later_ps]) - np.mean([ps or 0 for ps in earlier_ps])
-    is_slower = rise_ps > MAX_BACKLOG_GROWTH_FRACTION * 2 * quarter * records[0].slice_ps
-    return growth if is_slower or outcomes[:, -1].any() else 0.0
+    times_ps = np.linspace((period.since_ps + period.until_ps) / 2, period.until_ps, STEP_COUNT + 1)
+    backlogs, arrivals = np.zeros((len(accounts), STEP_COUNT + 1)), np.zeros(STEP_COUNT)
+    for backlog, run in zip(backlogs, accounts, strict=True):
+        due = np.interp(run.times_ps - usual_time_ps, run.times_ps, run.started, left=0)
+        overdue = run.in_progress - (run.started - due)
+        backlog[:] = np.interp(times_ps, run.times_ps, np.maximum(run.waiting, overdue))
+        arrivals += np.diff(np.interp(times_ps, run.times_ps, run.started))
+    count, total = max(1.0, float(arrivals.sum())), backlogs.sum(axis=0)
+    # Work that arrives in batches varies more than a Poisson count. Second differences have six
+    # times the variance of a step, and none of the trend of a ramp.
+    variance = max(count, STEP_COUNT * float(np.mean(np.diff(arrivals, 2) ** 2)) / 6)
+    drift = math.sqrt(2 * variance) / count
+    is_draining = total[-1] < total.max() - math.sqrt(2 * count)
+    fraction = 0.0 if is_draining else max(0.0, float(total[-1] - total[0])) / count
+    is_certain = fraction > OVERLOAD_Z_SCORE * drift and all(backlogs[:, -1] > backlogs[:, 0])
+    return BacklogGrowth(fraction, max(drift, MAX_BACKLOG_GROWTH_FRACTION), is_certain)

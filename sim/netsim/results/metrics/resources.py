@@ -94,6 +94,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         if any(table.names != names for table in tables):
             names = list(dict.fromkeys(name for table in tables for name in table.names))
         self._tables, self._names, self._brief = tables, names, brief
+        self._slice_ps, self._duration_ps = max(1, records[0].slice_ps), records[0].duration_ps
         self._index_by_name = dict(zip(names, range(len(names)), strict=True))
         # For each run, the row of each resource in that run's table, or -1 if it has none.
         self._table_rows = [
@@ -213,6 +214,23 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             "drops": self._drops[:, index].tolist(),
         }
 
+    def iter_utilization_by_run(
+        self, since_ps: int, until_ps: int
+    ) -> Iterator[tuple[str, list[float]]]:
+        """Yield each resource with its utilization in a part of each run, the busiest first.
+
+        CPU limits and connection pools have no time series, and get the value of the whole run.
+        """
+        first, end = -(-since_ps // self._slice_ps), until_ps // self._slice_ps
+        by_run = self._utilization_by_run.copy()
+        if first < end and until_ps - since_ps < self._duration_ps:
+            for values, table, rows in zip(by_run, self._tables, self._table_rows, strict=True):
+                busy = table.busy_by_slice_ps[:, first:end].sum(axis=1) / self._slice_ps
+                part = busy / (end - first) / np.maximum(table.get_counter("servers"), 1)
+                np.copyto(values, part[rows], where=(rows >= 0) & table.has_busy_time_series[rows])
+        for index in np.argsort(-by_run.sum(axis=0), kind="stable"):
+            yield self._names[index], by_run[:, index].tolist()
+
     def find_busiest(self, names: Iterable[str]) -> str:
         """Return the most utilized of the named resources."""
         return max(names, key=self.get_utilization)
@@ -321,7 +339,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
 def _add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
     """Return a copy of `table` with a row `NODE/cpu` for each node, which sums its cores.
 
-    With `brief`, the busy time per time slice and the histograms of waiting times are left out.
+    With `brief`, the histograms of waiting times are left out.
     """
     cores = [row for row, kind in enumerate(table.kinds) if kind == "cpu"]
     nodes = list(dict.fromkeys(table.nodes[core] for core in cores))
@@ -339,14 +357,14 @@ def _add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
         np.zeros(len(names), np.bool_),
         np.zeros((0, 3), np.int64),
     )
-    if brief:
-        return merged
     slices = np.zeros((len(nodes), table.busy_by_slice_ps.shape[1]), np.int64)
     np.add.at(slices, node_of_core, table.busy_by_slice_ps[cores])
     merged.busy_by_slice_ps = np.vstack([table.busy_by_slice_ps, slices])
     has_slices = np.zeros(len(nodes), np.bool_)
     np.logical_or.at(has_slices, node_of_core, table.has_busy_time_series[cores])
     merged.has_busy_time_series = np.append(table.has_busy_time_series, has_slices)
+    if brief:
+        return merged
     node_row = np.full(len(table.names), -1)
     node_row[cores] = len(table.names) + node_of_core
     waits = table.wait_histograms[node_row[table.wait_histograms[:, 0]] >= 0]

@@ -9,12 +9,14 @@ from functools import cached_property
 from netsim.network.model.entities import Model
 from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.metrics.periods import Period, list_calm_periods
 from netsim.results.metrics.resources import (
     ResourceStatistics,
     compute_node_metrics,
     find_bottleneck,
 )
 from netsim.results.metrics.workloads import compute_workload_metrics
+from netsim.results.records.accounts import Account, Place
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.resources import Bottleneck, NodeMetrics
@@ -45,6 +47,15 @@ class RunMetrics:
     def measured_model(self) -> Model:
         """The model for static limit checks, with the request rates that closed loops reached."""
         return add_response_time_to_think_time(self.model, self.workloads)
+
+    @cached_property
+    def calm_periods(self) -> list[Period]:
+        """The time before the first fault or operation, and the time after the last recovery."""
+        return list_calm_periods(self.model.scenario, self.records)
+
+    def list_accounts(self, place: Place) -> list[Account]:
+        """Return the account of a place in each run that has one."""
+        return [run.accounts[place] for run in self.records if place in run.accounts]
 
 
 def compute_run_metrics(

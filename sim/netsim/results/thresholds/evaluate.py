@@ -13,6 +13,7 @@ from netsim.core.stats.intervals import (
     estimate_quantile_over_runs,
 )
 from netsim.network.model.entities import Model
+from netsim.results.metrics.connection_limits import find_connection_limit_bottleneck
 from netsim.results.metrics.failovers import collect_longest_recovery_step_times_s
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.resources import list_resource_names
@@ -197,7 +198,14 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
             "per_task": estimate_mean(max(each, default=0) for each in counts).clip(0),
         }[threshold.metric]
     if threshold.kind != "resource":
-        section = metrics.nodes[name] if threshold.kind == "node" else metrics.bottleneck
+        section = (
+            metrics.nodes[name]
+            if threshold.kind == "node"
+            else (
+                find_connection_limit_bottleneck(metrics.measured_model, metrics.bottleneck)
+                or metrics.bottleneck
+            )
+        )
         measured: Estimate = getattr(section, threshold.metric)
         return measured
     if name not in metrics.resources:

@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from fnmatch import fnmatchcase
+
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
+from netsim.results.thresholds.verdict import combine_statuses
+
+#: The implicit thresholds that find what the others miss, and otherwise repeat their failure.
+_SECONDARY_CHECKS = ("services.*.sustained", "capacity", "healthy", "reachable", "headroom")
 
 
 def judge(
@@ -26,3 +33,21 @@ def judge(
         *evaluate_thresholds(metrics.model.scenario, metrics, baseline),
         *evaluate_implicit_thresholds(metrics),
     ]
+
+
+def select_reported(verdicts: Sequence[ThresholdResult]) -> list[ThresholdResult]:
+    """Return the verdicts of `judge` that a result lists. They have the same overall status.
+
+    Implicit thresholds that pass are listed only if the scenario has none of its own. A secondary
+    one is listed only if its status is worse than that of the implicit ones before it.
+    """
+    own = [each for each in verdicts if not each.implicit]
+    implicit: list[ThresholdResult] = []
+    for each in verdicts[len(own) :]:
+        is_listed = each.status != "pass" or not own
+        if any(fnmatchcase(each.metric, pattern) for pattern in _SECONDARY_CHECKS):
+            status = combine_statuses(other.status for other in implicit)
+            is_listed = combine_statuses([status, each.status]) != status
+        if is_listed:
+            implicit.append(each)
+    return own + implicit

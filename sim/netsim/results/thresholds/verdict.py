@@ -17,7 +17,9 @@ from netsim.core.stats.intervals import (
     round_for_output,
     t_quantile,
 )
+from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import DURATION_METRICS, Threshold
 
 #: No number of additional runs is suggested if the total would exceed this.
@@ -150,6 +152,27 @@ def judge_estimate_against_threshold(
         match=match,
         more_runs=estimate_additional_runs(estimate, threshold.limit, runs),
     )
+
+
+def judge_default_error_rate(
+    name: str, rate: Estimate, scenario: Scenario, runs: int
+) -> ThresholdResult:
+    """Evaluate the implicit threshold `NAME.errors < 1%` on an error rate from 0 to 1."""
+    if rate.low is None:  # A single run has no interval, so its value decides.
+        rate = Estimate(rate.value, rate.value, rate.value, rate.reason)
+    text = f"{name}.errors < {MAX_ERROR_RATE:.0%}"
+    threshold = Threshold(text, "workload", name, "errors", "", "<", MAX_ERROR_RATE)
+    verdict = judge_estimate_against_threshold(threshold, rate.clip(0, 1), runs)
+    has_events = bool(scenario.faults or scenario.operations)
+    condition = message("implicit.errors", threshold=text, has_events=has_events)
+    return verdict.model_copy(update={"implicit": condition})
+
+
+def keep_worst(verdicts: Iterable[ThresholdResult]) -> list[ThresholdResult]:
+    """Return a list with the verdict that has the worst status and margin, if there is any."""
+    return sorted(
+        verdicts, key=lambda each: (_STATUSES_WORST_FIRST.index(each.status), each.margin or 0)
+    )[:1]
 
 
 def _is_far_beyond_limit(value: float | None, threshold: Threshold) -> bool:

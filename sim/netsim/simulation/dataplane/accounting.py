@@ -27,13 +27,13 @@ class Accounting:
     def __init__(self, memory: DataPlaneMemory) -> None:
         scenario, self._memory = memory.topology.scenario, memory
         end_ps, events = scenario.duration, (*scenario.faults, *scenario.operations)
-        last_ps = max((event.at for event in events if event.at < end_ps), default=0)
+        last_ps = max((event.at for event in events if 0 < event.at < end_ps), default=0)
         times_ps = {
             since_ps + (until_ps - since_ps) * step // READINGS_PER_PERIOD
             for since_ps, until_ps in ((0, scenario.undisturbed_ps), (last_ps, end_ps), (0, end_ps))
             for step in range(READINGS_PER_PERIOD + 1)
         }
-        self.due_ps = sorted(times_ps, reverse=True)
+        self.due_ps = sorted((at_ps for at_ps in times_ps if at_ps >= 0), reverse=True)
         #: By time: for clients, servers and queues, the totals of `Account` with a column per row.
         self._readings: dict[int, tuple[Int64Array, ...]] = {}
 

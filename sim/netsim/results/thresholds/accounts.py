@@ -1,0 +1,105 @@
+"""The default checks on the accounts of a run: work must neither pile up nor fail unseen."""
+
+from __future__ import annotations
+
+import math
+
+import numpy as np
+
+from netsim.core.messages import message
+from netsim.core.stats.intervals import estimate_mean
+from netsim.results.criteria import SATURATED_UTILIZATION
+from netsim.results.metrics.backlog import measure_backlog_growth
+from netsim.results.metrics.latency import compute_mean_latency_ps
+from netsim.results.metrics.periods import Period
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.records.accounts import Account, Place
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.verdict import (
+    build_condition_verdict,
+    compute_margin,
+    judge_default_error_rate,
+    keep_worst,
+)
+from netsim.scenario.call_graph import list_queue_consumers, resolve_target_to_endpoint
+from netsim.scenario.time_scales import estimate_handling_ps
+
+_NAME_BY_KIND = {
+    "workload": "{name}",
+    "async_call": "calls.{caller}.{name}",
+    "queue": "queues.{name}",
+    "service": "services.{name}",
+}
+
+
+def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
+    """Check that no backlog grows at a place. There is no verdict if nothing was observed."""
+    accounts, verdicts = metrics.list_accounts(place), []
+    for period in metrics.calm_periods if accounts else ():
+        growth = measure_backlog_growth(accounts, period, _estimate_usual_time_ps(place, metrics))
+        is_final = growth.is_certain and period.is_settled
+        reason = message(
+            "implicit.piles_up",
+            **place._asdict(),
+            growth=min(1.0, growth.fraction),
+            is_final=is_final,
+        )
+        verdicts.append(
+            build_condition_verdict(
+                f"{_name_place(place)}.sustained",
+                message("implicit.sustained", **place._asdict()),
+                reason if growth.fraction > growth.limit else None,
+                "fail" if is_final else "inconclusive",
+                margin=compute_margin(growth.fraction, "<", growth.limit),
+            )
+        )
+    return keep_worst(verdicts)
+
+
+def judge_unseen_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
+    """Check the error rate of jobs or asynchronous calls, whose failures reach no workload."""
+    verdicts = []
+    for period in metrics.calm_periods:
+        rate = estimate_mean(_measure_error_rate(a, period) for a in metrics.list_accounts(place))
+        if rate.value is not None and period.is_settled:
+            verdicts.append(
+                judge_default_error_rate(
+                    _name_place(place), rate, metrics.model.scenario, len(metrics.records)
+                )
+            )
+    return keep_worst(verdicts)
+
+
+def _name_place(place: Place) -> str:
+    return _NAME_BY_KIND[place.kind].format(**place._asdict())
+
+
+def _measure_error_rate(account: Account, period: Period) -> float | None:
+    """Return the failed fraction of the work that ended in the second half of a period.
+
+    In the first half, a bounded queue may still be filling, or a past fault may cause timeouts.
+    """
+    is_inside = (2 * account.times_ps >= period.since_ps + period.until_ps) & (
+        account.times_ps <= period.until_ps
+    )
+    completed, failed = (np.diff(n[is_inside]).sum() for n in (account.completed, account.failed))
+    return float(failed / (completed + failed)) if completed + failed else None
+
+
+def _estimate_usual_time_ps(place: Place, metrics: RunMetrics) -> float:
+    """Return how long work may take at a place before it counts as backlog."""
+    scenario, first_ps = metrics.model.scenario, 0.0
+    if place.kind == "service":  # Work that has a worker can only be held up by another place.
+        return math.inf
+    names = list_queue_consumers(scenario, place.name) if place.kind == "queue" else [place.name]
+    if place.kind == "workload":
+        load = scenario.load[place.name]
+        names = [resolve_target_to_endpoint(scenario, load.to, load.from_)]
+        # The first requests also show the time in the network, and in calls that time out. Under
+        # saturation they have already queued.
+        if (metrics.bottleneck.utilization.value or 0) < SATURATED_UTILIZATION:
+            runs = (record.workloads[place.name] for record in metrics.records)
+            first_ps = max(
+                compute_mean_latency_ps(run, 0, load.start // run.slice_ps + 1) or 0 for run in runs
+            )
+    return max([first_ps, *(estimate_handling_ps(scenario, name, 1) for name in names)])

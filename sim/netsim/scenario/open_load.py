@@ -1,0 +1,37 @@
+"""Tells work that arrives at its own pace from work that takes whatever capacity there is."""
+
+from __future__ import annotations
+
+from netsim.scenario.call_graph import iter_calls, list_queue_consumers, resolve_target_to_endpoint
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import list_targets
+
+
+def split_endpoints_by_load(scenario: Scenario) -> tuple[set[str], set[str]]:
+    """Return the endpoints that get open load, and those that get elastic load.
+
+    Open load does not slow down when its target does: requests at a rate, asynchronous calls and
+    jobs. Elastic load does, and may keep a resource busy without harm: closed loops, sessions, bulk
+    transfers and background threads. An endpoint can be in both sets.
+    """
+    specs = scenario.endpoints
+    pending = [
+        (resolve_target_to_endpoint(scenario, target, load.from_), load.rate is not None)
+        for load in scenario.workloads.values()
+        for target in list_targets(load.to)
+    ]
+    reached: dict[bool, set[str]] = {True: set(), False: set()}
+    while pending:
+        name, is_open = pending.pop()
+        if name in reached[is_open]:
+            continue
+        reached[is_open].add(name)
+        for _, call in iter_calls(specs[name]) if name in specs else ():
+            is_call_open = is_open or not call.wait
+            targets = (resolve_target_to_endpoint(scenario, t) for t in list_targets(call.to))
+            pending += ((target, is_call_open) for target in targets)
+            if queue := scenario.queues.get(call.publish or ""):
+                is_job_open = is_call_open or not (queue.size and queue.overflow == "block")
+                pending += ((c, is_job_open) for c in list_queue_consumers(scenario, call.publish))
+    busy = {name for name, spec in specs.items() if spec.work.background_threads}
+    return reached[True], reached[False] | busy
