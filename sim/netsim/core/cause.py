@@ -59,6 +59,7 @@ class CauseCode(StrEnum):
     OVERLOAD = auto()
     UNSERVED = auto()
     LOW_THROUGHPUT = auto()
+    THRESHOLD = auto()
 
     # Replica sets.
     FAILOVER = auto()

@@ -134,7 +134,7 @@ class LoadTester:
         """Simulate one run at `factor` times the load, and return whether it sustains that."""
         scaled = self.objectives.apply_to(scale_scenario_load(scenario, factor))
         variant = self.run_length.apply_to(scaled, factor)
-        return _limit_users(self.runner.evaluate(variant, self.objectives), self.objectives)
+        return limit_users(self.runner.evaluate(variant, self.objectives), self.objectives)
 
     def reevaluate_thresholds(self, outcome: TrialOutcome) -> TrialOutcome:
         """Judge earlier measurements by this tester's thresholds, without simulating again."""
@@ -143,7 +143,7 @@ class LoadTester:
         return TrialOutcome.from_checks(outcome.trial, checks) if outcome.trial else outcome
 
 
-def _limit_users(outcome: TrialOutcome, objectives: ServiceLevelObjectives) -> TrialOutcome:
+def limit_users(outcome: TrialOutcome, objectives: ServiceLevelObjectives) -> TrialOutcome:
     """Add the check that defines the max load of a closed loop without a latency threshold.
 
     Any number of such users passes, because they build no backlog. Once a resource is saturated,
@@ -309,7 +309,7 @@ class _LoadSearch:
         return busiest and message("overload.saturated", resource=busiest.description)
 
     def _record(self, factor: float, outcome: TrialOutcome) -> None:
-        self.outcomes[factor] = self.options.review(factor, _limit_users(outcome, self.objectives))
+        self.outcomes[factor] = self.options.review(factor, limit_users(outcome, self.objectives))
 
     def _build_variant(self, factor: float, similar: TrialOutcome) -> Scenario:
         length, total = self.length, 1 + (factor - 1) * self.share

@@ -125,7 +125,10 @@ def remove_workloads(scenario: Scenario, names: Sequence[str]) -> Scenario:
         if not any(is_threshold_of_workload(text, name) for name in names)
     )
     load = {name: workload for name, workload in scenario.load.items() if name not in names}
-    return scenario.model_copy(update={"load": load, "thresholds": thresholds})
+    scenario = scenario.model_copy(update={"load": load})
+    return (
+        scenario if thresholds == scenario.thresholds else scenario.with_thresholds([*thresholds])
+    )
 
 
 def _infer_metric_prefix_for_short_threshold(text: str, scenario: Scenario, subject: str) -> str:

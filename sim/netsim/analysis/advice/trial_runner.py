@@ -125,6 +125,7 @@ class TrialRunner:
         scenario: Scenario,
         objectives: ServiceLevelObjectives,
         max_runs: int = 1,
+        simulate: Callable[[int], RunRecord | None] | None = None,
     ) -> TrialOutcome:
         """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
@@ -132,6 +133,7 @@ class TrialRunner:
             scenario: The variant, with the thresholds of `objectives`.
             objectives: The thresholds to meet.
             max_runs: The number of runs after which the outcome may remain inconclusive.
+            simulate: Returns the run with a given number, instead of a plain run of `scenario`.
 
         Returns:
             The outcome. An invalid variant fails, and an interrupted one is inconclusive.
@@ -145,10 +147,12 @@ class TrialRunner:
         records: list[RunRecord] = []
         while True:
             total = min(max_runs, 3 * len(records) or MIN_RUNS_FOR_VERDICT)
-            batch = simulate_replication_batch(
-                job, range(len(records), total), self.pool, self.stop
-            )
-            self._update_run_and_event_counts(batch)
+            numbers = range(len(records), total)
+            if simulate:
+                batch = list(filter(None, self.pool.map(simulate, numbers)))
+            else:
+                batch = simulate_replication_batch(job, numbers, self.pool, self.stop)
+                self._update_run_and_event_counts(batch)
             records = [*records, *batch]
             if len(records) < total:  # The batch was interrupted.
                 return TrialOutcome("inconclusive")

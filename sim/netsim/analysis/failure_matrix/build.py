@@ -20,34 +20,42 @@ from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_w
 from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
 from netsim.analysis.advice.steady_state import count_requests, to_steady_state
 from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.failure_matrix.cases import Case, list_cases
+from netsim.analysis.experiment.run_length import estimate_settling_ps
+from netsim.analysis.failure_matrix.aftermath import build_aftermath_scenario, simulate_aftermath
+from netsim.analysis.failure_matrix.cases import (
+    Case,
+    explain_unsupported,
+    list_cases,
+    list_node_failures,
+)
 from netsim.analysis.failure_matrix.observation import (
     CostedFailureCaseRun,
     FailureCaseRun,
     FailureCaseSimulator,
 )
-from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
+from netsim.analysis.failure_matrix.rows import add_thresholds, build_failure_matrix_row, is_missed
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.process_pool import count_usable_cores, fork_background_workers
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.metrics.recovery import find_message_backlogs
+from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.metrics.sessions import measure_session_disconnections
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.summary import Recommendation, Summary
-from netsim.scenario.problems import ScenarioError, format_key_path
-from netsim.scenario.schema.fault_spec import FaultSpec
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.judge import judge
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
 from netsim.simulation.runner.threads import PendingCall, collect_results
 
 #: The work after which no further case is started, in events and as a multiple of the events of the
 #: original runs. The larger one applies.
 MIN_EVENT_BUDGET_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO = 25e6, 4
 #: The work after which no case gets a further run. Breadth matters more than narrow intervals.
-MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 5e6, 2
+MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 6e6, 2
 #: A typical case simulates this long: detecting a dead node alone takes 15 to 20 s.
 TYPICAL_FAILURE_CASE_DURATION_S = 35
 #: A node failure takes about as long as a rolling update that replaces this many tasks in turn.
@@ -142,7 +150,6 @@ def start_failure_matrix(
         for text in run.scenario.thresholds
     )
     scenario = to_steady_state(remove_workloads(run.scenario, failing_workloads))
-    scenario = scenario.model_copy(update={"thresholds": ()})
     # With processes, the threads only wait for them, and keep the next case ready.
     threads = processes + 2 if processes else run.threads
     # The runner ends its threads first, which makes the processes stop.
@@ -214,12 +221,8 @@ def _create_failure_case_simulator(
     Returns a message with the reason instead if that is impossible or meaningless, for example
     because the scenario already fails without any fault.
     """
-    if all(load.bulk is not None for load in scenario.workloads.values()):
-        return message("matrix.no_requests")
-    crash = FaultSpec(crash=scenario.node_names()[0])
-    with_fault = scenario.model_copy(update={"faults": (crash,)})
-    for feature in iter_features_unsupported_with_task_changes(with_fault):
-        return message("matrix.unsupported", key=format_key_path(feature.path))
+    if reason := explain_unsupported(scenario):
+        return reason
     model = run.model
     baseline: RunRecord | None = run.records[0]
     if run.scenario.has_planned_events or scenario.workloads != run.scenario.workloads:
@@ -254,7 +257,9 @@ class _FailureCaseRuns:
     work: float = 0.0  # Of the last run, in events.
     simulation_count: int = 0  # Includes those without load.
     attempt_count: int = 0  # Includes the runs that were interrupted or over budget.
-    row: FailureImpact = field(init=False)  # It exists once there is a run.
+    row: FailureImpact = field(init=False)  # It exists once there is a run, and has no `checks`.
+    aftermaths: list[RunRecord] = field(default_factory=list)  # They follow the first runs.
+    checks: list[ThresholdResult] = field(default_factory=list)  # The verdict on `aftermaths`.
 
     def add(self, run: FailureCaseRun, work: float) -> None:
         self.runs.append(run)
@@ -293,7 +298,16 @@ class _FailureMatrixBuilder:
             _FailureCaseRuns(case, case.iter_run_indexes(observer.model, self.seed))
             for case in list_cases(observer.model, observer.baseline)
         ]
-        self.typical_work = observer.estimate_cost_in_events(TYPICAL_FAILURE_CASE_DURATION_S)
+        before = run.records if observer.baseline is run.records[0] else [observer.baseline]
+        # Thresholds on events or on a baseline have no value without them.
+        self._unmet_before = {
+            each.text
+            for each in judge(compute_run_metrics(observer.model, before))
+            if is_missed(each) or (each.value is None and not each.implicit)
+        }
+        self.typical_work = observer.estimate_cost_in_events(
+            TYPICAL_FAILURE_CASE_DURATION_S + estimate_settling_ps(run.scenario) / PS_PER_S
+        )
         cases = min(
             len(self.series),
             max(REQUIRED_FAILURE_CASE_COUNT, self._count_failure_cases_within_budget()),
@@ -347,9 +361,48 @@ class _FailureMatrixBuilder:
         while self._waiting and (cases := self._count_failure_cases_within_budget()):
             batch, self._waiting = self._waiting[:cases], self._waiting[cases:]
             observer.work += sum(collect_results(self._start_first_runs(batch)))
+        # Only a node with tasks leaves the swarm with less capacity.
+        with_tasks = [each for each in self.series if each.case.description.services]
+        self._judge_aftermaths(with_tasks, 1, observer.work + self.first_runs_budget)
         for runs, kind in product((MIN_RUNS_PER_CASE, self.max_runs), ("node", "update")):
             while batch := self._choose_cases_to_repeat(kind, runs):
                 observer.work += sum(observer.runner.pool.map(self._add_run, batch))
+        self._judge_aftermaths(self.series, 1, self.further_runs_budget)
+        for runs in range(2, MIN_RUNS_PER_CASE + 1):  # Swarm can choose other nodes in each run.
+            self._judge_aftermaths(with_tasks, runs, self.further_runs_budget)
+
+    def _judge_aftermaths(self, cases: list[_FailureCaseRuns], runs: int, budget: float) -> None:
+        """Judge the state after `runs` runs of each case, as far as a budget in events allows."""
+        observer, batch, planned_work = self.observer, [], self.observer.work
+        for series in cases:
+            has_recovered = not any(run.impact.problem for run in series.runs)
+            if has_recovered and len(series.aftermaths) < runs <= len(series.runs):
+                after = build_aftermath_scenario(observer.model.scenario, series.runs[0])
+                work = observer.estimate_cost_in_events(
+                    (after.warmup_ps + after.duration) / PS_PER_S
+                )
+                if planned_work + work <= budget:
+                    batch.append(series)
+                    planned_work += work
+        observer.work += sum(observer.runner.pool.map(self._add_aftermath, batch))
+
+    def _add_aftermath(self, series: _FailureCaseRuns) -> float:
+        """Judge the state after one more run, or several if a miss is in doubt. Return the cost."""
+        model, work = self.observer.model, 0.0
+        for number in range(len(series.aftermaths), MIN_RUNS_PER_CASE):
+            work += self._add_run(series) if number == len(series.runs) else 0
+            run = series.runs[number] if number < len(series.runs) else None
+            if not (
+                record := run and simulate_aftermath(self.observer.runner, model.scenario, run)
+            ):
+                break
+            work += record.events + self.observer.estimate_cost_in_events(0) / 2
+            series.aftermaths.append(record)
+            checks = judge(compute_run_metrics(model, series.aftermaths))
+            series.checks = [each for each in checks if each.text not in self._unmet_before]
+            if {each.status for each in series.checks if is_missed(each)} != {"inconclusive"}:
+                break
+        return work
 
     def _choose_cases_to_repeat(self, kind: str, max_runs: int) -> list[_FailureCaseRuns]:
         """Return the cases of one `kind` that get one more run, the worst first.
@@ -411,7 +464,7 @@ class _FailureMatrixBuilder:
 
         If several managers were simulated as the failing Raft leader, only the worst one is kept.
         """
-        rows = [(series.row, series) for series in self.series if series.runs]
+        rows = [(add_thresholds(each.row, each.checks), each) for each in self.series if each.runs]
         rows.sort(key=lambda pair: pair[0].severity, reverse=True)
         worst = {(row.kind, row.target): row for row, _ in reversed(rows)}
         return [(row, series) for row, series in rows if worst[row.kind, row.target] is row]
@@ -425,9 +478,9 @@ class _FailureMatrixBuilder:
         tried, each with a different cause.
         """
         observer, tried = self.observer, set[tuple[str, str]]()
-        for index, (row, series) in enumerate(rows):
+        for index, (_, series) in enumerate(rows):
+            row, cause = series.row, series.row.cause  # Fixes address the outage itself.
             lost_s = (row.failed_requests.value or 0) / observer.load_rps
-            cause = row.cause
             if (
                 cause is None
                 or cause.code not in REMEDY_PROPOSERS_BY_CAUSE
@@ -497,11 +550,7 @@ class _FailureMatrixBuilder:
         model, old = build_model(scenario), case.description
         if old.kind == "node":
             case = max(
-                (
-                    each
-                    for each in list_cases(model, self.observer.baseline)
-                    if each.description.kind == "node"
-                ),
+                list_node_failures(model, self.observer.baseline),
                 key=lambda each: (
                     cause.where in old.services and cause.where in each.description.services,
                     (each.description.target == LEADER_TARGET) == (old.target == LEADER_TARGET),

@@ -2,23 +2,35 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import count, zip_longest
+from itertools import combinations_with_replacement, count, zip_longest
 
+from netsim.core.errors import EngineError
+from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
+from netsim.network.model.ranking import matches_constraint
+from netsim.results.metrics.outage import MIN_SIGNIFICANT_Z_SCORE
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
 from netsim.scenario.fan_out import list_used_endpoints
+from netsim.scenario.problems import format_key_path
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR
+from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
 from netsim.simulation.controlplane.managers.raft import draw_first_leader
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
+
+#: Nodes are not equivalent if a service clearly gets this many times the traffic on one of them.
+MAX_EQUIVALENT_TRAFFIC_RATIO = 1.25
+#: More sets of nodes that crash together would take hours to simulate.
+MAX_NODE_SETS = 500
 
 
 @dataclass(frozen=True)
@@ -27,7 +39,7 @@ class Case:
 
     Attributes:
         description: How the result names the case.
-        subject: The node that crashes, or the service that is updated.
+        subject: The nodes that crash, separated by commas, or the service that is updated.
         services_only_on_this_node: The services that get requests and have all their tasks on that
             node.
         sampled_tasks: For an update that is too long to simulate, the only tasks to replace.
@@ -44,6 +56,11 @@ class Case:
     def label(self) -> str:
         """The name that this failure or update has in a run's record, such as `crash worker-1`."""
         return f"{'crash' if self.description.kind == 'node' else 'update'} {self.subject}"
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The nodes that crash."""
+        return tuple(self.subject.split(",")) if self.description.kind == "node" else ()
 
     def add_to(self, scenario: Scenario, at_ps: int) -> Scenario:
         """Return a copy of a scenario with this case as its only fault or operation."""
@@ -65,47 +82,33 @@ class Case:
         The first leader of each run is drawn at random.
         """
         managers = _list_managers(model)
-        is_free = self.description.kind == "update" or self.subject not in managers
         for index in count():
-            if is_free or len(managers) == 1:
+            leader = managers and draw_first_leader(SwarmRandomStreams(seed, index), managers)
+            if (leader in self.nodes) == (self.description.target == LEADER_TARGET):
                 yield index
-                continue
-            is_leader = draw_first_leader(SwarmRandomStreams(seed, index), managers) == self.subject
-            if is_leader == (self.description.target == LEADER_TARGET):
-                yield index
+
+
+def explain_unsupported(scenario: Scenario) -> Message | None:
+    """Return why no failure can be simulated in a scenario, or None if one can."""
+    if all(load.bulk is not None for load in scenario.workloads.values()):
+        return message("matrix.no_requests")
+    crash = FaultSpec(crash=scenario.node_names()[0])
+    with_fault = scenario.model_copy(update={"faults": (crash,)})
+    for feature in iter_features_unsupported_with_task_changes(with_fault):
+        return message("matrix.unsupported", key=format_key_path(feature.path))
+    return None
 
 
 def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
     """List the node failures and rolling updates to simulate for the failure matrix.
 
-    Failures and updates alternate, and the riskiest come first. Of several equivalent nodes, only
-    one is listed. A manager is listed both as the Raft leader and, unless it is the only manager,
-    as a follower.
+    Failures and updates alternate, and the riskiest come first.
 
     Args:
         model: The swarm, without faults or operations.
         baseline: A run of that swarm. Its CPU usage ranks otherwise equal nodes, the busiest first.
     """
     used = set(list_used_endpoints(model.scenario))
-    busy_ps = ResourceTable.from_records(baseline.resources).sum_cpu_busy_ps()
-    managers, nodes = _list_managers(model), []
-    for (node, *others), tasks in _group_equivalent_nodes(model):
-        shares = {name: tasks[name] / len(model.tasks_of(name)) for name in tasks if name in used}
-        sole = tuple(
-            name
-            for name in sorted(shares)
-            if shares[name] == 1 and not find_replica_set_of(model.scenario, name)
-        )
-        risk = (max(shares.values(), default=0.0), sum(shares.values()), busy_ps.get(node, 0))
-        row = FailureCase(
-            kind="node", target=node, equivalent=tuple(others), services=tuple(sorted(tasks))
-        )
-        if node in managers:
-            as_leader = {"target": LEADER_TARGET, "equivalent": (node, *others)}
-            nodes.append((risk, Case(row.model_copy(update=as_leader), node, sole)))
-        if [node] != managers:
-            nodes.append((risk, Case(row, node, sole)))
-    nodes.sort(key=lambda pair: pair[0], reverse=True)
 
     def busy_workers_ps(service: str) -> int:
         pools = (baseline.resources.get(f"{t.name}/workers") for t in model.services[service])
@@ -121,8 +124,57 @@ def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
         key=lambda name: (name not in used, len(model.services[name]) > 1, -busy_workers_ps(name)),
     )
     updates = [Case(FailureCase(kind="update", target=name), name) for name in services]
-    pairs = zip_longest((case for _, case in nodes), updates)
+    pairs = zip_longest(list_node_failures(model, baseline), updates)
     return [case for pair in pairs for case in pair if case]
+
+
+def list_node_failures(
+    model: Model, baseline: RunRecord, size: int = 1, *, with_followers: bool = True
+) -> list[Case]:
+    """List every distinct way in which `size` nodes can crash together, the riskiest first.
+
+    Of several equivalent sets of nodes, only one is listed. A set with a manager is listed with
+    the Raft leader in it. `with_followers` also lists it without, unless it has all managers.
+
+    Raises:
+        EngineError: There are more than `MAX_NODE_SETS` sets of several nodes.
+    """
+    used, managers = set(list_used_endpoints(model.scenario)), set(_list_managers(model))
+    busy_ps = ResourceTable.from_records(baseline.resources).sum_cpu_busy_ps()
+    tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
+    for task in model.tasks.values():
+        tasks_by_node[task.node.name][task.endpoint] += 1
+    alike = _group_nodes_by_role(model, tasks_by_node, with_constraints=size > 1)
+    cases = []
+    for groups in combinations_with_replacement(_split_by_traffic(alike, model, baseline), size):
+        nodes = [node for group, n in Counter(groups).items() for node in group[:n]]
+        if len(nodes) < size:
+            continue
+        tasks = sum((tasks_by_node[node] for node in nodes), Counter[str]())
+        shares = {name: tasks[name] / len(model.tasks_of(name)) for name in tasks if name in used}
+        sole = tuple(
+            name
+            for name in sorted(shares)
+            if shares[name] == 1 and not find_replica_set_of(model.scenario, name)
+        )
+        risk = (max(shares.values(), default=0.0), sum(shares.values()), busy_ps.get(nodes[0], 0))
+        row = FailureCase(
+            kind="node",
+            target=",".join(nodes),
+            equivalent=groups[0][1:] if size == 1 else (),
+            services=tuple(sorted(tasks)),
+        )
+        if has_manager := not managers.isdisjoint(nodes):
+            as_leader = {"target": LEADER_TARGET, "equivalent": (row.target, *row.equivalent)}
+            cases.append((risk, Case(row.model_copy(update=as_leader), row.target, sole)))
+        if not has_manager or (with_followers and managers.difference(nodes)):
+            cases.append((risk, Case(row, row.target, sole)))
+        if size > 1 and len(cases) > MAX_NODE_SETS:
+            raise EngineError(
+                f"--n-plus {size} gives more than {MAX_NODE_SETS} different sets of failed nodes; "
+                "use a smaller number"
+            )
+    return [case for _, case in sorted(cases, key=lambda pair: pair[0], reverse=True)]
 
 
 def _list_managers(model: Model) -> list[str]:
@@ -133,18 +185,18 @@ def _list_managers(model: Model) -> list[str]:
     return managers or list(model.nodes)[:1]
 
 
-def _group_equivalent_nodes(model: Model) -> list[tuple[list[str], Counter[str]]]:
-    """Group the nodes whose loss has the same effect.
+def _group_nodes_by_role(
+    model: Model, tasks: dict[str, Counter[str]], *, with_constraints: bool
+) -> list[list[str]]:
+    """Group the nodes of a node group that run the same `tasks` and get external traffic alike.
 
-    Such nodes are in one node group, run the same tasks and get external traffic in the same way. A
-    node that a workload names, directly or through a task, is in a group of its own, as is the
-    node of a replica set's primary. Each item of the result
-    holds a group's node names and the number of tasks per service on one of its nodes.
+    A node that a workload names, directly or through a task, is in a group of its own, as is the
+    node of a replica set's primary. `with_constraints` also separates nodes that meet different
+    placement constraints, which matters if one could take over the tasks of another failed node.
     """
     scenario = model.scenario
-    tasks: dict[str, Counter[str]] = defaultdict(Counter)
-    for task in model.tasks.values():
-        tasks[task.node.name][task.endpoint] += 1
+    services = scenario.services.values() if with_constraints else ()
+    rules = {rule for service in services for rule in service.placement.constraints}
     entries = model.entry_nodes()
     is_failover = model.outside.load_balancer.effective_algorithm == "first"
     special = {
@@ -164,5 +216,37 @@ def _group_equivalent_nodes(model: Model) -> list[tuple[list[str], Counter[str]]
     groups: dict[object, list[str]] = defaultdict(list)
     for name, node in model.nodes.items():
         role = (node.group, name in voters, name in receivers, name in special and name)
-        groups[role, frozenset(tasks[name].items())].append(name)
-    return [(names, tasks[names[0]]) for names in groups.values()]
+        met = frozenset(rule for rule in rules if matches_constraint(node, rule))
+        groups[role, met, frozenset(tasks[name].items())].append(name)
+    return list(groups.values())
+
+
+def _split_by_traffic(
+    groups: list[list[str]], model: Model, baseline: RunRecord
+) -> Iterator[tuple[str, ...]]:
+    """Split groups of nodes so that each service has similar traffic on all nodes of a group.
+
+    Long-lived connections can send all requests of a service to one of its tasks.
+    """
+    traffic: dict[str, Counter[str]] = defaultdict(Counter)
+    for name, task in model.tasks.items():
+        traffic[task.node.name][task.endpoint] += count_task_requests(baseline, name) + sum(
+            each.connections_by_task.get(name, 0) for each in baseline.sessions.values()
+        )
+    for nodes in groups:
+        while nodes:
+            first = traffic[nodes[0]]
+            same = [n for n in nodes if all(_is_similar(first[s], traffic[n][s]) for s in first)]
+            nodes[:] = [node for node in nodes if node not in same]
+            yield tuple(same)
+
+
+def _is_similar(*counts: int) -> bool:
+    noise = MIN_SIGNIFICANT_Z_SCORE * math.sqrt(sum(counts))
+    return max(counts) <= MAX_EQUIVALENT_TRAFFIC_RATIO * min(counts) + noise
+
+
+def count_task_requests(record: RunRecord, task: str) -> int:
+    """Return the number of requests and jobs that a task began to serve in a run."""
+    pool = record.resources.get(f"{task}/workers")
+    return pool.waits if pool else 0

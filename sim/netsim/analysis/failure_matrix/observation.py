@@ -10,18 +10,17 @@ from typing import NamedTuple
 
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.failure_matrix.cases import Case
+from netsim.analysis.experiment.run_length import estimate_settling_ps
+from netsim.analysis.failure_matrix.cases import Case, count_task_requests
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.metrics.outage import MIN_SIGNIFICANT_Z_SCORE, OUTAGE_ERROR_THRESHOLD_PERCENT
 from netsim.results.metrics.recovery import (
-    MIN_BACKLOG_REQUESTS,
-    MIN_RECOVERED_THROUGHPUT_FRACTION,
-    MIN_REQUEST_BACKLOG_S,
     RECOVERY_CHECK_WINDOW_MIN_REQUESTS,
     RECOVERY_CHECK_WINDOW_PS,
     ClientImpact,
+    ServicePeriod,
+    WorkloadRecovery,
     measure_client_impact,
 )
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
@@ -42,7 +41,7 @@ LONG_QUIET_PERIODS = 2
 #: The observation after a failure that takes down a service for good.
 PERMANENT_OUTAGE_OBSERVATION_S = 60
 #: The warm-up, and the time before the event that shows the usual service, each cover this many
-#: requests, within the limits below.
+#: requests, within the limits below. Slow requests and jobs make the warm-up longer.
 REQUESTS_BEFORE_FAULT = 300
 MIN_TIME_BEFORE_FAULT_S, MAX_TIME_BEFORE_FAULT_S = 1, 30
 #: Spreads the events of successive runs evenly over the phase of periodic checks.
@@ -162,7 +161,8 @@ class FailureCaseSimulator:
         phase_ps = (run_index * GOLDEN_RATIO % 1) * (check.interval if check else PS_PER_S)
         # Sessions need the whole warm-up to connect.
         warmup_ps = scenario.warmup_ps if scenario.sessions else min(scenario.warmup_ps, at_ps)
-        warmup_ps += round(phase_ps)
+        warmup_ps = max(warmup_ps, estimate_settling_ps(scenario)) + round(phase_ps)
+        before_s = warmup_ps / PS_PER_S + lead_s
         variant = case.add_to(scenario, at_ps).model_copy(update={"warmup": warmup_ps})
 
         work_before = self.work
@@ -175,7 +175,7 @@ class FailureCaseSimulator:
             return self._simulate(base.model_copy(update=changes), case, run_index, watch)
 
         def is_affordable(observed_s: float) -> bool:
-            return self.work + self.estimate_cost_in_events(2 * lead_s + observed_s) <= max_work
+            return self.work + self.estimate_cost_in_events(before_s + observed_s) <= max_work
 
         def has_swarm_recovered(run: SimulationRun) -> bool:
             return run.env.now > lead_s + 1 and not run.swarm.failovers.has_unrecovered_failovers()
@@ -185,7 +185,7 @@ class FailureCaseSimulator:
             left = (
                 max_work
                 - self.work
-                - self.estimate_cost_in_events(2 * lead_s + RECOVERY_CONFIRMATION_PERIOD_S)
+                - self.estimate_cost_in_events(before_s + RECOVERY_CONFIRMATION_PERIOD_S)
             )
             fraction = left / self._estimate_events_per_s() / max(update_s, 1)
             if smaller := self._limit_update_to_busiest_tasks(case, fraction):
@@ -227,8 +227,11 @@ class FailureCaseSimulator:
         )
         if not is_affordable(settled_s + quiet_s):
             return sample_update(settled_s) if recovered_s else None
-        watch = _ClientRecoveryDetector(
-            self.baseline, lead_s + earliest_s, math.ceil(quiet_s), recovered_s is not None
+        watch = _RecoveryWatch(
+            {name: WorkloadRecovery(self.baseline, name) for name in self.baseline.workloads},
+            lead_s + earliest_s,
+            math.ceil(quiet_s),
+            recovered_s is not None,
         )
 
         def have_clients_recovered(run: SimulationRun) -> bool:
@@ -260,11 +263,10 @@ class FailureCaseSimulator:
 
     def _count_requests_by_task(self, service: str) -> dict[str, int]:
         """Return how many requests each task of a service gets in the baseline, but at least 1."""
-        pools = {
-            task.name: self.baseline.resources.get(f"{task.name}/workers")
+        return {
+            task.name: max(1, count_task_requests(self.baseline, task.name))
             for task in self.model.services[service]
         }
-        return {name: max(1, pool.waits if pool else 0) for name, pool in pools.items()}
 
     def _simulate(
         self, scenario: Scenario, case: Case, run_index: int, watch: EndOfRunTest | None
@@ -275,13 +277,7 @@ class FailureCaseSimulator:
         self.work += record.events + self.estimate_cost_in_events(0) / 2
         # Out-of-memory kills are events of their own, but here they are part of the case.
         index = [event["fault"] for event in record.failovers].index(case.label)
-        own = slice(index, index + 1)
-        record = replace(
-            record,
-            failovers=record.failovers[own],
-            outcomes=record.outcomes[own],
-            removed_by_node_s=[],
-        )
+        record = record.with_events([index])
         observed_s = record.duration_ps / PS_PER_S - float(record.failovers[0]["at_s"] or 0)
         fraction = 1.0
         if case.sampled_tasks:
@@ -300,21 +296,21 @@ def _is_service_permanently_down(case: Case, outcome: RecoveryOutcome) -> bool:
 
 
 @dataclass
-class _ClientRecoveryDetector:
+class _RecoveryWatch:
     """Ends the simulation of a failure early once clients appear to be served normally again.
 
     It only saves time. If the record of the run shows otherwise, the run is repeated in full. The
     preliminary run is one of the same failure without any requests.
 
     Attributes:
-        baseline: A run without the failure, which gives the normal throughput and error rate.
+        clients: The judge of each workload, from a run without the failure.
         settled_s: The time before which the control plane is known not to finish reacting.
         quiet_s: How long throughput and error rate must have been normal before the run ends.
         awaits_swarm: Whether to wait until the swarm has recovered too. This is true if it
             recovered in the preliminary run.
     """
 
-    baseline: RunRecord
+    clients: dict[str, WorkloadRecovery]
     settled_s: float
     quiet_s: int
     awaits_swarm: bool
@@ -333,20 +329,14 @@ class _ClientRecoveryDetector:
             return False
         (old, _), (new, new_open) = self._samples[-1 - self.quiet_s], self._samples[-1]
         counts = dict(zip(plane.topology.request_stats.names, (new - old).tolist(), strict=True))
-        for name, workload in self.baseline.workloads.items():
-            finished, failed = counts[name]
-            usual, usual_failed = workload.started_and_failed_by_outage_bucket.sum(axis=0)
-            expected = usual * self.quiet_s * PS_PER_S / self.baseline.duration_ps
-            least = (
-                MIN_RECOVERED_THROUGHPUT_FRACTION * expected
-                - MIN_SIGNIFICANT_Z_SCORE * math.sqrt(expected)
-            )
-            allowed_rate = 2 * usual_failed / max(1, usual) + OUTAGE_ERROR_THRESHOLD_PERCENT / 100
-            if finished < least or failed > allowed_rate * finished:
-                return False
-        # Requests that hang forever are no reason to go on, but a backlog that is draining is.
-        load_rps = count_requests(self.baseline) * PS_PER_S / self.baseline.duration_ps
-        if new_open <= max(MIN_BACKLOG_REQUESTS, MIN_REQUEST_BACKLOG_S * load_rps) / 2:
-            return True
+        # Requests that hang forever are no reason to go on, but a backlog that changes is.
         earlier = [count for _, count in self._samples[-LONG_QUIET_PERIODS * self.quiet_s :]]
-        return max(earlier) - min(earlier) <= 2 * MIN_SIGNIFICANT_Z_SCORE * math.sqrt(min(earlier))
+        waiting = min(new_open, max(earlier) - min(earlier))
+        total = max(1.0, sum(each.usual.demand for each in self.clients.values()))
+        for name, clients in self.clients.items():
+            (finished, failed), share = counts[name], clients.usual.demand / total
+            period = ServicePeriod(self.quiet_s * PS_PER_S, finished, failed, waiting * share)
+            # This test is repeated every second, so it makes no allowance for noise.
+            if clients.compare(period, z_score=0):
+                return False
+        return True

@@ -14,6 +14,7 @@ from netsim.analysis.advice.outage_causes import explain_overload, explain_stale
 from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
@@ -27,6 +28,7 @@ from netsim.results.schema.failure_matrix import (
     FailureImpact,
     MatrixOutcome,
 )
+from netsim.results.schema.thresholds import ThresholdResult
 
 ERROR_RATE_TIMELINE_STEP_COUNT = 40
 #: With too few runs for a t interval, one run is assumed to be within this factor of the mean.
@@ -78,6 +80,29 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
         cause=cause,
         error_rates=_compute_error_rates(runs),
     )
+
+
+def is_missed(check: ThresholdResult) -> bool:
+    """Return whether a check fails, or is undecided with a value beyond its limit."""
+    return check.status == "fail" or (check.status == "inconclusive" and (check.margin or 0) < 0)
+
+
+def add_thresholds(row: FailureImpact, checks: Sequence[ThresholdResult]) -> FailureImpact:
+    """Return a row with the checks of the state after its event, degraded if any is missed."""
+    update: dict[str, object] = {"thresholds": tuple(checks)}
+    if missed := [each for each in checks if is_missed(each)]:
+        text = message(
+            "matrix.thresholds_unmet",
+            thresholds=[each.text for each in missed],
+            reason=missed[0].reason,
+        )
+        if row.outcome in ("recovered", "unaffected"):
+            cause = Cause(code=CauseCode.THRESHOLD, where=row.target, message=text)
+            update |= {"outcome": "degraded", "cause": cause}
+        elif row.cause:
+            both = message("cause.several", causes=[row.cause.message, text])
+            update["cause"] = row.cause.model_copy(update={"message": both})
+    return row.model_copy(update=update)
 
 
 def _estimate(samples: Sequence[float], count: float, resolution: float) -> SampledEstimate:

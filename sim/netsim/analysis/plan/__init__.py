@@ -1,7 +1,6 @@
 """Capacity planning: the maximum load, the minimum node count, and N+n redundancy.
 
-`search` is the entry point.
-`planner` bisects over simulations, `variants` adds and removes nodes, `scheduling` finds the tasks
-that then stay pending, and `result` defines the outcome. `cheapest` searches the machine types of
-`catalog`. The bisection and the evaluation of each point are shared with `analysis.advice`.
+`search` is the entry point. `planner` bisects over simulations, `variants` adds and removes nodes,
+and `result` defines the outcome. `cheapest` searches the machine types of `catalog`. Each point is
+evaluated by `analysis.advice`, and its node failures by `analysis.failure_matrix.redundancy`.
 """

@@ -19,19 +19,16 @@ from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.steady_state import get_peak_rates
 from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.result import PlanCandidate, PlanPoint
-from netsim.analysis.plan.scheduling import build_runnable_variant, place_initial_tasks
-from netsim.analysis.plan.variants import (
-    add_nodes,
-    choose_nodes_to_remove,
-    explain_dependency_on_nodes,
-    list_failed_node_combinations,
-    remove_nodes,
-)
+from netsim.analysis.plan.variants import reject_invalid_variant, resize_group
 from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.network.model.entities import Model
+from netsim.network.model.ranking import meets_constraints
 from netsim.scenario.call_graph import list_route_handlers
 from netsim.scenario.fan_out import RequestFanOut, find_required_endpoints
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
 
@@ -63,7 +60,7 @@ def compute_cpu_demand(scenario: Scenario, objectives: ServiceLevelObjectives) -
 
 
 def compute_cpu_limited_load_factor(
-    scenario: Scenario, demand: dict[str, float]
+    model: Model, demand: dict[str, float], n_plus: int
 ) -> tuple[float, Message]:
     """Return an upper bound on the load that the nodes' CPUs can handle, without simulating.
 
@@ -71,28 +68,30 @@ def compute_cpu_limited_load_factor(
     that are checked are the nodes of each service, and those of all services together.
 
     Args:
-        scenario: The scenario with the nodes to check.
+        model: The swarm with all nodes up.
         demand: The number of CPUs that each service keeps busy at the current load.
+        n_plus: The number of nodes that may be down. Tasks can then move to any eligible node.
 
     Returns:
         The bound as a multiple of the current load, and a message that names the limiting services.
     """
-    ranker, placement = place_initial_tasks(scenario)
-    cpus = {
-        node.name: node.cores * scenario.nodes[node.group].cpu_baseline for node in ranker.nodes
-    }
-    hosts = {name: set(+placement[name]) for name in demand if demand[name]}
+    scenario, all_nodes = model.scenario, model.nodes.values()
+    cpus = {node.name: node.cores * scenario.nodes[node.group].cpu_baseline for node in all_nodes}
+    hosts = {name: {t.node.name for t in model.services[name]} for name in demand if demand[name]}
     bounds = [(math.inf, message("analysis.not_simulated"))]
     for nodes in filter(None, (*hosts.values(), set().union(*hosts.values()))):
         services = [name for name in hosts if hosts[name] <= nodes]
         needed = math.fsum(demand[name] for name in services)
-        available = math.fsum(cpus[node] for node in nodes)
+        specs = [scenario.services[name] for name in services]
+        eligible = (cpus[n.name] for n in all_nodes if any(meets_constraints(n, s) for s in specs))
+        left = sorted(eligible, reverse=True)[n_plus:]
+        available = min(math.fsum(cpus[node] for node in nodes), math.fsum(left))
         reason = message(
             "analysis.too_few_cpus",
             services=services,
             needed=needed,
             available=available,
-            is_burstable=any(cpus[n.name] < n.cores for n in ranker.nodes if n.name in nodes),
+            is_burstable=any(cpus[n.name] < n.cores for n in all_nodes if n.name in nodes),
         )
         bounds.append((available / needed, reason))
     return min(bounds, key=lambda bound: bound[0])
@@ -180,33 +179,23 @@ class CheapestMachineSearch:
         return self._check_without_simulating(machine, count).status != "fail"
 
     def _check_without_simulating(self, machine: MachineType, count: int) -> PlanCandidate:
-        """Check task placement, Raft quorum and CPU demand for `count` nodes, without simulating.
+        """Check task placement and CPU demand for `count` nodes, without simulating.
 
         The returned candidate has the status "fail" if a check fails, and otherwise "skipped".
         """
-        scenario = machine.apply_to(self.scenario, self.group)
-        removed = choose_nodes_to_remove(scenario, self.group, count)
+        variant, _ = resize_group(machine.apply_to(self.scenario, self.group), self.group, count)
         candidate = partial(PlanCandidate, at=count, **_describe(machine, count))
-        if reason := explain_dependency_on_nodes(scenario, removed):
-            return candidate(status="fail", reason=reason)
-        scenario = (
-            remove_nodes(scenario, removed) if removed else add_nodes(scenario, self.group, count)
-        )
-        bound = math.inf
-        failures = list_failed_node_combinations(scenario, self.n_plus) if self.n_plus else []
-        for down in [(), *failures]:
-            variant, _ = build_runnable_variant(scenario, down)
-            if isinstance(variant, Message):
-                return candidate(status="fail", reason=variant, nodes_down=down)
-            factor, reason = compute_cpu_limited_load_factor(variant, self.demand)
-            if factor < 1:
-                return candidate(
-                    status="fail", reason=reason, nodes_down=down, max_headroom=factor - 1
-                )
-            bound = min(bound, factor)
+        if isinstance(variant, Message):
+            return candidate(status="fail", reason=variant)
+        try:
+            model = build_model(variant, audit=True)
+        except ScenarioError as error:
+            outcome = reject_invalid_variant(error)
+            return candidate(status=outcome.status, reason=outcome.reason)
+        bound, reason = compute_cpu_limited_load_factor(model, self.demand, self.n_plus)
         return candidate(
-            status="skipped",
-            reason=message("analysis.not_simulated"),
+            status="fail" if bound < 1 else "skipped",
+            reason=reason if bound < 1 else message("analysis.not_simulated"),
             max_headroom=bound - 1 if bound < math.inf else None,
         )
 

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
-from netsim.analysis.advice.capacity import LoadSearchOptions, find_capacity
+from netsim.analysis.advice.capacity import (
+    CapacitySearchResult,
+    LoadSearchOptions,
+    find_capacity,
+    limit_users,
+)
 from netsim.analysis.advice.objectives import (
     ServiceLevelObjectives,
     parse_scenario_threshold,
@@ -14,7 +19,6 @@ from netsim.analysis.advice.objectives import (
 from netsim.analysis.advice.outcome import (
     TrialOutcome,
 )
-from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import (
     TrialRunner,
 )
@@ -24,23 +28,14 @@ from netsim.analysis.experiment.bisection import (
     SearchSpace,
     find_pass_fail_boundary,
 )
+from netsim.analysis.failure_matrix.redundancy import CrashOutcome, iter_crash_outcomes
 from netsim.analysis.plan.result import (
     PlanPoint,
     PlanStatus,
     PlanSummary,
 )
-from netsim.analysis.plan.scheduling import (
-    build_runnable_variant,
-)
-from netsim.analysis.plan.variants import (
-    add_nodes,
-    choose_nodes_to_remove,
-    explain_dependency_on_nodes,
-    list_failed_node_combinations,
-    map_surviving_nodes_to_new_names,
-    remove_nodes,
-)
-from netsim.analysis.rejections import describe_first_exceeded_hard_limit, describe_invalid_scenario
+from netsim.analysis.plan.variants import reject_invalid_variant, resize_group
+from netsim.analysis.rejections import describe_first_exceeded_hard_limit
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
@@ -84,11 +79,6 @@ class CapacityPlanner:
     evaluated_points: list[PlanPoint] = field(default_factory=list)
     non_monotonic_pairs: list[tuple[float, float]] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
-    #: The notes about pending tasks, by load or node count and by service.
-    unschedulable_task_notes: dict[float | None, dict[str, Message]] = field(default_factory=dict)
-
-    #: The simulations of the latest point: one for each set of failed nodes.
-    latest_trials: list[Trial] = field(default_factory=list)
 
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
@@ -101,22 +91,14 @@ class CapacityPlanner:
         def scale(factor: float | None) -> float | None:
             return factor and round(factor * current, 9)
 
-        def review(factor: float, outcome: TrialOutcome) -> TrialOutcome:
-            self.evaluated_points = [p for p in self.evaluated_points if p.at != scale(factor)]
-            if self.tolerated_node_failures and outcome.trial and outcome.status != "fail":
-                return self._evaluate_load_or_node_count(scale(factor), outcome.trial.scenario)
-            self._record_evaluated_plan_point(scale(factor), outcome, (), {})
-            return outcome
-
         options = LoadSearchOptions(
             tolerance=self.options.tolerance,
             max_runs=self.options.max_runs,
             workload=name,
             min_duration_ps=scenario.duration,
-            review=review,
         )
         summary = PlanSummary(unit="/s" if workload.rate else "users", current=current)
-        if not (search := find_capacity(self.runner, self.objectives, scenario, options=options)):
+        if not (search := self.search_loads(scenario, options, scale)):
             return summary
         low, high = scale(search.bracket.passing_bound), scale(search.bracket.failing_bound)
         self._conclude(search.bracket._replace(passing_bound=low, failing_bound=high))
@@ -124,6 +106,30 @@ class CapacityPlanner:
             self.notes.append(message("analysis.search_range_exhausted"))
         # An interpolated load was never simulated and might fail in a longer run.
         return summary.model_copy(update={"value": high and low, "low": low, "high": high})
+
+    def search_loads(
+        self,
+        scenario: Scenario,
+        options: LoadSearchOptions,
+        scale: Callable[[float], float | None] = float,
+    ) -> CapacitySearchResult | None:
+        """Search for the max load with the tolerated crashes, and record each `scale(factor)`."""
+        survived: list[tuple[float, CrashOutcome]] = []
+
+        def review(factor: float, healthy: TrialOutcome) -> TrialOutcome:
+            # A single run only guides the search, and proves nothing about lower loads.
+            runs = options.max_runs if healthy.runs > 1 else 1
+            known = [each for at, each in survived if at >= factor]
+            crashes = [
+                each._replace(outcome=limit_users(each.outcome, self.objectives))
+                for each in self._crash_nodes(healthy, runs, known)
+            ]
+            survived.extend((factor, c) for c in crashes if runs > 1 and c.outcome.status == "pass")
+            return self._record(scale(factor), healthy, [*crashes, *known], get_hostnames(scenario))
+
+        return find_capacity(
+            self.runner, self.objectives, scenario, options=replace(options, review=review)
+        )
 
     def find_min_nodes(self, scenario: Scenario, group: str) -> PlanSummary:
         """Find the smallest number of nodes in a node group that meets all thresholds."""
@@ -161,27 +167,14 @@ class CapacityPlanner:
 
     def evaluate_node_count(self, scenario: Scenario, group: str, at: float) -> TrialOutcome:
         """Simulate the scenario with `at` nodes in a group, and record the outcome."""
-        removed = choose_nodes_to_remove(scenario, group, round(at))
-        if reason := explain_dependency_on_nodes(scenario, removed):
-            outcome = TrialOutcome("fail", reason=reason)
-            self._record_evaluated_plan_point(at, outcome, (), {})
-        elif removed:
-            new_names = map_surviving_nodes_to_new_names(scenario, removed)
-            outcome = self._evaluate_load_or_node_count(
-                at,
-                remove_nodes(scenario, removed),
-                {new: old for old, new in new_names.items()},
-            )
-        else:
-            outcome = self._evaluate_load_or_node_count(at, add_nodes(scenario, group, round(at)))
-        return outcome
+        return self._evaluate(at, *resize_group(scenario, group, round(at)))
 
     def check_node_failure_tolerance(self, scenario: Scenario) -> PlanSummary:
         """Check whether the scenario still meets its thresholds when some of its nodes are down.
 
         The number of failed nodes is `tolerated_node_failures`. The verdict is stored in `status`.
         """
-        self._evaluate_load_or_node_count(None, scenario)
+        self._evaluate(None, scenario, {})
         self.limiting_point = self.evaluated_points[0]
         self.status = self.limiting_point.status
         self._add_notes_about_points(None)
@@ -205,11 +198,11 @@ class CapacityPlanner:
         self._add_notes_about_points(edge.passing_bound)
 
     def _add_notes_about_points(self, answer: float | None) -> None:
-        """Add notes to the plan about unschedulable tasks and inconclusive simulations.
+        """Add notes to the plan about lasting effects of crashes and inconclusive simulations.
 
         `answer` is the load or node count that the search found, if it found one.
         """
-        self.notes += self.unschedulable_task_notes.get(answer, {}).values()
+        self.notes += (note for p in self.evaluated_points if p.at == answer for note in p.notes)
         for point in self.evaluated_points:
             reason, threshold = point.reason, point.worst_threshold
             if reason is None and threshold is not None:
@@ -218,56 +211,58 @@ class CapacityPlanner:
                 self.notes.append(message("analysis.undecided_point", reason=reason))
                 break
 
-    def _evaluate_load_or_node_count(
-        self, at: float | None, scenario: Scenario, original_names: Mapping[str, str] | None = None
+    def _evaluate(
+        self, at: float | None, variant: Scenario | Message, original_names: Mapping[str, str]
     ) -> TrialOutcome:
-        """Simulate the scenario at one load or node count, `at`, and record the outcome.
+        """Simulate a result of `resize_group` and its crashes, and record the worst outcome."""
+        if isinstance(variant, Message):
+            return self._record(at, TrialOutcome("fail", reason=variant), [], {})
+        healthy = self._simulate(variant)
+        crashes = self._crash_nodes(healthy, self.options.max_runs)
+        return self._record(at, healthy, crashes, get_hostnames(variant), original_names)
 
-        If the plan must tolerate node failures, each combination of failed nodes is simulated too,
-        and the worst outcome counts. Nothing is simulated if one of them is certain to fail.
-        `original_names` gives the user's name for each node if the scenario has been shrunk.
-        """
-        failures = self.tolerated_node_failures
-        cases = [(), *(list_failed_node_combinations(scenario, failures) if failures else ())]
-        variants: dict[tuple[str, ...], Scenario] = {}
-        outcomes = {}
-        for nodes_down in cases:
-            variant, notes = build_runnable_variant(scenario, nodes_down)
-            self.unschedulable_task_notes[at] = notes | self.unschedulable_task_notes.get(at, {})
-            if isinstance(variant, Message):
-                variants, outcomes = {}, {nodes_down: TrialOutcome("fail", reason=variant)}
-                break
-            variants[nodes_down] = variant
-        for nodes_down, variant in variants.items():
-            outcomes[nodes_down] = self._simulate(variant)
-            if outcomes[nodes_down].status == "fail" or self.runner.stop():
-                break
-        self.latest_trials = [each.trial for each in outcomes.values() if each.trial]
-        nodes_down = max(outcomes, key=lambda nodes: outcomes[nodes].severity)
-        original_names = original_names or {}
-        names = {**original_names, **get_hostnames(scenario)}
-        renumbered = {
-            new: names.get(old, old)
-            for old, new in map_surviving_nodes_to_new_names(scenario, nodes_down).items()
-            if original_names.get(old, old) != new
-        }
-        reported = tuple(original_names.get(name, name) for name in nodes_down)
-        self._record_evaluated_plan_point(at, outcomes[nodes_down], reported, renumbered)
-        return outcomes[nodes_down]
+    def _crash_nodes(
+        self, healthy: TrialOutcome, max_runs: int, known: Sequence[CrashOutcome] = ()
+    ) -> list[CrashOutcome]:
+        """Simulate the crashes that the plan must tolerate, except `known`, until one fails."""
+        size, skip, crashes = self.tolerated_node_failures, {each.nodes for each in known}, []
+        if size and healthy.trial and healthy.status != "fail":
+            for each in iter_crash_outcomes(
+                self.runner, self.objectives, healthy.trial, size, max_runs, skip
+            ):
+                crashes.append(each)
+                if each.outcome.status == "fail" or self.runner.stop():
+                    break
+        return crashes
 
-    def _record_evaluated_plan_point(
+    def _record(
         self,
         at: float | None,
-        outcome: TrialOutcome,
-        nodes_down: tuple[str, ...],
-        hostnames: dict[str, str],
-    ) -> None:
+        healthy: TrialOutcome,
+        crashes: Sequence[CrashOutcome],
+        hostnames: Mapping[str, str],
+        original_names: Mapping[str, str] = {},
+    ) -> TrialOutcome:
+        """Record the worst outcome at a load or node count, and return it."""
+        nodes_down, outcome, _ = max(
+            [*crashes, CrashOutcome((), healthy)], key=lambda c: c.outcome.severity
+        )
+        names = {**original_names, **hostnames}
+        notes = (
+            message(
+                "analysis.lasting_damage",
+                nodes=[names.get(n, n) for n in each.nodes],
+                cause=each.damage.message,
+            )
+            for each in crashes
+            if each.damage and each.outcome.status == "pass"
+        )
         metrics = outcome.trial.metrics if outcome.trial else None
         workloads = metrics.workloads.values() if metrics else ()
         point = PlanPoint(
             at=at,
             status=outcome.status,
-            nodes_down=nodes_down,
+            nodes_down=tuple(original_names.get(name, name) for name in nodes_down),
             runs=outcome.runs,
             reason=outcome.reason,
             thresholds=tuple(outcome.checks),
@@ -275,17 +270,18 @@ class CapacityPlanner:
             bottleneck=metrics.bottleneck.resource if metrics else None,
             utilization=metrics.bottleneck.utilization.value if metrics else None,
             errors=sum((Counter(workload.errors) for workload in workloads), Counter[str]()),
-            hostnames=hostnames,
+            hostnames=names,
+            notes=tuple(dict.fromkeys(notes)),
         )
-        self.evaluated_points.append(point)
+        self.evaluated_points = [*(p for p in self.evaluated_points if p.at != at), point]
         if self.options.on_point is not None:
             self.options.on_point(point)
+        return outcome
 
     def _simulate(self, scenario: Scenario) -> TrialOutcome:
         """Simulate a modified scenario and return whether it meets the plan's thresholds.
 
-        An invalid scenario is inconclusive, because it says nothing about the swarm. One that
-        exceeds a hard limit fails without being simulated.
+        One that cannot be deployed is not simulated.
         """
         try:
             for text in scenario.thresholds:
@@ -297,7 +293,7 @@ class CapacityPlanner:
                 "worker-*"
             ) from None
         except ScenarioError as error:
-            return TrialOutcome("inconclusive", reason=describe_invalid_scenario(error))
+            return reject_invalid_variant(error)
         if reason is not None:
             return TrialOutcome("fail", reason=reason)
         return self.runner.evaluate(scenario, self.objectives, self.options.max_runs)

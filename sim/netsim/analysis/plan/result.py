@@ -55,7 +55,7 @@ class PlanPoint(AnalysisModel):
     Attributes:
         at: The load or node count. None if the plan only checks redundancy.
         status: Whether the scenario sustains its load and meets all thresholds at this point.
-        nodes_down: Names of the nodes that were removed.
+        nodes_down: Names of the nodes that crashed.
         runs: Number of runs. 0 if the point was rejected without simulation.
         reason: Why the point failed or is inconclusive, unless a threshold explains it.
         thresholds: The thresholds, followed by the default checks. Empty without runs.
@@ -63,8 +63,9 @@ class PlanPoint(AnalysisModel):
         bottleneck: Name of the busiest resource, such as `worker-1/cpu`.
         utilization: Utilization of that resource, from 0 to 1.
         errors: Number of failed requests by cause.
-        hostnames: The user's name for each node in `reason` and `bottleneck`, where removing
-            `nodes_down` has renumbered the remaining nodes. It is not part of the JSON.
+        hostnames: The user's name for each node in `reason` and `bottleneck`, where shrinking a
+            group has renumbered its nodes. It is not part of the JSON.
+        notes: The lasting effects of crashes that no threshold shows. Not part of the JSON.
     """
 
     at: float | None
@@ -78,6 +79,7 @@ class PlanPoint(AnalysisModel):
     utilization: float | None = None
     errors: dict[str, int] = {}
     hostnames: dict[str, str] = Field(default_factory=dict, exclude=True)
+    notes: tuple[Message, ...] = Field(default=(), exclude=True)
 
 
 class PlanCandidate(PlanPoint):

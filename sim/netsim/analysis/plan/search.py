@@ -6,8 +6,9 @@ import math
 import os
 import time
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 
-from netsim.analysis.advice.capacity import find_capacity
+from netsim.analysis.advice.capacity import LoadSearchOptions
 from netsim.analysis.advice.objectives import (
     parse_objectives,
 )
@@ -29,9 +30,7 @@ from netsim.analysis.plan.result import (
     PlanQuestion,
     PlanSummary,
 )
-from netsim.analysis.plan.scheduling import (
-    find_pending_tasks,
-)
+from netsim.analysis.plan.variants import reject_invalid_variant
 from netsim.analysis.result_base import get_hostnames
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.core.errors import EngineError
@@ -41,7 +40,7 @@ from netsim.network.build import build_model
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import suggest_valid_names
+from netsim.scenario.problems import ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
@@ -68,8 +67,11 @@ def plan(
     _require_known_name("node group", group, original.nodes)
     objectives = parse_objectives(original, thresholds, question.max_load)
     scenario = to_steady_state(objectives.apply_to(original))
-    if group is None or not find_pending_tasks(original):
-        build_model(original, audit=True)  # An invalid scenario is an error, not an answer.
+    try:
+        build_model(original, audit=True)
+    except ScenarioError as error:  # It is an error, not an answer, unless other nodes can help.
+        if group is None or reject_invalid_variant(error).status != "fail":
+            raise
     if group is None and question.n_plus >= (size := len(scenario.node_names())):
         raise EngineError(
             f"--n-plus {question.n_plus} must be less than the number of nodes ({size})"
@@ -152,25 +154,21 @@ def _find_cheapest_machines(
 ) -> list[PlanCandidate]:
     """Search for the cheapest machines, and update the status and notes of `planner`."""
     runner, objectives, n_plus = planner.runner, planner.objectives, planner.tolerated_node_failures
-    worst_cases, unschedulable_task_notes = [], []
+    own = CapacityPlanner(runner, objectives, n_plus, replace(planner.options, on_point=None))
+    trials = []
 
     def simulate(variant: Scenario, count: int) -> PlanPoint:
-        own = CapacityPlanner(
-            runner, objectives, n_plus, SearchOptions(max_runs=planner.options.max_runs)
-        )
-        own.evaluate_node_count(variant, group, count)
-        trial = max(own.latest_trials, key=lambda each: each.max_utilization, default=None)
-        worst_cases.append(trial.scenario if trial else variant)
-        unschedulable_task_notes.append(own.unschedulable_task_notes.get(count, {}))
-        return own.evaluated_points[0]
+        trials.append(own.evaluate_node_count(variant, group, count).trial)
+        return own.evaluated_points[-1]
 
     demand, on_point = compute_cpu_demand(scenario, objectives), planner.options.on_point
     search = CheapestMachineSearch(scenario, group, n_plus, demand, simulate, runner.stop, on_point)
     candidates, order = search.run(types), list(search.simulated.values())
+    # The headroom is only an estimate, and crashes take long to simulate.
+    options = LoadSearchOptions(max_runs=1) if n_plus else LoadSearchOptions()
     for row, each in enumerate(candidates):
-        if each.status == "pass" and (
-            found := find_capacity(runner, objectives, worst_cases[order.index(each)])
-        ):
+        trial = trials[order.index(each)] if each.status == "pass" else None
+        if trial and (found := own.search_loads(trial.scenario, options)):
             headroom = max(0.0, found.sustained_load_factor - 1)
             candidates[row] = each.model_copy(update={"headroom": headroom})
     undecided = [f"{c.count} x {c.machine}" for c in candidates if c.status == "inconclusive"]
@@ -178,7 +176,7 @@ def _find_cheapest_machines(
         planner.notes.append(message("analysis.undecided_machines", candidates=undecided))
     planner.status = "found" if search.best else "inconclusive" if undecided else "impossible"
     if search.best:
-        planner.notes += unschedulable_task_notes[order.index(search.best)].values()
+        planner.notes += search.best.notes
         unsized = [n for n, s in scenario.services.items() if not s.resources.reservations.memory]
         planner.notes.append(message("analysis.machine_assumptions", services=unsized))
     return candidates

@@ -1,54 +1,37 @@
-"""Variants of a scenario with more or fewer nodes, or with some nodes down."""
+"""Variants of a scenario with more or fewer nodes."""
 
 from __future__ import annotations
 
-import itertools
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Mapping
 
-from netsim.core.errors import EngineError
+from netsim.analysis.advice.outcome import TrialOutcome
+from netsim.analysis.rejections import describe_invalid_scenario
 from netsim.core.messages import Message, message
+from netsim.results.schema.thresholds import Status
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR
 
-#: The maximum number of different sets of failed nodes. Each one is simulated at every point.
-MAX_FAILED_NODE_COMBINATIONS = 500
 
+def resize_group(
+    scenario: Scenario, group: str, count: int
+) -> tuple[Scenario | Message, dict[str, str]]:
+    """Return the scenario with `count` nodes in a group, or why its nodes cannot be removed.
 
-def list_failed_node_combinations(scenario: Scenario, size: int) -> list[tuple[str, ...]]:
-    """List the sets of `size` nodes that can fail, with one representative for equivalent sets.
-
-    Nodes are equivalent if they have the same group and labels, and the scenario does not refer
-    to them by name. If the scenario has no more than `size` nodes, all of them fail.
-
-    Raises:
-        EngineError: There are more than `MAX_FAILED_NODE_COMBINATIONS` sets.
+    The second item is the original name of each node that was renumbered.
     """
-    if size >= len(scenario.node_names()):
-        return [tuple(scenario.node_names())]
-    referenced = _list_nodes_named_in_scenario(scenario)
-    nodes_by_class = defaultdict(list)
-    for group, spec in scenario.nodes.items():
-        for index in range(spec.count):
-            name = f"{group}-{index + 1}"
-            labels = tuple(spec.label(key, index) for key in spec.labels)
-            is_referenced = not referenced.isdisjoint({name, spec.hostname(group, index)})
-            nodes_by_class[group, labels, name if is_referenced else ""].append(name)
-    failure_sets = []
-    for classes in itertools.combinations_with_replacement(nodes_by_class, size):
-        # Removing the last nodes of a class renumbers the fewest others.
-        names = tuple(
-            name for key, n in Counter(classes).items() for name in nodes_by_class[key][::-1][:n]
-        )
-        if len(names) == size:
-            failure_sets.append(names)
-        if len(failure_sets) > MAX_FAILED_NODE_COMBINATIONS:
-            raise EngineError(
-                f"--n-plus {size} gives more than {MAX_FAILED_NODE_COMBINATIONS} "
-                "different sets of failed "
-                "nodes; use a smaller number"
-            )
-    return failure_sets
+    if not (removed := choose_nodes_to_remove(scenario, group, count)):
+        return add_nodes(scenario, group, count), {}
+    names = _map_remaining_nodes_to_new_names(scenario, removed)
+    variant = _explain_dependency_on_nodes(scenario, removed) or remove_nodes(scenario, removed)
+    return variant, {new: old for old, new in names.items() if new != old}
+
+
+def reject_invalid_variant(error: ScenarioError) -> TrialOutcome:
+    """Fail a variant whose tasks do not fit. Any other error says nothing about the swarm."""
+    status: Status = "fail" if error.problems[0].code == "NO_SUITABLE_NODE" else "inconclusive"
+    return TrialOutcome(status, reason=describe_invalid_scenario(error))
 
 
 def _list_nodes_named_in_scenario(scenario: Scenario) -> set[str]:
@@ -129,62 +112,47 @@ def add_nodes(scenario: Scenario, group: str, count: int) -> Scenario:
     return scenario.model_copy(update={"nodes": {**scenario.nodes, group: grown}})
 
 
-def explain_unrecoverable_node_loss(
-    scenario: Scenario, nodes_down: Collection[str]
-) -> Message | None:
-    """Return why the swarm cannot recover from losing these nodes, or None if it may recover."""
-    managers = [
-        name
-        for name in scenario.node_names()
-        if scenario.nodes[name.rpartition("-")[0]].role == "manager"
-    ]
-    remaining = len(set(managers).difference(nodes_down))
-    if remaining < len(managers) and remaining <= len(managers) // 2:
-        return message("analysis.quorum_lost", remaining=remaining, managers=len(managers))
-    return explain_dependency_on_nodes(scenario, nodes_down)
-
-
-def explain_dependency_on_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Message | None:
+def _explain_dependency_on_nodes(scenario: Scenario, removed: Collection[str]) -> Message | None:
     """Return a message if a container, workload or all ingress traffic depends on these nodes.
 
     Unlike the tasks of a service, these cannot move to another node. Returns None otherwise.
     """
     for node, effect in _map_pinned_nodes_to_loss_effects(scenario).items():
-        if node in nodes_down:
+        if node in removed:
             return effect
     ingress_nodes = scenario.outside.load_balancer.nodes
-    if ingress_nodes != "all" and set(ingress_nodes) <= set(nodes_down):
+    if ingress_nodes != "all" and set(ingress_nodes) <= set(removed):
         return message("analysis.ingress_lost")
     return None
 
 
-def map_surviving_nodes_to_new_names(
-    scenario: Scenario, nodes_down: Collection[str]
+def _map_remaining_nodes_to_new_names(
+    scenario: Scenario, removed: Collection[str]
 ) -> dict[str, str]:
-    """Map the old name of each surviving node to its new name once `nodes_down` are removed.
+    """Map the old name of each surviving node to its new name once `removed` are removed.
 
     For example, `worker-3` becomes `worker-2` if `worker-1` is removed.
     """
     new_names: dict[str, str] = {}
     for group, spec in scenario.nodes.items():
         names = (f"{group}-{number}" for number in range(1, spec.count + 1))
-        remaining = (name for name in names if name not in nodes_down)
+        remaining = (name for name in names if name not in removed)
         new_names |= {name: f"{group}-{number}" for number, name in enumerate(remaining, 1)}
     return new_names
 
 
-def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
-    """Return a copy of the scenario without the nodes in `nodes_down`.
+def remove_nodes(scenario: Scenario, removed: Collection[str]) -> Scenario:
+    """Return a copy of the scenario without the nodes in `removed`.
 
     The remaining nodes of each group are renumbered, along with all references to them.
 
     Args:
         scenario: The scenario with all nodes.
-        nodes_down: Names of nodes for which `explain_dependency_on_nodes` returns None.
+        removed: Names of nodes that no container or workload is tied to.
     """
-    groups, new_names = {}, map_surviving_nodes_to_new_names(scenario, nodes_down)
+    groups, new_names = {}, _map_remaining_nodes_to_new_names(scenario, removed)
     for group, spec in scenario.nodes.items():
-        remaining = [i for i in range(spec.count) if f"{group}-{i + 1}" not in nodes_down]
+        remaining = [i for i in range(spec.count) if f"{group}-{i + 1}" not in removed]
         if remaining:
             labels = {key: tuple(str(spec.label(key, i)) for i in remaining) for key in spec.labels}
             hostnames = tuple(spec.hostname(group, i) for i in remaining) if spec.hostnames else ()
@@ -209,7 +177,7 @@ def remove_nodes(scenario: Scenario, nodes_down: Collection[str]) -> Scenario:
             "to": target + separator + new_names.get(node, node),
         }
         load[name] = workload.model_copy(update=ends)
-    new_names |= dict.fromkeys(nodes_down, "-")  # No node has this name.
+    new_names |= dict.fromkeys(removed, "-")  # No node has this name.
     services = {}
     for name, service in scenario.services.items():
         constraints = tuple(

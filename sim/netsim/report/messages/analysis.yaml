@@ -4,15 +4,9 @@
 invalid_scenario: "{{ problem }}"
 point_failed: "the simulation failed with {{ error }}"
 worker_died: the worker process died, probably because it ran out of memory
-quorum_lost: >-
-  the managers lose quorum ({{ remaining }} of {{ managers }} left), so tasks are not rescheduled
 container_lost: "standalone container {{ container }} is not restarted on another node"
 ingress_lost: the load balancer has no node left to send external traffic to
 workload_lost: "the workload {{ workload }} loses the node that it sends from or to"
-no_node_left: no node is left
-pending_tasks: >-
-  {% if running %}only {{ running }} of the {{ wanted }} replicas of {{ service }} can run
-  {%- else %}{{ service }} cannot run{% endif %}: {{ error }}
 
 too_few_cpus: >-
   {{ services | listed(limit=3) }} {{ "need" if services[1:] else "needs" }} {{ needed | number }} CPUs, but
@@ -32,9 +26,7 @@ machine_assumptions: >-
   The services are assumed to need the same CPU time on every machine type.
   {%- if services %} Check that the memory is enough: it is not reserved for {{ services | listed(limit=3) }}.{% endif %}
 price_source: "Check the price before you order. Source: {{ source }}."
-pending_note: >-
-  With {{ nodes | listed }} down, {{ effect }}.
-  {%- if is_down %} No workload uses this service, so the thresholds do not show its outage.{% endif %}
+lasting_damage: "With {{ nodes | listed }} down, the thresholds are met, but {{ cause }}."
 data_stays_behind: >-
   The plan lets {{ services | listed(limit=3) }} move to another node, but the data in local volumes
   stays behind.

@@ -7,4 +7,8 @@ over_budget: >-
   {{ skipped }} of {{ total | plural("case") }} would have taken too long; --advice full simulates
   more
 interrupted: the simulation was interrupted
+never_settles: the swarm does not settle after the crash
 errors_continue: requests still failed after {{ observed_s | duration }} ({{ target }})
+thresholds_unmet: >-
+  the thresholds are no longer met afterward ({{ thresholds | join(", ") }})
+  {%- if reason %}: {{ reason }}{% endif %}

@@ -32,6 +32,7 @@ MAX_EQUIVALENT_NODES_NAMED = 12
 _LASTING_EFFECT_BY_CAUSE_CODE = {
     "no_majority": "keeps serving without quorum",
     "jobs_lost": "loses background jobs",
+    "threshold": "misses its thresholds",
 }
 
 
@@ -202,7 +203,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         )
     if any(row.equivalent for row in rows):
         notes.append(
-            "Nodes that run the same services give the same result, so only one of them is listed."
+            "Nodes with the same services and traffic give the same result, so only one is listed."
         )
     if any(row.errors_for_s.value for row in distinct):
         notes.append("Error duration is the total time with an error rate above 1%.")

@@ -6,8 +6,8 @@ measured period lasts from 0 to `RunRecord.duration_ps` and is divided into equa
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from types import SimpleNamespace
 from typing import Any, NamedTuple
@@ -448,3 +448,12 @@ class RunRecord:
     warnings: list[Message] = field(default_factory=list)
     endpoints: dict[str, EndpointRecord] = field(default_factory=dict)
     accounts: dict[Place, Account] = field(default_factory=dict)
+
+    def with_events(self, indexes: Sequence[int]) -> RunRecord:
+        """Return a copy with only these entries of `failovers`, and no removal times."""
+        return replace(
+            self,
+            failovers=[self.failovers[index] for index in indexes],
+            outcomes=[self.outcomes[index] for index in indexes],
+            removed_by_node_s=[],
+        )

@@ -9,6 +9,7 @@ from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.sessions import SessionImpact
+from netsim.results.schema.thresholds import ThresholdResult
 
 MatrixOutcome = Literal["unaffected", "recovered", "degraded", "not_recovered"]
 MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
@@ -34,8 +35,8 @@ class FailureCase(ResultModel):
     target: str
     """The node, `leader`, or the service. A manager that is named crashes as a follower."""
     equivalent: tuple[str, ...] = ()
-    """The other nodes with the same role and tasks. For `leader`: the managers whose loss as the
-    leader is the worst."""
+    """The other nodes with the same role, tasks and traffic. For `leader`: the managers whose
+    loss as the leader is the worst."""
     services: tuple[str, ...] = ()
     """The services and containers with a task on the node."""
 
@@ -49,7 +50,8 @@ class FailureImpact(FailureCase):
 
     outcome: MatrixOutcome
     """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
-    and the failed requests per run round to 0."""
+    and the failed requests per run round to 0. A row that recovers is `degraded` if a threshold
+    that held before the event no longer holds."""
     errors_for_s: SampledEstimate
     """How long more than 1% of the requests of a workload failed or got no response."""
     failed_requests: SampledEstimate
@@ -67,6 +69,9 @@ class FailureImpact(FailureCase):
     It is then their share of the service's requests, and both figures have been divided by it."""
     cause: Cause | None = None
     """Why requests failed or the swarm did not recover. Null if the outcome is `unaffected`."""
+    thresholds: tuple[ThresholdResult, ...] = ()
+    """The checks that held before the event, evaluated on the state after the recovery. Empty if
+    clients did not recover, or if simulating that state would have taken too long."""
     error_rates: tuple[RoundedFloat, ...] = ()
     """The error rate of all workloads and runs in equal steps, from the event to `observed_s`."""
 

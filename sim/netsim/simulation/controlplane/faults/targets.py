@@ -11,12 +11,13 @@ from netsim.simulation.controlplane.swarm import SwarmCluster
 def resolve_nodes(swarm: SwarmCluster, target: str) -> list[int]:
     """Return the indices of the nodes that a fault's target names.
 
-    A hypervisor or a label selects all matching nodes. Any other target selects at most one.
+    A hypervisor or a label selects all matching nodes. So does a comma-separated list of nodes,
+    which the failure matrix uses to crash several at once. Any other target selects at most one.
     """
     if target in swarm.scenario.hypervisors or "=" in target:
         return [node.index for node in find_nodes_targeted_by_fault(swarm.model, target)]
-    node = resolve_node(swarm, target)
-    return [] if node is None else [node]
+    nodes = (resolve_node(swarm, each) for each in target.split(","))
+    return [node for node in nodes if node is not None]
 
 
 def resolve_node(swarm: SwarmCluster, target: str) -> int | None:

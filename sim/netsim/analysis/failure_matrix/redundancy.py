@@ -1,0 +1,107 @@
+"""Answers whether a swarm still meets its thresholds after any N of its nodes have crashed."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator
+from dataclasses import replace
+from itertools import islice
+from typing import NamedTuple
+
+from netsim.analysis.advice.objectives import ServiceLevelObjectives
+from netsim.analysis.advice.outcome import TrialOutcome
+from netsim.analysis.advice.trial import Trial
+from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.failure_matrix.aftermath import simulate_aftermath
+from netsim.analysis.failure_matrix.cases import Case, explain_unsupported, list_node_failures
+from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
+from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
+from netsim.core.cause import Cause
+from netsim.core.messages import message
+from netsim.network.model.entities import Model
+from netsim.results.metrics.run_metrics import compute_run_metrics
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.judge import judge
+
+
+class CrashOutcome(NamedTuple):
+    """The verdict on the state after some nodes have crashed.
+
+    Attributes:
+        nodes: The nodes that crashed.
+        outcome: The status, checks and reason.
+        damage: What did not recover, such as a task that fits nowhere, even if all checks pass.
+    """
+
+    nodes: tuple[str, ...]
+    outcome: TrialOutcome
+    damage: Cause | None = None
+
+
+def iter_crash_outcomes(
+    runner: TrialRunner,
+    objectives: ServiceLevelObjectives,
+    healthy: Trial,
+    size: int,
+    max_runs: int,
+    skip: Container[tuple[str, ...]] = (),
+) -> Iterator[CrashOutcome]:
+    """Crash each distinct set of `size` nodes, the riskiest first, and judge what follows.
+
+    Args:
+        runner: Simulates the runs.
+        objectives: The thresholds to meet.
+        healthy: Runs of the scenario in its steady state, with all nodes up.
+        size: The number of nodes that crash together.
+        max_runs: The number of runs of a crash after which its outcome may remain inconclusive.
+        skip: Sets of nodes whose outcome is already known.
+
+    Raises:
+        EngineError: There are too many sets.
+    """
+    model, baseline = healthy.model, healthy.records[0]
+    if reason := explain_unsupported(healthy.scenario):
+        yield CrashOutcome((), TrialOutcome("inconclusive", reason=reason))
+        return
+    simulator = FailureCaseSimulator(runner, model, baseline)
+    size = min(size, len(model.nodes))
+    # A follower leaves the same nodes behind as the leader, after a shorter outage.
+    for case in list_node_failures(model, baseline, size, with_followers=False):
+        if case.nodes not in skip:
+            yield _evaluate_crash(simulator, objectives, case, max_runs)
+
+
+def _evaluate_crash(
+    simulator: FailureCaseSimulator, objectives: ServiceLevelObjectives, case: Case, max_runs: int
+) -> CrashOutcome:
+    runner, model, scenario = simulator.runner, simulator.model, simulator.model.scenario
+    indexes = list(islice(case.iter_run_indexes(model, runner.seed), max_runs))
+    first = simulator.observe(scenario, case, indexes[0])
+    if first is None:
+        reason = message("matrix.interrupted" if runner.stop() else "matrix.never_settles")
+        return CrashOutcome(case.nodes, TrialOutcome("inconclusive", reason=reason))
+    observed: dict[int, FailureCaseRun | None] = {}
+
+    def simulate(number: int) -> RunRecord | None:
+        run = simulator.observe(scenario, first.case, indexes[number]) if number else first
+        observed[number] = run
+        return run and simulate_aftermath(runner, scenario, run)
+
+    is_decided = bool(_list_failed_recoveries(model, first))
+    outcome = runner.evaluate(scenario, objectives, 1 if is_decided else max_runs, simulate)
+    runs = [run for _, run in sorted(observed.items()) if run] or [first]
+    row = build_failure_matrix_row(case, runs)
+    damage = row.cause if row.outcome in ("degraded", "not_recovered") else None
+    # Users who wait forever send nothing afterward, so only the run with the crash shows them.
+    if failed := next(filter(None, (_list_failed_recoveries(model, run) for run in runs)), None):
+        reason = damage.message if damage else failed[0].reason
+        outcome = TrialOutcome("fail", outcome.trial, [*outcome.checks, *failed], reason)
+    return CrashOutcome(case.nodes, outcome, damage)
+
+
+def _list_failed_recoveries(model: Model, run: FailureCaseRun) -> list[ThresholdResult]:
+    """Return the `recovers` checks that `netsim run` would fail for this run of a crash."""
+    if run.impact.problem is None:
+        return []
+    checks = judge(compute_run_metrics(replace(model, scenario=run.scenario), [run.record]))
+    return [each for each in checks if each.status == "fail" and each.metric.endswith(".recovers")]
