@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.failure_matrix.cases import Case, list_cases
+from netsim.analysis.failure_matrix.cases import Case, list_cases, list_node_failures
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate
@@ -45,6 +45,20 @@ def test_nodes_with_the_same_role_and_tasks_are_one_case() -> None:
 )
 def test_node_that_receives_the_external_traffic_is_its_own_case(overrides: dict[str, Any]) -> None:
     assert {("worker-2",), ("worker-3",)} <= list_node_classes(overrides)
+
+
+def test_pairs_cover_every_combination_of_classes() -> None:
+    run = run_without_advice()
+
+    cases = list_node_failures(run.model, run.records[0], 2, with_followers=False)
+
+    assert sorted(case.nodes for case in cases) == [
+        ("manager-1", "manager-2"),
+        ("manager-1", "worker-1"),
+        ("manager-1", "worker-2"),
+        ("worker-1", "worker-2"),
+        ("worker-2", "worker-3"),
+    ]
 
 
 def test_only_manager_is_always_the_leader() -> None:

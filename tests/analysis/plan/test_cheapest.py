@@ -124,7 +124,7 @@ def test_cheapest_matches_cpu_arithmetic(
     keys = ("machine", "count", "monthly_cost", "currency")
     assert tuple(document[key] for key in keys) == (*answer, "EUR")
     reasons = {c.machine: c.reason.code for c in plan.candidates if c.status == "fail" and c.reason}
-    assert reasons["tiny"] == "analysis.pending_tasks"
+    assert reasons["tiny"] == "analysis.invalid_scenario"
     assert reasons["burstable"] == reasons["small"] == "analysis.too_few_cpus"
     (best,) = (each for each in plan.candidates if each.status == "pass")
     # The quick search for the maximum load has a tolerance of 8%.

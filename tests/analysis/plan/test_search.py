@@ -137,7 +137,7 @@ load: {jobs: {from: src, to: a, rate: {constant: 5/s}, connection: {pool: 1}}}
     plan = netsim.plan(file, max_load="jobs", thresholds=["jobs.throughput < 6/s"], search=search)
 
     assert plan.summary.low <= 6 <= plan.summary.high
-    assert [point.runs for point in seen if point.at == plan.summary.value] == [2, 4]
+    assert [point.runs for point in seen if point.at == plan.summary.value] == [1, 4]
     assert [point.runs for point in plan.points if point.at == plan.summary.value] == [4]
 
 
@@ -185,10 +185,12 @@ def test_n_plus_one_needs_one_more_node(global_service: Path) -> None:
     plan = netsim.plan(global_service, min_nodes="worker", n_plus=1, thresholds=CPU_BELOW_75)
 
     assert (plan.status, plan.summary.value) == ("found", 4)
-    assert (plan.limited_by.at, plan.limited_by.nodes_down) == (3, ("worker-3",))
+    assert (plan.limited_by.at, plan.limited_by.nodes_down) == (3, ("worker-1",))
 
 
-@pytest.mark.parametrize(("workers", "status"), [(4, "pass"), (3, "fail")])
+@pytest.mark.parametrize(
+    ("workers", "status"), [pytest.param(4, "pass", marks=pytest.mark.slow), (3, "fail")]
+)
 def test_redundancy_check_needs_a_spare_node(
     global_service: Path, workers: int, status: str
 ) -> None:
@@ -197,32 +199,20 @@ def test_redundancy_check_needs_a_spare_node(
     plan = netsim.plan(global_service, n_plus=1, thresholds=CPU_BELOW_75, overrides=overrides)
 
     assert plan.status == status
-    assert plan.limited_by.nodes_down == (f"worker-{workers}",)
-
-
-def test_bottleneck_keeps_its_hostname_when_nodes_are_renumbered(global_service: Path) -> None:
-    """Removing worker-1, which has a unique label, makes the second node worker-1."""
-    overrides = {
-        "nodes.worker.count": 2,
-        "nodes.worker.hostnames": ["first", "second"],
-        "nodes.worker.labels": {"zone": ["a", "b"]},
-        "load.users.rate": "{constant: 100/s}",
-    }
-
-    plan = netsim.plan(global_service, n_plus=1, thresholds=CPU_BELOW_75, overrides=overrides)
-
     assert plan.limited_by.nodes_down == ("worker-1",)
-    assert plan.limited_by.bottleneck == "worker-1/cpu"
-    assert plan.limited_by.hostnames == {"worker-1": "second"}
 
 
-def test_redundancy_check_fails_with_a_single_manager(global_service: Path) -> None:
+@pytest.mark.slow
+def test_loss_of_quorum_that_clients_do_not_notice_is_noted(global_service: Path) -> None:
     overrides = {"nodes.m.count": 1}
 
     plan = netsim.plan(global_service, n_plus=1, thresholds=CPU_BELOW_75, overrides=overrides)
 
-    assert plan.status == "fail"
-    assert plan.limited_by.reason.code == "analysis.quorum_lost"
+    assert plan.status == "pass"
+    assert (plan.notes[0].code, *plan.notes[0].params["nodes"]) == (
+        "analysis.lasting_damage",
+        "m-1",
+    )
 
 
 @pytest.mark.slow

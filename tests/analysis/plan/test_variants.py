@@ -1,15 +1,11 @@
-"""Tests of removing failed nodes from a scenario."""
+"""Tests of removing nodes from a scenario."""
 
 from __future__ import annotations
 
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.variants import (
-    explain_unrecoverable_node_loss,
-    list_failed_node_combinations,
-    remove_nodes,
-)
+from netsim.analysis.plan.variants import remove_nodes, resize_group
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
 
@@ -24,19 +20,6 @@ services:
   web: {networks: [net], placement: {constraints: [node.hostname == w-4]}, work: {}}
 containers: {probe: {node: w-5, networks: [bridge]}}
 """)
-
-
-def test_equivalent_nodes_have_one_representative() -> None:
-    names = sorted(name for (name,) in list_failed_node_combinations(SCENARIO, 1))
-
-    assert names == ["m-3", "w-2", "w-3", "w-4", "w-5"]
-
-
-def test_pairs_include_two_nodes_of_the_same_class() -> None:
-    pairs = list_failed_node_combinations(SCENARIO, 2)
-
-    assert {("m-3", "m-2"), ("w-3", "w-1")} <= set(pairs)
-    assert len(pairs) == 12
 
 
 def test_references_follow_the_renumbered_nodes() -> None:
@@ -54,17 +37,8 @@ def test_service_pinned_to_a_removed_node_cannot_be_placed() -> None:
         build_model(remove_nodes(SCENARIO, ["w-4"]))
 
 
-@pytest.mark.parametrize(
-    ("nodes_down", "code"),
-    [
-        (["w-3"], None),
-        (["m-1"], None),
-        (["m-1", "m-2"], "analysis.quorum_lost"),
-        (["w-5"], "analysis.container_lost"),
-        (["w-2", "w-4"], "analysis.ingress_lost"),
-    ],
-)
-def test_unrecoverable_losses_are_detected(nodes_down: list[str], code: str | None) -> None:
-    reason = explain_unrecoverable_node_loss(SCENARIO, nodes_down)
+def test_group_cannot_lose_all_nodes_of_the_load_balancer() -> None:
+    balancer = SCENARIO.model_copy(update={"services": {}})
 
-    assert (reason and reason.code) == code
+    assert resize_group(balancer, "w", 1)[0].code == "analysis.ingress_lost"
+    assert resize_group(balancer, "w", 2)[1] == {"w-1": "w-2", "w-2": "w-5"}

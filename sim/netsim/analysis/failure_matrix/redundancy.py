@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator
 from dataclasses import replace
+from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
@@ -14,14 +15,18 @@ from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.aftermath import simulate_aftermath
 from netsim.analysis.failure_matrix.cases import Case, explain_unsupported, list_node_failures
 from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
-from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
+from netsim.results.metrics.recovery import merge_recovery_outcomes
 from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.judge import judge
+
+#: Swarm breaks ties between nodes at random. With this many runs of a crash, a placement that it
+#: chooses a third of the time is seen with a probability of 96%.
+MIN_RESCHEDULING_RUNS = 8
 
 
 class CrashOutcome(NamedTuple):
@@ -80,22 +85,29 @@ def _evaluate_crash(
     if first is None:
         reason = message("matrix.interrupted" if runner.stop() else "matrix.never_settles")
         return CrashOutcome(case.nodes, TrialOutcome("inconclusive", reason=reason))
-    observed: dict[int, FailureCaseRun | None] = {}
+
+    @cache
+    def observe(number: int) -> FailureCaseRun | None:
+        return simulator.observe(scenario, first.case, indexes[number]) if number else first
+
+    runs = [first]
+    if case.description.services and not _list_failed_recoveries(model, first):
+        runs += filter(
+            None, runner.pool.map(observe, range(1, max_runs)[: MIN_RESCHEDULING_RUNS - 1])
+        )
+    state, cause = merge_recovery_outcomes([run.impact.outcome for run in runs])
+    damage = None if state == "recovered" else cause
+    # As in `netsim run`, one run without a recovery decides. Its aftermath shows the bottleneck.
+    fatal = next((run for run in runs if _list_failed_recoveries(model, run)), None)
 
     def simulate(number: int) -> RunRecord | None:
-        run = simulator.observe(scenario, first.case, indexes[number]) if number else first
-        observed[number] = run
+        run = fatal or observe(number)
         return run and simulate_aftermath(runner, scenario, run)
 
-    is_decided = bool(_list_failed_recoveries(model, first))
-    outcome = runner.evaluate(scenario, objectives, 1 if is_decided else max_runs, simulate)
-    runs = [run for _, run in sorted(observed.items()) if run] or [first]
-    row = build_failure_matrix_row(case, runs)
-    damage = row.cause if row.outcome in ("degraded", "not_recovered") else None
-    # Users who wait forever send nothing afterward, so only the run with the crash shows them.
-    if failed := next(filter(None, (_list_failed_recoveries(model, run) for run in runs)), None):
-        reason = damage.message if damage else failed[0].reason
-        outcome = TrialOutcome("fail", outcome.trial, [*outcome.checks, *failed], reason)
+    outcome = runner.evaluate(scenario, objectives, 1 if fatal else max_runs, simulate)
+    if fatal:
+        checks = [*outcome.checks, *_list_failed_recoveries(model, fatal)]
+        outcome = TrialOutcome("fail", outcome.trial, checks, damage.message if damage else None)
     return CrashOutcome(case.nodes, outcome, damage)
 
 

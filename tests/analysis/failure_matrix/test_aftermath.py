@@ -1,0 +1,96 @@
+"""Matrix rows and N+1 plans against arithmetic and against runs with an explicit crash."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.results.schema.failure_matrix import FailureImpact
+
+EXAMPLES = Path(__file__).parent / "examples"
+SLOW = pytest.mark.slow
+
+
+def simulate_rows(name: str) -> dict[str, FailureImpact]:
+    result = netsim.run(EXAMPLES / f"{name}.yaml", advice="quick")
+    return {row.target: row for row in result.summary.failure_matrix}
+
+
+@SLOW
+def test_row_is_degraded_if_the_remaining_node_is_too_slow() -> None:
+    """One core at 84% has a p99 of at least 20 ms x ln(100) / 0.16 = 576 ms."""
+    rows = simulate_rows("matrix-latency")
+
+    assert (rows["worker-1"].outcome, rows["worker-1"].cause.code) == ("degraded", "threshold")
+    assert rows["worker-1"].thresholds[0].value > 0.5
+    assert rows["manager-1"].outcome == "recovered"
+
+
+@SLOW
+def test_node_with_the_only_channel_has_its_own_row() -> None:
+    rows = [row for row in simulate_rows("matrix-channel").values() if "api" in row.services]
+
+    assert [(row.outcome, len(row.equivalent)) for row in rows] == [
+        ("recovered", 0),
+        ("unaffected", 2),
+    ]
+
+
+@SLOW
+def test_crash_loses_the_jobs_of_the_steady_state() -> None:
+    """By Little's law, a task has 0.25/s x 90 s jobs. The mean of three runs varies by 2.7."""
+    assert simulate_rows("matrix-long-jobs")["worker-1"].jobs.lost == pytest.approx(22.5, abs=7)
+
+
+@pytest.mark.parametrize(
+    ("name", "status"),
+    [
+        ("n-plus-room", "fail"),  # No other node has the memory for db.
+        pytest.param("n-plus-placement", "fail", marks=SLOW),  # web and db need 2.8 CPUs.
+        pytest.param("n-plus-dns", "fail", marks=SLOW),  # The dead node keeps its traffic.
+        pytest.param("n-plus-replica-set", "pass", marks=SLOW),  # Another member takes over.
+        pytest.param("matrix-latency", "fail", marks=SLOW),
+    ],
+)
+def test_plan_agrees_with_an_explicit_crash(name: str, status: str) -> None:
+    file = EXAMPLES / f"{name}.yaml"
+
+    plan = netsim.plan(file, n_plus=1)
+    (node,) = plan.limited_by.nodes_down
+    crash = {"duration": "100s", "faults": [{"at": "5s", "crash": node}]}
+
+    assert plan.status == netsim.run(netsim.load(file, crash), advice="none").status == status
+
+
+@SLOW
+def test_replica_set_of_three_does_not_survive_two_crashes() -> None:
+    managers = {"nodes.manager.count": 5}
+
+    plan = netsim.plan(EXAMPLES / "n-plus-replica-set.yaml", n_plus=2, overrides=managers)
+
+    assert plan.status == "fail"
+    assert [node[:4] for node in plan.limited_by.nodes_down] == ["data", "data"]
+
+
+@SLOW
+def test_max_load_is_that_of_the_remaining_node() -> None:
+    """One core with processor sharing has a mean latency of 20 ms / (1 - rate x 20 ms)."""
+    plan = netsim.plan(
+        EXAMPLES / "matrix-latency.yaml",
+        max_load="users",
+        n_plus=1,
+        thresholds=["mean < 50ms"],
+        overrides={"outside.rtt": "1us"},
+        search=netsim.SearchOptions(tolerance=0.2, max_runs=4),
+    )
+
+    assert 20 < plan.summary.low < 30 < plan.summary.high < 45
+
+
+def test_cheapest_machine_has_the_cpus_of_the_limit() -> None:
+    """Docker rejects a task whose limit exceeds the CPUs of its node (moby#40303)."""
+    plan = netsim.plan(EXAMPLES / "cpu-limit.yaml", cheapest="worker")
+
+    assert (plan.count, plan.machine) == (1, "hetzner/cx33")
