@@ -54,7 +54,7 @@ def list_unmet(result: netsim.Result) -> dict[str, str]:
         ({"runs": 1}, {}),
         (OVERLOAD, {"users.errors": "fail"}),
         ({**OVERLOAD, "thresholds": "[]"}, {}),
-        ({**OVERLOAD, "thresholds": "[users.errors <= 100%]"}, {}),
+        ({**OVERLOAD, "thresholds": "[users.errors <= 100%]"}, {"capacity": "fail"}),
         ({**OVERLOAD, "thresholds": "[nodes.node-1.nic_tx < 50%]"}, {"users.errors": "fail"}),
         ({"load.users.rate": "60/s", "load.users.timeout": "1h"}, {"users.sustained": "fail"}),
         (
@@ -117,7 +117,7 @@ def test_value_far_beyond_its_limit_fails_with_two_runs(tmp_path: Path) -> None:
         "thresholds": "[users.errors < 0.1%]",
     }
 
-    (errors,) = run(tmp_path, THREE_NODES, settings).thresholds
+    errors, *_ = run(tmp_path, THREE_NODES, settings).thresholds
 
     assert errors.low < errors.limit
     assert errors.status == "fail"

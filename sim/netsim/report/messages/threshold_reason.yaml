@@ -9,3 +9,4 @@ run_too_short: >-
 never_reached: >-
   {% if cause %}never happened: {{ cause }}{% else %}did not happen within {{ observed_s | duration }}
   of "{{ event }}"{% endif %}{% if count < runs %} (in {{ count }} of {{ runs }} runs){% endif %}
+unfinished: some requests never finished, so the true value is higher

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from netsim.core.messages import message
+from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.intervals import (
     REASON_NO_DATA,
     REASON_TOO_FEW_BATCHES,
@@ -15,6 +16,7 @@ from netsim.core.stats.intervals import (
 from netsim.network.model.entities import Model
 from netsim.results.metrics.connection_limits import find_connection_limit_bottleneck
 from netsim.results.metrics.failovers import collect_longest_recovery_step_times_s
+from netsim.results.metrics.latency import count_timed_requests
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
@@ -179,6 +181,8 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
     """Return the threshold's metric for the workload, node or resource `name`."""
     if threshold.kind == "workload":
         estimate = _get_workload_estimate(threshold, metrics.workloads[name])
+        if _is_censored(threshold, name, metrics) and (estimate.value or 0) < threshold.limit:
+            return Estimate(estimate.value, reason=message("threshold_reason.unfinished"))
         if estimate.reason != REASON_TOO_FEW_BATCHES:
             return estimate
         run, path = metrics.records[0], get_workload_metric(threshold).path
@@ -214,6 +218,15 @@ def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estim
         return estimate_mean(metrics.resources.get_per_run_metric_values(name)["drops"]).clip(0)
     resource = metrics.resources[name]
     return resource.wait_s["mean"] if threshold.metric == "wait" else resource.utilization
+
+
+def _is_censored(threshold: Threshold, name: str, metrics: RunMetrics) -> bool:
+    """Return whether requests that never finished make a latency only a lower bound."""
+    tail = 1 - LATENCY_QUANTILES.get(threshold.detail, 1)
+    runs = (record.workloads[name] for record in metrics.records)
+    return threshold.metric == "latency" and any(
+        len(run.unserved_ages_ps) > tail * count_timed_requests(run) for run in runs
+    )
 
 
 def _get_workload_estimate(threshold: Threshold, workload: WorkloadMetrics) -> Estimate:

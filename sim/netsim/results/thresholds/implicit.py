@@ -108,8 +108,11 @@ def _judge_workload(name: str, metrics: RunMetrics) -> list[ThresholdResult]:
         verdicts.append(judge_default_error_rate(name, rate, scenario, len(metrics.records)))
     if has_events and all(each.status != "fail" for each in verdicts):
         verdicts += filter(None, [judge_recovery(name, metrics, metrics.failovers)])
-    if load.rate and all(each.status != "fail" for each in verdicts):
-        verdicts += judge_backlog(Place("workload", name), metrics)
+    has_failed = any(each.status == "fail" for each in verdicts)
+    if load.rate and not (has_failed and has_events):
+        backlog = judge_backlog(Place("workload", name), metrics)
+        # Requests that time out leave no backlog, which is no sign of health.
+        verdicts += (each for each in backlog if each.status == "fail" or not has_failed)
     return verdicts
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
 import numpy as np
 
@@ -12,6 +12,7 @@ from netsim.results.records.accounts import Account, Place
 from netsim.scenario.call_graph import resolve_target_to_endpoint
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.redelivery import Redelivery
 
 #: The readings before the first fault or operation, after the last one, and over the whole run.
 READINGS_PER_PERIOD = 16
@@ -24,7 +25,8 @@ class Accounting:
         due_ps: The times of the remaining readings, the next one last.
     """
 
-    def __init__(self, memory: DataPlaneMemory) -> None:
+    def __init__(self, memory: DataPlaneMemory, redelivery: Redelivery) -> None:
+        self._redelivery = redelivery
         scenario, self._memory = memory.topology.scenario, memory
         end_ps, events = scenario.duration, (*scenario.faults, *scenario.operations)
         last_ps = max((event.at for event in events if 0 < event.at < end_ps), default=0)
@@ -37,13 +39,13 @@ class Accounting:
         #: By time: for clients, servers and queues, the totals of `Account` with a column per row.
         self._readings: dict[int, tuple[Int64Array, ...]] = {}
 
-    def read_counters(self, unacked_by_queue: Mapping[int, int]) -> None:
-        """Record the current totals, given the jobs that dead consumers hold, by queue ID."""
+    def read_counters(self) -> None:
+        """Record the current totals."""
         run = self._memory.run
         self._readings[run.now_ps] = (
             self._read_clients(),
             self._read_servers(),
-            self._read_queues(unacked_by_queue),
+            self._read_queues(),
         )
         self.due_ps = [at_ps for at_ps in self.due_ps if run.now_ps < at_ps <= run.duration_ps]
 
@@ -113,17 +115,19 @@ class Accounting:
         waiting = np.maximum(0, in_progress - servers["max_workers"])
         return np.array([started, completed, failed, in_progress, waiting])
 
-    def _read_queues(self, unacked_by_queue: Mapping[int, int]) -> Int64Array:
+    def _read_queues(self) -> Int64Array:
         memory, run = self._memory, self._memory.run
         totals = np.zeros((len(Account._fields) - 1, run.message_queues.rows), np.int64)
+        unacked_by_queue = self._redelivery.count_unacked_messages()
         for key, row in memory.builder.queue_ids.items():
             queue = run.message_queues[row]
             waiting, taken = queue.depth, unacked_by_queue.get(row, 0)
+            failed = queue.failed_count + queue.dropped_count + queue.lost_count
             for delivery in memory.topology.deliveries[key]:
                 client = run.clients[memory.builder.client_ids[delivery]]
                 waiting += len(memory.list_queue_entries(client.prefetched_messages.head))
                 taken += client.started_count - client.ended_count
-            failed = queue.failed_count + queue.dropped_count + queue.lost_count
+                failed -= self._redelivery.stranded_jobs[delivery]
             totals[:, row] = (
                 queue.published_count,
                 queue.done_count,

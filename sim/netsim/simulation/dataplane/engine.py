@@ -100,7 +100,7 @@ class DataPlane:
         self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)
         self.redelivery = Redelivery(proxy(self))  # A proxy avoids a reference cycle.
-        self._accounting = Accounting(self.memory)
+        self._accounting = Accounting(self.memory, self.redelivery)
         has_filters = self.link_conditions.drop_rules or self.memory.run.path_mtu_cache_size
         if has_filters or topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
@@ -125,7 +125,7 @@ class DataPlane:
             self.stopped = due_ps > now_ps and not memory.advance(due_ps, self.progress)
             now_ps = memory.run.now_ps
             if reading_ps and now_ps >= reading_ps[0]:
-                self._accounting.read_counters(self.redelivery.count_unacked_messages())
+                self._accounting.read_counters()
             while pending and pending[0][0] <= now_ps:
                 command = heappop(pending)[2]
                 self._run_command(command)
@@ -226,7 +226,7 @@ class DataPlane:
     def end_measured_period(self) -> None:
         """Stop recording statistics now instead of at the scenario's end. The load goes on."""
         self.memory.run.duration_ps = self.topology.request_stats.duration_ps = self.now_ps
-        self._accounting.read_counters(self.redelivery.count_unacked_messages())
+        self._accounting.read_counters()
 
     def count_finished_requests(self) -> npt.NDArray[np.int64]:
         """Return how many requests of each workload have finished so far, and how many failed.

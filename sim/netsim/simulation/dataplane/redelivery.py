@@ -61,6 +61,8 @@ class Redelivery:
         self._plane, self._memory, self._topology = plane, plane.memory, plane.topology
         self._dead: list[_DeadConsumer] = []
         self._interruptions: list[JobInterruption] = []
+        #: By delivering client: jobs that are reported as lost while the broker waits for them.
+        self.stranded_jobs: Counter[SimulatedClient] = Counter()
         self._stopping: set[str] = set()  # The tasks that have begun a graceful shutdown.
         self._started_at_ps: dict[str, int] = {}  # By task that started during the run.
         self._connects_at_ps: dict[str, int] = {}  # By consumer task whose broker went silent.
@@ -228,7 +230,9 @@ class Redelivery:
         queue, now_ps = self._topology.get_consumer_queue_spec(client), self._plane.now_ps
         running, held = self._list_jobs_in_progress(client)
         if (rule := queue.redeliver) is None:
-            self._record_lost_messages(client, running if is_silent else ())
+            if is_silent and now_ps >= 0:
+                self._record_lost_messages(client, running)
+                self.stranded_jobs[client] += len(running)
             return
         self._memory.call_handler_until_done(changes.stop_client, self._get_id(client))
         held += self._pop_prefetched_messages(client)
