@@ -259,17 +259,20 @@ def test_impossible_plan_blames_a_simulated_point(global_service: Path) -> None:
 
 
 def test_interrupted_plan_keeps_the_bound_it_found(global_service: Path) -> None:
+    passed = []
+
     def press_ctrl_c_once(point: PlanPoint) -> None:
-        if point.at == 200:
+        if point.runs > 1 and point.status == "pass":
+            passed.append(point.at)
             signal.raise_signal(signal.SIGINT)
 
-    search = SearchOptions(on_point=press_ctrl_c_once)
+    search = SearchOptions(tolerance=0.3, on_point=press_ctrl_c_once)
 
     plan = netsim.plan(global_service, max_load="users", thresholds=CPU_BELOW_75, search=search)
 
     assert plan.manifest.interrupted
     assert plan.status == "inconclusive"
-    assert (plan.summary.low, plan.summary.high) == (200, None)
+    assert (plan.summary.low, plan.summary.high) == (*passed, None)
 
 
 @pytest.mark.slow

@@ -138,7 +138,11 @@ class CapacityPlanner:
         def evaluate(at: float) -> SearchPointVerdict:
             return self.evaluate_node_count(scenario, group, at).to_search_point_verdict()
 
-        space = SearchSpace(min(current * MAX_NODE_COUNT_FACTOR, 10_000), 1, 0.0, steps_per_unit=1)
+        most, services = min(current * MAX_NODE_COUNT_FACTOR, 10_000), scenario.services.values()
+        if (spares := self.tolerated_node_failures) and not any(s.is_global for s in services):
+            # Crashes in a large swarm take long to simulate, and further nodes would run no task.
+            most = min(most, current + sum(s.initial_task_count for s in services) + 2 * spares)
+        space = SearchSpace(most, 1, 0.0, steps_per_unit=1)
         edge = find_pass_fail_boundary(evaluate, space, [current], self.runner.stop)
         self._conclude(edge)
         # The search assumes that more nodes never hurt, but they can change the placement.
