@@ -71,13 +71,20 @@ def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
 
 
 def find_thread_to_pull(run: RunState, node_id: int) -> int:
-    """Return a node's waiting thread on the core with the longest queue, or `NULL_ROW_INDEX`."""
+    """Return a node's waiting thread on the core with the longest queue, or `NULL_ROW_INDEX`.
+
+    Background threads stay evenly spread, and those of other VMs stay on their own cores.
+    """
     best_id, longest = NULL_ROW_INDEX, 0
     for core_index in range(run.nodes[node_id].core_count):
         core = get_core(run, node_id, core_index)
         thread_id = core.first_waiting_thread_id
         for _ in range(core.waiting_thread_count if core.waiting_thread_count > longest else 0):
-            if run.threads[thread_id].node_id == node_id:  # Other VMs may share the core.
+            thread = run.threads[thread_id]
+            if (
+                thread.node_id == node_id
+                and thread.completion_opcode != Opcode.BACKGROUND_WORK_DONE
+            ):
                 best_id, longest = thread_id, core.waiting_thread_count
                 break
             thread_id = run.threads[thread_id].next_waiting_thread_id
