@@ -40,6 +40,8 @@ def find_leaks(scenario: Scenario | Mapping[str, Any], engine: str = "fast") -> 
     if plane is None:
         return []
     # The workloads have ended, and the swarm stays as the run has left it.
+    for check in _list_rows(plane.memory.run.health_checks):
+        check.interval_ps = sum(DRAIN_STEPS_S) * PS_PER_S
     for step_s in DRAIN_STEPS_S:
         until_ps = plane.now_ps + step_s * PS_PER_S
         while plane.advance(until_ps) < until_ps:
@@ -134,12 +136,23 @@ class _Audit:
         heads = client.first_idle_pool_slot_id, client.first_empty_slot_id
         return [row for head in heads for row in _walk(self.run.pool_slots, head, "next_free_id")]
 
+    def _is_idle_consumer(self, client_id: int, client: Any) -> bool:
+        return bool(
+            client.message_queue_id != NULL_ROW_INDEX
+            and client_id not in self.blocked_clients
+            and self.run.servers[client.consumer_server_id].is_listening
+        )
+
     def count_in_pools(self) -> Iterator[tuple[str, int]]:
         held = Counter(row.client_id for row in self.attempts.values() if row.slot_id >= 0)
         for client_id, client in enumerate(_list_rows(self.run.clients)):
             if client.connection_pool_size:
                 lent = client.connection_pool_size - len(self._list_free_slots(client))
                 yield f"connections lent by pool {client_id} to no request", lent - held[client_id]
+            if self._is_idle_consumer(client_id, client):
+                prefetched = self.memory.list_queue_entries(client.prefetched_messages.head)
+                waiting = self.run.message_queues[client.message_queue_id].depth + len(prefetched)
+                yield f"messages that wait for idle consumer {client_id}", waiting
         streams = Counter(row.connection_id for row in self.attempts.values())
         for key, conn in self.connections.items():
             if conn.is_shared:

@@ -180,6 +180,14 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
     if kind == MessageKind.RESPONSE and attempt.is_finished:
         return
+    # An exit resets only open connections, but a closed one may still have data in flight.
+    if (
+        conn.is_closed
+        and not transfer.is_server_to_client
+        and conn.server_id != NULL_ROW_INDEX
+        and has_server_exited(run, attempt_id)
+    ):
+        return
     client = get_sending_client(run, attempt_id)
     merge_into_attempt_latency(
         run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_TCP_WINDOW
