@@ -16,7 +16,7 @@ from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.summary import Capacity, Summary
 from tests.results.fake_results import make_result
-from tools.gate_campaign import DEPLOYMENTS, try_mutations
+from tools.consistency.gate import DEPLOYMENTS, try_mutations
 
 STACK = """services:
   {name}:
@@ -168,7 +168,7 @@ def test_cutting_six_replicas_to_one_fails_for_files_and_for_saved_results(tmp_p
 
 @pytest.mark.slow
 def test_gate_tells_harmful_changes_from_harmless_ones() -> None:
-    """`python -m tools.gate_campaign` tries all changes on ten deployments."""
+    """The campaign's claim `gate` tries all changes on ten deployments."""
     harmful = ["one replica fewer", "pinned to a node", "two managers", "no health check"]
     harmless = ["seed 2", "service name"]
 

@@ -7,6 +7,7 @@ from functools import cache
 from itertools import count
 
 import pytest
+from tools.validate_failure_matrix import check_scenario, generate_scenario, simulate_explicit
 
 import netsim
 from netsim.analysis.advice.outage_causes import explain_stale_dns
@@ -23,7 +24,6 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_threshold
 from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
 from tests.helpers import REPO_ROOT
-from tools.validate_failure_matrix import check_scenario, generate_scenario, simulate_explicit
 
 
 @pytest.fixture(autouse=True)

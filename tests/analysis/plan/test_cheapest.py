@@ -16,7 +16,8 @@ from netsim.report.text.plan import render_plan_text
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.nodes import NodeGroup
-from tools.validate_cheapest import compare_with_exhaustive_search
+from tools.consistency.campaign import check_seed, summarize
+from tools.consistency.cheapest import ANSWER_HOLDS
 
 ONE_NODE = """netsim: 1
 duration: 5s
@@ -151,13 +152,13 @@ def test_cheapest_is_impossible_if_no_hardware_meets_the_threshold(tmp_path: Pat
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 1])
-def test_cheapest_equals_exhaustive_search_with_a_fifth_of_the_runs(
+def test_cheapest_equals_exhaustive_search_with_a_fifth_of_the_candidates(
     tmp_path: Path, seed: int
 ) -> None:
-    comparison = compare_with_exhaustive_search(seed, tmp_path)
+    summaries = summarize([check_seed(seed, ["cheapest"], tmp_path)])
 
-    assert comparison.answer == comparison.exhaustive_answer != (None, None)
-    assert comparison.runs <= comparison.exhaustive_runs / 5
+    assert [each for each in summaries if not each.is_met] == []
+    assert ANSWER_HOLDS in [each.figure for each in summaries]
 
 
 @pytest.mark.slow

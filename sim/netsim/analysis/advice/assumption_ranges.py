@@ -1,28 +1,26 @@
 """Measures how much the maximum load depends on the inputs that a stack file does not give.
 
-The utilization law (utilization = rate x time per request / servers) predicts the maximum load at
-each end of an input's range from a trial that already exists. One trial with the inputs that
+The demand model predicts the maximum load at each end of an input's range, assuming that it changes
+in inverse proportion to the utilization of the busiest resource. One trial with the inputs that
 matter most at their worst values, and one at their best, then confirm or correct it. Only if they
-contradict the law does each of those inputs get trials of its own.
+contradict the prediction does each of those inputs get trials of its own.
 """
 
 from __future__ import annotations
 
 import math
-from collections import defaultdict
 from collections.abc import Iterable
 from typing import Literal
 
 from netsim.analysis.advice.capacity import MAX_LOAD_FACTOR, CapacitySearchResult, LoadTester
 from netsim.analysis.advice.steady_state import get_peak_rates
-from netsim.analysis.advice.trial import Trial
-from netsim.core.time_units import PS_PER_S
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.importers.stack.draft import EXTERNAL_CLIENT_POOL_SIZE
+from netsim.network.build import build_model
+from netsim.network.demand import compute_demand
 from netsim.results.schema.summary import AssumedInput, CapacityRange
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.call_graph import iter_endpoint_calls, transform_calls, transform_endpoints
-from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.scenario.call_graph import transform_calls, transform_endpoints
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
@@ -37,21 +35,10 @@ MAX_TRIALS_PER_CAPACITY_ESTIMATE = 3
 # A trial confirms a prediction if they differ by at most this fraction. The ends of a range
 # typically differ by a factor of ten or more.
 MAX_CONFIRMED_PREDICTION_ERROR = 0.2
-# The law is applied to the trial nearest to this fraction of the maximum load. At a higher load,
-# waiting inflates the utilization of workers. At a lower one, idle overhead inflates that of CPUs.
-EXTRAPOLATION_BASE_LOAD_FRACTION = 0.5
 MAX_CLIENT_CONNECTION_IDLE_S = 60
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
-_CAUSES_THAT_DEPEND_ON_CPU_TIME = (
-    "cpu",
-    "cpu_credits",
-    "cpu_limit",
-    "threads",
-    "workers",
-    "client_pool",
-)
 _INPUT_KIND_BY_SCENARIO_SECTION: dict[object, Literal["cpu_time", "cores", "load"]] = {
     "nodes": "cores",
     "load": "load",
@@ -80,16 +67,9 @@ def estimate_capacity_range(
     """
     variable = [each for each in scenario.assumptions if each.low != each.high]
     capacity = search.max_load_factor.value
-    trials = {
-        factor: outcome.trial
-        for factor, outcome in search.outcome_by_load_factor.items()
-        if outcome.trial and outcome.status == "pass"
-    }
-    if not variable or not capacity or not trials:
+    if not variable or not capacity:
         return None, {}
-    reference = trials[
-        min(trials, key=lambda x: abs(x / capacity - EXTRAPOLATION_BASE_LOAD_FRACTION))
-    ]
+    before = _predict_max_utilization(scenario)
 
     def vary(assumptions: Iterable[Assumption], end: int) -> Scenario:
         """Return the scenario with these inputs at their worst (`end` 0) or best (1) values."""
@@ -98,7 +78,7 @@ def estimate_capacity_range(
         return _add_pools_to_avoid_port_exhaustion(variant) if end else variant
 
     def predict(variant: Scenario) -> float:
-        before, after = (_predict_max_utilization(reference, each) for each in (scenario, variant))
+        after = _predict_max_utilization(variant)
         return capacity * before / after if before and after else capacity
 
     def screen(assumption: Assumption) -> float:
@@ -180,49 +160,9 @@ def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
     )
 
 
-def _predict_max_utilization(trial: Trial, variant: Scenario) -> float:
-    """Predict the utilization of the busiest resource for other CPU times and core counts.
-
-    The measurements in `trial` are extrapolated without simulating. `variant` is the trial's
-    scenario with the other values. A result above 1 means overload.
-    """
-    added_cpu_s = {
-        name: (spec.work.cpu.mean - trial.scenario.endpoints[name].work.cpu.mean) / PS_PER_S
-        for name, spec in variant.endpoints.items()
-    }
-    get_utilization = trial.metrics.resources.get_utilization
-    has_port_limit = any(
-        not call.connection.max_kept_connections for _, _, call in iter_endpoint_calls(variant)
-    )
-    utilizations = [
-        each.utilization
-        for each in trial.bottleneck_candidates
-        if each.cause_code not in _CAUSES_THAT_DEPEND_ON_CPU_TIME
-        and not each.is_detected_by_errors
-        and (has_port_limit or each.description.code != "bottleneck.ports")
-    ]
-    added_cpus = defaultdict[str, float](float)
-    for name, spec in variant.endpoints.items():
-        # A worker is also occupied while it waits for the services that it calls.
-        calls = count_requests_by_endpoint(variant, name) if spec.work.blocking else {name: 1}
-        added_time_s = sum(count * added_cpu_s[callee] for callee, count in calls.items())
-        pools = (
-            ("workers", spec.work.workers, added_time_s),
-            ("threads", spec.work.threads, added_cpu_s[name]),
-            ("cpu_limit", spec.resources.limits.cpus, added_cpu_s[name]),
-        )
-        for task in trial.model.tasks_of(name):
-            rps = trial.get_task_rps(task.name)
-            added_cpus[task.node.name] += rps * added_cpu_s[name]
-            utilizations += [
-                get_utilization(f"{task.name}/{kind}") + rps * added_s / servers
-                for kind, servers, added_s in pools
-                if servers
-            ]
-    for node in trial.model.nodes.values():
-        cpus = get_utilization(node.cpu_resource_name) * node.cores + added_cpus[node.name]
-        utilizations.append(cpus / variant.nodes[node.group].cores)
-    return max(utilizations)
+def _predict_max_utilization(scenario: Scenario) -> float:
+    resources = compute_demand(build_model(scenario, audit=True)).resources
+    return resources[0].utilization if resources else 0.0
 
 
 def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:

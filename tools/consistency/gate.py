@@ -1,28 +1,31 @@
-"""Measures how reliably `netsim compare --fail-on regression` tells harm from noise.
+"""The claim that `netsim compare --fail-on regression` tells harm from noise.
 
 Ten healthy deployments, five as scenarios and five as stack files, are each changed in ten harmful
 and ten harmless ways. If the gate passes a harmful change, long explicit runs of the crash, update
 or load that should expose it decide whether it really does harm in that deployment.
 
-Usage: python -m tools.gate_campaign [DEPLOYMENT ...]
+Each seed stands for one change to one deployment, so 200 consecutive seeds cover them all.
 """
 
 from __future__ import annotations
 
 import math
-import sys
 import tempfile
-from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
+from itertools import product
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 import yaml
 
 import netsim
+from tools.consistency.case import Case
+from tools.consistency.claims import Figure, Observation, claim
 
+CATCHES_HARM = Figure("the gate fails a change that does harm")
+NO_FALSE_ALARM = Figure("the gate passes a harmless change")
 #: An explicit run shows harm if this many times more requests fail, or the latency is this much
 #: higher, than without the change.
 MIN_HARM_FACTOR = 1.5
@@ -269,15 +272,12 @@ def try_mutations(deployment: Deployment, mutations: list[str]) -> Iterator[Outc
             yield Outcome(name, "missed" if is_harmful else "no harm", reasons)
 
 
-def main() -> None:
-    """Print one line for each comparison, and the totals."""
-    totals: Counter[str] = Counter()
-    for name in sys.argv[1:] or DEPLOYMENTS:
-        for outcome in try_mutations(DEPLOYMENTS[name], list(MUTATIONS)):
-            totals[outcome.category] += 1
-            print(name, *outcome[:2], " ".join(outcome.reasons), sep=" | ", flush=True)
-    print(dict(totals))
-
-
-if __name__ == "__main__":
-    main()
+@claim("gate")
+def check_gate(case: Case) -> Iterator[Observation]:
+    """Compare one deployment with one change to it."""
+    pairs = list(product(DEPLOYMENTS, MUTATIONS))
+    name, mutation = pairs[case.seed % len(pairs)]
+    (outcome,) = try_mutations(DEPLOYMENTS[name], [mutation])
+    if outcome.category != "no harm":
+        figure = CATCHES_HARM if MUTATIONS[mutation].exposure else NO_FALSE_ALARM
+        yield figure.observe(outcome.category in ("caught", "passed"), f"{name}: {outcome}")
