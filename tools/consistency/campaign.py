@@ -16,7 +16,11 @@ from typing import NamedTuple
 
 from netsim.core.process_pool import create_process_pool
 from tools.consistency import (  # noqa: F401 (importing a module registers its claims)
+    cheapest,
+    gate,
+    max_load,
     queues,
+    verdicts,
 )
 from tools.consistency.case import Case
 from tools.consistency.claims import CLAIMS, FIGURES, Figure, Observation

@@ -1,0 +1,49 @@
+"""The claims that the max load can be sustained, and that it obeys the utilization law."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.scenario.load_factor import scale_scenario_load
+from tools.consistency.case import Case
+from tools.consistency.claims import Figure, Observation, claim
+from tools.consistency.long_run import (
+    LONG_RUNS,
+    describe_unmet,
+    is_count,
+    iter_failures_in_counts,
+    run_longer,
+    run_plain,
+)
+from tools.consistency.queues import ROUNDING
+
+LOW_END_PASSES = Figure("a long run at the low end of the max load passes", at_least=0.95)
+WITHIN_BOUND = Figure("the max load is within the utilization bound")
+
+
+@claim("max-load")
+def check_max_load(case: Case) -> Iterator[Observation]:
+    """Compare the max load with the bound, and simulate the low end of its interval for long."""
+    capacity, load = case.result.summary.capacity, case.steady.load
+    if capacity is None or not (low := capacity.factor.low):
+        return
+    rates = case.demand.rps_by_workload
+    # The bound assumes a fixed mix of workloads, which a closed loop changes as it slows down.
+    if len(load) == 1 or all(each.rate for each in load.values()):
+        external_rps = sum(rates[name] for name in rates if load[name].from_ == "outside")
+        own = [check for check in case.result.thresholds if not check.implicit]
+        served = 1 - max((c.limit for c in own if c.metric.endswith(".errors")), default=0)
+        bound, rps = case.demand.max_load_factor * external_rps, capacity.rps
+        is_within = served * (rps.value or rps.low or 0) <= bound * (1 + ROUNDING)
+        yield WITHIN_BOUND.observe(is_within, f"{rps.value} req/s, bound {bound:.5g}")
+    scenario = scale_scenario_load(case.steady, low, list(load))
+    for runs in (LONG_RUNS, 4 * LONG_RUNS):
+        long = run_longer(scenario, low * sum(rates.values()), runs)
+        # A minimum throughput does not limit the load from above.
+        checks = [c for c in long.thresholds if "throughput" not in c.metric and not is_count(c)]
+        if {check.status for check in checks} - {"pass"} != {"inconclusive"}:
+            break
+    if any(is_count(check) and check.status != "pass" for check in long.thresholds):
+        checks += filter(is_count, run_plain(scenario).thresholds)
+    unmet = [*describe_unmet(checks), *iter_failures_in_counts(long, is_steady=True)]
+    yield LOW_END_PASSES.observe(not unmet, f"{low:.4g}x: {unmet}")
