@@ -35,7 +35,9 @@ class Figure:
 
     def observe(self, value: float, detail: object = "") -> Observation:
         """Return an observation of this figure."""
-        return Observation(self.name, value, str(detail))
+        return Observation(
+            self.name, value if isinstance(value, float) else bool(value), str(detail)
+        )
 
 
 Claim = Callable[["Case"], Iterator[Observation]]

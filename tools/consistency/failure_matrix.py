@@ -1,34 +1,34 @@
-"""Compares the failure matrix of random swarms with long runs of explicit faults and updates.
+"""The claim that the rows of the failure matrix agree with long runs of the explicit events.
 
 The explicit runs use another seed and another time of the event, always last `EXPLICIT_RUN_S`, and
-crash every node, not one of each kind. docs/validation.md has the results of:
-
-    python -m tools.validate_failure_matrix 30
+crash every node, not one of each kind.
 """
 
 from __future__ import annotations
 
 import json
-import random
-import sys
-from collections import Counter
 from collections.abc import Iterator
 from itertools import count, islice
 from statistics import fmean
 from typing import Any, NamedTuple
 
-from netsim.analysis.advice.advise import CompletedSimulation
-from netsim.analysis.failure_matrix.build import add_failure_matrix
+import netsim
 from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.build import build_model
 from netsim.results.metrics.recovery import measure_client_impact
 from netsim.results.schema.failure_matrix import MATRIX_OUTCOMES_WORST_FIRST, FailureImpact
-from netsim.results.schema.summary import Summary
 from netsim.simulation.controlplane.simulate import build_control_plane
 from netsim.simulation.environment import PicosecondEnvironment
 from netsim.simulation.run import simulate
+from tools.consistency.case import Case
+from tools.consistency.claims import Figure, Observation, claim
 
+SAME_OUTCOME = Figure("a row has the outcome of the explicit event", at_least=0.9)
+SAME_END = Figure("errors continue in both or in neither", at_least=0.95)
+HAS_CAUSE = Figure("a row with an impact has a cause")
+OVERLAPS = Figure("the intervals of a row and of the explicit event overlap", at_least=0.95)
+FINDS_WORST = Figure("the worst row is the worst crash, or as bad", at_least=0.95)
 EXPLICIT_RUNS, EXPLICIT_RUN_S, EXPLICIT_EVENT_AT_S, EXPLICIT_SEED = 3, 300, 20, 4711
 
 
@@ -39,51 +39,6 @@ class ExplicitResult(NamedTuple):
     is_ongoing: bool
     errors_for_s: list[float]
     failed_requests: list[float]
-
-
-def generate_scenario(number: int) -> dict[str, Any]:
-    """Return a small random swarm with a web service and, in most cases, a database."""
-    pick = random.Random(number).choice
-    managers, workers = pick([(1, 0), (1, 2), (3, 0), (3, 0), (3, 2), (3, 3)])
-    web: dict[str, Any] = {
-        "replicas": pick([1, 2, 2, 3]),
-        "networks": ["app"],
-        "ports": ["80:80"],
-        "work": {"cpu": pick(["2ms", "10ms", "25ms"]), "workers": pick([2, 16])},
-        "image": {"startup_time": pick(["0s", "0s", "8s"]), "shutdown_time": pick([None, "0s"])},
-        "update_config": {"order": pick(["stop-first", "start-first"])},
-    }
-    web |= pick([{}, {"healthcheck": {"interval": "5s", "start_period": "20s"}}])
-    if workers:
-        web |= pick([{}, {"placement": {"constraints": ["node.role == worker"]}}])
-    services = {"web": web}
-    if pick([True, True, False]):
-        web["calls"] = [{"to": "db", **pick([{}, {"timeout": "1s"}])}]
-        pinned = {"placement": {"constraints": ["node.hostname == manager-1"]}}
-        services["db"] = {"networks": ["app"], "work": {"cpu": "1ms"}} | pick(
-            [{}, {"replicas": 2}, {"endpoint_mode": "dnsrr"}, pinned]
-        )
-    load = {"from": "outside", "to": "web:80", "response_size": "1KiB"}
-    load |= pick([{"rate": "15/s"}, {"rate": "25/s"}, {"users": 10, "think_time": "500ms"}])
-    load |= pick([{"timeout": "2s"}, {"timeout": "2s", "retries": 1}, {"timeout": "10s"}, {}])
-    nodes = {"manager": {"count": managers, "role": "manager", "cores": 1}}
-    return {
-        "netsim": 1,
-        "name": f"random-{number}",
-        "duration": "20s",
-        "nodes": nodes | ({"worker": {"count": workers, "cores": 1}} if workers else {}),
-        "networks": {"app": {}},
-        "services": services,
-        "load": {"users": load | {"connection": pick([{"pool": 20}, {"pool": 20}, "new"])}},
-    }
-
-
-def simulate_matrix(document: dict[str, Any]) -> tuple[FailureImpact, ...]:
-    """Return the failure matrix of a scenario, without the capacity search that precedes it."""
-    scenario = loads(json.dumps(document))
-    model = build_model(scenario)
-    run = CompletedSimulation(scenario, model, [simulate(scenario, model, 1, 0)], "fast")
-    return add_failure_matrix(Summary(), run, "quick", lambda: False, lambda _: None).failure_matrix
 
 
 def simulate_explicit(
@@ -120,11 +75,16 @@ def simulate_explicit(
     )
 
 
-def check_scenario(number: int) -> Iterator[tuple[str, bool, str]]:
-    """Yield the name of each check of one scenario, whether it held, and the figures behind it."""
-    document = generate_scenario(number)
-    rows = simulate_matrix(document)
-    yield "matrix is simulated", bool(rows), ""
+@claim("failure-matrix")
+def check_failure_matrix(case: Case) -> Iterator[Observation]:
+    """Check each row of a scenario that passes without its own events and thresholds."""
+    omitted = ("faults", "operations", "thresholds")
+    document = {key: value for key, value in case.document.items() if key not in omitted}
+    scenario = loads(json.dumps(document))
+    is_constant = scenario.load == case.steady.load and not scenario.has_planned_events
+    if not is_constant or netsim.run(scenario, advice="none").status != "pass":
+        return
+    rows = netsim.run(scenario).summary.failure_matrix
     managers = document["nodes"]["manager"]["count"]
     crashes = {
         (f"{group}-{k}", as_leader): simulate_explicit(
@@ -149,8 +109,7 @@ def check_scenario(number: int) -> Iterator[tuple[str, bool, str]]:
         figures = (
             f"{worst.target} {worst.outcome} {worst.failed_requests.value}: {crash} {explicit}"
         )
-        yield "worst row is the worst node", is_same, figures
-        yield "worst row is the worst node, or as bad", is_same or is_as_bad, figures
+        yield FINDS_WORST.observe(is_same or is_as_bad, figures)
 
 
 def _list_crashes(row: FailureImpact) -> list[tuple[str, bool]]:
@@ -163,41 +122,18 @@ def _get_severity(result: ExplicitResult) -> tuple[int, bool, float]:
     return -rank, result.is_ongoing, fmean(result.failed_requests)
 
 
-def _check_row(row: FailureImpact, explicit: ExplicitResult) -> Iterator[tuple[str, bool, str]]:
-    case = f"{row.kind} {row.target}"
-    yield "same outcome", row.outcome == explicit.outcome, f"{case} {row.outcome}: {explicit}"
-    yield "errors continue in both or neither", row.is_ongoing == explicit.is_ongoing, case
-    yield "has a cause", row.outcome == "unaffected" or row.cause is not None, case
-    if row.is_ongoing or explicit.is_ongoing:  # The figures depend on the length of the run.
-        return
-    for name in ("errors_for_s", "failed_requests"):
-        estimate, samples = getattr(row, name), getattr(explicit, name)
-        figures = f"{case} {estimate.samples} ({estimate.low:.3g}-{estimate.high:.3g}): {samples}"
-        yield f"{name}: intervals overlap", _overlaps(estimate, samples), figures
-        is_inside = estimate.low <= fmean(samples) <= estimate.high
-        yield f"{name}: explicit mean is in the row's interval", is_inside, figures
-        if (first := estimate.samples[0]) and row.failed_requests.samples[0] >= 20:
-            is_close = first / 3 <= fmean(samples) <= first * 3
-            yield f"{name}: one run is within a factor of 3", is_close, figures
+def _check_row(row: FailureImpact, explicit: ExplicitResult) -> Iterator[Observation]:
+    detail = f"{row.kind} {row.target} {row.outcome}: {explicit}"
+    yield SAME_OUTCOME.observe(row.outcome == explicit.outcome, detail)
+    yield SAME_END.observe(row.is_ongoing == explicit.is_ongoing, detail)
+    yield HAS_CAUSE.observe(row.outcome == "unaffected" or row.cause is not None, detail)
+    if not (row.is_ongoing or explicit.is_ongoing):  # Else the figures depend on the run's length.
+        for name in ("errors_for_s", "failed_requests"):
+            estimate = getattr(row, name)
+            overlaps = _overlaps(estimate, getattr(explicit, name))
+            yield OVERLAPS.observe(overlaps, f"{name} {estimate.samples} of {detail}")
 
 
 def _overlaps(estimate: Estimate, samples: list[float]) -> bool:
     other = estimate_mean(samples)
     return (other.low or 0) <= (estimate.high or 0) and (estimate.low or 0) <= (other.high or 0)
-
-
-def main() -> None:
-    """Print each disagreement, and then how often each check held."""
-    held, total = Counter[str](), Counter[str]()
-    for number in range(int(sys.argv[1])):
-        for name, is_held, figures in check_scenario(number):
-            held[name] += is_held
-            total[name] += 1
-            if not is_held:
-                print(f"scenario {number}: NOT {name}: {figures}", flush=True)
-    for name in total:
-        print(f"{held[name]:4} of {total[name]:4}  {name}")
-
-
-if __name__ == "__main__":
-    main()

@@ -12,7 +12,7 @@ from netsim.results.schema.workloads import WorkloadMetrics
 #: Added to a scenario's seed, so that no random number is shared with the answer.
 SEED_OFFSET = 10**6
 LONG_RUNS, LENGTH_FACTOR = 3, 8
-#: At high rates, a long run is shortened toward this many requests, but not below twice the original.
+#: A long run is shortened toward this many requests, but not below twice the original duration.
 MAX_REQUESTS_PER_RUN = 20_000
 #: A value clearly misses its limit if it does so by this fraction.
 CLEAR_MARGIN = 0.1

@@ -24,6 +24,8 @@ SWEEP_AGREES = Figure("sweep does not contradict run")
 PLAN_AGREES = Figure("plan does not contradict run")
 FAIL_STAYS = Figure("a threshold on another metric does not turn FAIL into PASS")
 NO_LEAK = Figure("no worker or connection is leaked")
+#: The default precision takes minutes, and the claim asks only on which side the load is.
+COARSE_SEARCH = netsim.SearchOptions(tolerance=0.4, max_runs=5)
 #: Thresholds for a workload that any run meets.
 LOOSE_LIMITS = {
     "latency.p50": "< 24h",
@@ -63,7 +65,7 @@ def check_sweep(case: Case) -> Iterator[Observation]:
 def check_plan(case: Case) -> Iterator[Observation]:
     """Compare `run` in the steady state with the side of the max load that `plan` puts it on."""
     run = case.result if case.is_steady else netsim.run(case.steady, advice="none")
-    plan = netsim.plan(case.file, max_load="users")
+    plan = netsim.plan(case.file, max_load="users", search=COARSE_SEARCH)
     current, low, high = plan.summary.current or 0, plan.summary.low or 0, plan.summary.high
     if run.status == "pass":
         agrees = plan.status != "impossible" and current <= (high or math.inf)

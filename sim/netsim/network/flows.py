@@ -61,6 +61,14 @@ class Flow:
         datagram = getattr(self.client, "datagram", None)
         return (datagram,) if datagram else (self.client.request_size, self.client.response_size)
 
+    @property
+    def address_count(self) -> int:
+        """The number of destination addresses over which one sender spreads its connections."""
+        dns, is_discovered = self.client.dns, getattr(self.client, "discovery", None) is not None
+        is_vip = self.reachability.balancer and not self.reachability.entry_nodes
+        is_pinned = not is_discovered and (dns.cache or dns.once or dns.address_selection != "any")
+        return 1 if is_vip or is_pinned else len(self.stops[1])
+
     def compute_rps(self, rps_by_workload: Mapping[str, float]) -> float:
         """Return the flow's request rate at the given rates of the workloads (forced flow law)."""
         return sum(count * rps_by_workload[name] for name, count in self.visits.items())

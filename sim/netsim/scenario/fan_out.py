@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from netsim.core.grouping import sum_by_key
@@ -222,6 +222,19 @@ def count_requests_by_endpoint(
     `RequestFanOut` for the arguments.
     """
     return RequestFanOut(scenario, target, source, route).count_requests_by_endpoint()
+
+
+def compute_rps_by_handler(
+    scenario: Scenario, rps_by_workload: Mapping[str, float]
+) -> dict[RouteHandlerKey, float]:
+    """Return the request rate of each route handler at the given rates of some workloads."""
+    rates: dict[RouteHandlerKey, float] = defaultdict(float)
+    for name, rps in rps_by_workload.items():
+        load = scenario.load[name]
+        fan_out = RequestFanOut(scenario, load.to, load.from_, load.route)
+        for key, count in fan_out.requests_by_handler.items():
+            rates[key] += rps * count
+    return rates
 
 
 def list_session_calls(scenario: Scenario, workload: WorkloadSpec) -> list[ReachableCall]:

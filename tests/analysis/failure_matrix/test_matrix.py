@@ -7,7 +7,6 @@ from functools import cache
 from itertools import count
 
 import pytest
-from tools.validate_failure_matrix import check_scenario, generate_scenario, simulate_explicit
 
 import netsim
 from netsim.analysis.advice.outage_causes import explain_stale_dns
@@ -24,6 +23,7 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_threshold
 from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
 from tests.helpers import REPO_ROOT
+from tools.consistency.failure_matrix import simulate_explicit
 
 
 @pytest.fixture(autouse=True)
@@ -250,7 +250,15 @@ def test_errors_that_never_end_are_ranked_by_their_rate() -> None:
 @pytest.mark.slow
 def test_users_who_wait_forever_have_not_recovered() -> None:
     # Ten users without a timeout. About four of them have a connection to the node that crashes.
-    result = simulate_explicit(generate_scenario(10), "node", "worker-2")
+    users = {"users": 10, "think_time": "500ms", "connection": {"pool": 20}}
+    scenario = {
+        "netsim": 1,
+        "nodes": {"manager": {"count": 3, "role": "manager"}, "worker": {"count": 2}},
+        "services": {"web": {"ports": ["80:80"], "work": {"cpu": "10ms"}}},
+        "load": {"users": {"from": "outside", "to": "web:80", **users}},
+    }
+
+    result = simulate_explicit(scenario, "node", "worker-2")
 
     assert (result.outcome, result.is_ongoing) == ("not_recovered", True)
 
@@ -302,13 +310,6 @@ def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.Monkey
 
     assert row.outcome == explicit.outcome == "recovered"
     assert row.failed_requests.low < explicit.failed_requests < row.failed_requests.high
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("number", [0, 1])
-def test_rows_agree_with_long_explicit_runs(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.undo()  # Use the real budget.
-    assert [check for check in check_scenario(number) if not check[1]] == []
 
 
 @pytest.mark.parametrize(

@@ -103,7 +103,7 @@ def test_client_port_limit_depends_on_rate_and_memory(
 @pytest.mark.parametrize(
     ("where", "used"),
     [
-        ("outside -> web:8080", 400 * 60 / 10),
+        ("outside -> web:8080", 400 * 60 / 10 / 2),  # Ten clients and two entry nodes.
         ("box -> api", 50 * 60),
         ("web -> api", round(2 * WEB_RPS * 60 / 4)),
     ],

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left
-from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -22,15 +21,12 @@ from netsim.analysis.plan.result import PlanCandidate, PlanPoint
 from netsim.analysis.plan.variants import reject_invalid_variant, resize_group
 from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
-from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
+from netsim.network.demand import compute_min_cpus
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import meets_constraints
-from netsim.scenario.call_graph import list_route_handlers
-from netsim.scenario.fan_out import RequestFanOut, find_required_endpoints
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 
 #: With a global service, counts up to this many, or four times the current one, are considered.
 MAX_NODE_COUNT = 200
@@ -46,17 +42,8 @@ def compute_cpu_demand(scenario: Scenario, objectives: ServiceLevelObjectives) -
     may fail. Networking, background work and optional calls are left to the simulation.
     """
     allowed_errors = [each.limit for each in objectives.thresholds if each.metric == "errors"]
-    served, required = 1 - max(allowed_errors, default=0.0), find_required_endpoints(scenario)
-    demand: dict[str, float] = defaultdict(float)
-    for name, rps in get_peak_rates(scenario).items():
-        load = scenario.load[name]
-        if len(list_targets(load.to)) == 1:
-            fan_out = RequestFanOut(scenario, load.to, load.from_, load.route)
-            for (service, index), requests in fan_out.requests_by_handler.items():
-                if service in required and service in scenario.services:
-                    cpu_ps = list_route_handlers(scenario.services[service])[index].cpu.mean
-                    demand[service] += served * rps * requests * cpu_ps / PS_PER_S
-    return demand
+    served = 1 - max(allowed_errors, default=0.0)
+    return compute_min_cpus(scenario, {k: served * v for k, v in get_peak_rates(scenario).items()})
 
 
 def compute_cpu_limited_load_factor(

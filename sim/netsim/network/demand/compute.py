@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, replace
 
+from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.ledger import ResourceDemand
 from netsim.network.demand.times import ResponseTimes
@@ -13,9 +14,11 @@ from netsim.network.model.entities import Model, cached_per_model
 from netsim.scenario.call_graph import (
     iter_clients,
     list_queue_consumers,
+    list_route_handlers,
     transform_calls,
     transform_endpoints,
 )
+from netsim.scenario.fan_out import compute_rps_by_handler
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.distributions import ZERO_DURATION
 from netsim.scenario.schema.load import WorkloadSpec
@@ -62,9 +65,25 @@ def compute_demand(model: Model) -> Demand:
     time_s = {name: times.get_response_time_s(times.flows.get(("load", name))) for name in loads}
     rps = {name: _compute_rps(load, time_s[name]) for name, load in loads.items()}
     certain = replace(model, scenario=_remove_avoidable_work(model.scenario))
-    certain_rps = {name: 0.0 if _has_choice_of_services(loads[name]) else rps[name] for name in rps}
-    minimum = Usage(ResponseTimes(certain, is_lower_bound=True), certain_rps)
+    minimum = Usage(
+        ResponseTimes(certain, is_lower_bound=True), _get_certain_rps(certain.scenario, rps)
+    )
     return Demand(Usage(times, rps).list_utilizations(), rps, time_s, minimum.find_tightest_set())
+
+
+def compute_min_cpus(scenario: Scenario, rps_by_workload: dict[str, float]) -> dict[str, float]:
+    """Return the CPUs that each service needs at least for these rates, wherever its tasks run."""
+    certain = _remove_avoidable_work(scenario)
+    rates = compute_rps_by_handler(certain, _get_certain_rps(certain, rps_by_workload))
+    return sum_by_key(
+        (name, rps * list_route_handlers(certain.services[name])[index].cpu.mean / PS_PER_S)
+        for (name, index), rps in rates.items()
+        if name in certain.services
+    )
+
+
+def _get_certain_rps(scenario: Scenario, rates: dict[str, float]) -> dict[str, float]:
+    return {k: 0.0 if _has_choice_of_services(scenario.load[k]) else v for k, v in rates.items()}
 
 
 def _compute_rps(load: WorkloadSpec, response_time_s: float) -> float:

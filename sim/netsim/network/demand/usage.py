@@ -8,7 +8,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from netsim.core.data_files import load_data_table
-from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.ledger import Ledger, Resource
 from netsim.network.demand.times import ResponseTimes
@@ -17,8 +16,8 @@ from netsim.network.flows import Flow, iter_link_crossings, share_by_node
 from netsim.network.limits import connections
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.network.path_builder import UDP_IP_HEADER_BYTES
-from netsim.scenario.call_graph import list_route_handlers
-from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.call_graph import group_calls_by_pool, list_route_handlers
+from netsim.scenario.fan_out import compute_rps_by_handler
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 
 _TABLE_RULES = (
@@ -43,6 +42,12 @@ class Usage(Ledger):
         super().__init__()
         self.times, self.model, self.rps_by_workload = times, times.model, rps_by_workload
         self._max_mtu_bytes = max(group.nic.mtu for group in self.model.scenario.nodes.values())
+        self._pool_keys = {
+            (*self.model.scenario.get_endpoint_path(name), *path): (name, index)
+            for name, spec in times.specs.items()
+            for index, calls in enumerate(group_calls_by_pool(spec))
+            for path in calls
+        }
         self._add_services()
         for flow, transit in times.transits.items():
             rps = flow.compute_rps(rps_by_workload)
@@ -60,14 +65,8 @@ class Usage(Ledger):
         for flow in self.times.transits:
             for task in filter(None, map(self.model.tasks.get, flow.stops[-1])):
                 reached[task.endpoint][task.name] = None
-        rps_by_handler = sum_by_key(
-            (key, self.rps_by_workload[name] * count)
-            for name, load in scenario.load.items()
-            if ("load", name) in self.times.flows
-            for key, count in RequestFanOut(
-                scenario, load.to, load.from_, load.route
-            ).requests_by_handler.items()
-        )
+        rates = {k: v for k, v in self.rps_by_workload.items() if ("load", k) in self.times.flows}
+        rps_by_handler = compute_rps_by_handler(scenario, rates)
         for name, spec in self.times.specs.items():
             tasks = [task.name for task in self.model.tasks_of(name)]
             tasks = tasks if getattr(spec, "consume", None) else list(reached[name]) or tasks
@@ -121,9 +120,8 @@ class Usage(Ledger):
         if policy.balance == "round_robin" or getattr(client, "discovery", None) is not None:
             size *= len(flow.stops[-1])
         busy = rps * self.times.get_response_time_s(flow) / len(senders)
-        pools = (
-            Resource(f"{x}/pool", "pool", size * policy.streams, flow.key_path) for x in senders
-        )
+        key = self._pool_keys.get(flow.key_path, flow.key_path)
+        pools = (Resource(f"{x}/pool", "pool", size * policy.streams, key) for x in senders)
         self.add((pool, busy) for pool in pools)
 
     def _add_links(self, flow: Flow, rps: float) -> None:
@@ -155,7 +153,7 @@ class Usage(Ledger):
         model = replace(self.model, scenario=scenario.model_copy(update={"load": load}))
         for kind, rule in _TABLE_RULES:
             for limit in rule(model):
-                if limit.max and limit.used >= math.sqrt(factor):
+                if limit.max and limit.used >= math.sqrt(factor):  # Else it does not grow at all.
                     table = Resource(f"{limit.where}/{kind}", kind, limit.max, limit.key_path)
                     self.add([(table, limit.used / factor)])
 

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.flows import list_flows
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.linux.sysctl import (
     can_evict_closing_nat_entries,
@@ -296,15 +297,18 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     slow.
     """
     hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
+    addresses = {flow.key_path: flow.address_count for flow in list_flows(model)}
     for demand in estimate_connection_usage(model):
-        keep_alive = demand.keep_alive_connection_count / demand.client_count
+        # A client has the whole range of ports for each destination address.
+        range_count = demand.client_count * addresses.get(demand.key_path, 1)
+        keep_alive = demand.keep_alive_connection_count / range_count
         tasks = model.tasks_of(demand.source)
         kernel = max(
             map(model.get_kernel_settings, [task.node.name for task in tasks] or [demand.source]),
             key=lambda kernel: kernel["tcp_max_tw_buckets"],
         )
         maximum = count_ephemeral_ports(kernel)
-        time_wait = demand.new_connections_per_s * hold_s / demand.client_count
+        time_wait = demand.new_connections_per_s * hold_s / range_count
         if kernel["tcp_max_tw_buckets"] + keep_alive < maximum:
             time_wait = 0  # No rate of new connections can use up the ports.
         if time_wait == 0 and keep_alive < MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
