@@ -38,7 +38,15 @@ UNEXPLAINED = replace(PINNED, cause=None)
 
 def make_crash_run(outcome: RecoveryOutcome, replication: int = 0) -> RunRecord:
     """Return a run of 10 s in which a node crashes at 4 s. A recovery takes 2.2 s."""
-    event = dict.fromkeys(FAILOVER_MILESTONES) | {"fault": "crash worker-4", "at_s": 4.0}
+    event = dict.fromkeys(FAILOVER_MILESTONES) | {
+        "fault": "crash worker-4",
+        "kind": "crash",
+        "target": "worker-4",
+        "detail": "",
+        "nodes": ("worker-4",),
+        "services": (),
+        "at_s": 4.0,
+    }
     if outcome is RECOVERED:
         event |= {"replaced_s": 2.0, "recovered_s": 2.2}
     return replace(

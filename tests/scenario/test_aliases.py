@@ -47,8 +47,8 @@ def make_text(callee: str = "database", load_target: str = "cache") -> str:
 def test_alias_resolves_to_real_name(callee: str, resolved: str) -> None:
     scenario = loads(make_text(callee))
 
-    assert scenario.services["web"].calls[0].to == resolved
-    assert scenario.load["out"].to == "box"
+    assert str(scenario.services["web"].calls[0].to) == resolved
+    assert str(scenario.load["out"].to) == "box"
 
 
 def test_requests_by_alias_finish_at_same_times_as_by_name() -> None:
@@ -81,7 +81,10 @@ def test_alias_on_only_some_shared_networks_is_unsupported() -> None:
 def test_alias_equal_to_name_of_other_endpoint_stands_for_both() -> None:
     text = make_text("db", "box").replace("{shop: {aliases: [cache]", "{back: {aliases: [db]")
 
-    assert list_targets(loads(text).services["web"].calls[0].to) == ("db:5432", "box:5432")
+    assert tuple(map(str, list_targets(loads(text).services["web"].calls[0].to))) == (
+        "db:5432",
+        "box:5432",
+    )
 
 
 def test_alias_problems_are_reported_together_with_others() -> None:
@@ -133,4 +136,4 @@ def test_alias_of_connect_operation_is_resolved() -> None:
         f"{base}  late: {{from: db, to: helper, rate: {{constant: 10/s}}}}\n"
         "operations: [{at: 100ms, connect: {box: {back: {aliases: [helper]}}}}]\n"
     )
-    assert scenario.load["late"].to == "box"
+    assert str(scenario.load["late"].to) == "box"

@@ -7,6 +7,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.scenario.call_graph import resolve_target_to_endpoint
 from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.scenario.schema.targets import Target
 from tests.scenario.helpers import collect_codes_and_paths
 
 TEXT = """
@@ -41,7 +42,7 @@ load:
     ],
 )
 def test_target_resolves_to_endpoint(target: str, endpoint: str) -> None:
-    assert resolve_target_to_endpoint(loads(TEXT), target) == endpoint
+    assert resolve_target_to_endpoint(loads(TEXT), Target.parse(target)) == endpoint
 
 
 @pytest.mark.parametrize(
@@ -55,7 +56,7 @@ def test_target_resolves_to_endpoint(target: str, endpoint: str) -> None:
 def test_request_counts_multiply_along_calls_with_callers_first(
     target: str, counts: list[tuple[str, int]]
 ) -> None:
-    assert list(count_requests_by_endpoint(loads(TEXT), target).items()) == counts
+    assert list(count_requests_by_endpoint(loads(TEXT), Target.parse(target)).items()) == counts
 
 
 def test_share_of_a_group_applies_to_its_calls() -> None:
@@ -63,14 +64,14 @@ def test_share_of_a_group_applies_to_its_calls() -> None:
 
     scenario = loads(TEXT, overrides={"services.web.calls": calls})
 
-    counts = count_requests_by_endpoint(scenario, "web:80")
+    counts = count_requests_by_endpoint(scenario, Target.parse("web:80"))
     assert counts == pytest.approx({"web": 1, "api": 0.125, "db": 1 + 0.125 * 3 + 0.5})
 
 
 def test_cycle_through_a_group_ends_if_the_group_has_a_share() -> None:
     overrides = {"services.db.calls": "[{share: 10%, calls: [{to: web}]}]"}
 
-    counts = count_requests_by_endpoint(loads(TEXT, overrides=overrides), "web:80")
+    counts = count_requests_by_endpoint(loads(TEXT, overrides=overrides), Target.parse("web:80"))
 
     assert counts["web"] == pytest.approx(1 / (1 - 0.7))
 
@@ -83,7 +84,7 @@ def test_cycle_through_a_group_ends_if_the_group_has_a_share() -> None:
         ("{calls: [{to: web}]}", "CALL_CYCLE", "calls[0].to"),
         ("{calls: [{to: db}], timeout: 1s}", "BAD_VALUE", "timeout"),
         ("{calls: []}", "BAD_VALUE", "calls"),
-        ("{to: db, connection: {max_idle: 2}}", "BAD_VALUE", "connection.max_idle"),
+        ("{to: db, connection: {requests: 1, max_idle: 2}}", "BAD_VALUE", "connection.max_idle"),
     ],
 )
 def test_invalid_call_is_reported_at_its_key(call: str, code: str, path: str) -> None:

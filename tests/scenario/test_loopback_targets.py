@@ -31,4 +31,4 @@ def test_hint_names_a_target_that_loads(source: str, target: str, spelling: str)
 
     (problem,) = raised.value.problems
     assert problem.help.split()[-1].strip('"') == spelling
-    assert loads(SCENARIO % (source, spelling)).load["users"].to == spelling
+    assert str(loads(SCENARIO % (source, spelling)).load["users"].to) == spelling

@@ -116,7 +116,7 @@ def test_no_preset_applies_without_known_name(keys: str) -> None:
 def test_traefik_discovers_tasks_and_has_no_response_timeout() -> None:
     (call,) = load_with("image: 'traefik:v3.7'").services["proxy"].calls
 
-    assert (call.to, call.discovery) == ("tasks.web", 15 * PS_PER_S)
+    assert (str(call.to), call.discovery) == ("tasks.web", 15 * PS_PER_S)
     assert (call.connect_timeout, call.timeout) == (30 * PS_PER_S, None)
 
 
@@ -124,7 +124,7 @@ def test_traefik_discovers_tasks_and_has_no_response_timeout() -> None:
 def test_backend_list_settings_apply_only_without_vip(mode: str, target: str) -> None:
     (call,) = load_with("software: nginx", f"endpoint_mode: {mode}").services["proxy"].calls
 
-    assert call.to == target
+    assert str(call.to) == target
     assert (call.discovery is None) == (mode == "vip")
     assert (call.passive_check is None) == (mode == "vip")
 

@@ -17,7 +17,6 @@ from netsim.results.schema.setup import (
     WorkloadSetup,
 )
 from netsim.scenario.call_graph import (
-    format_target_for_display,
     iter_calls,
     list_broker_queues,
     list_queue_consumers,
@@ -116,9 +115,7 @@ def _describe_service(model: Model, name: str) -> ServiceSetup:
         message(
             "setup.call",
             queue=call.publish,
-            target=None
-            if call.publish
-            else format_target_for_display(call.to) + (call.route or ""),
+            target=None if call.publish else call.to.label + (call.route or ""),
             count=call.count,
             fraction=call.share,
             waits=call.wait,
@@ -148,7 +145,7 @@ def _list_callees(scenario: Scenario, service: str) -> Iterator[str]:
 
 
 def _describe_workload(load: WorkloadSpec) -> Message:
-    source, target = load.from_, format_target_for_display(load.to)
+    source, target = load.from_, load.to.label
     if load.sessions:
         return message("sessions.workload", count=load.sessions, target=target)
     if load.bulk is not None:

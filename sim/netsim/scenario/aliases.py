@@ -4,7 +4,7 @@ Docker resolves an alias exactly like the real name, including `tasks.ALIAS`
 (`addEndpointNameResolution` in libnetwork/service_common.go). Calls and workloads can therefore be
 rewritten to use the real name, and the rest of netsim never sees an alias. Docker looks for a name
 in a container's networks in turn, and returns all its owners on the first network that has any
-(`ResolveName` in libnetwork/sandbox.go). A name with several owners becomes a `MultiServiceTarget`.
+(`ResolveName` in libnetwork/sandbox.go). A name with several owners becomes a group of targets.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.attachments import get_aliases
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import MultiServiceTarget
-from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
+from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.validation.collector import DriverCheckerFactory, ProblemCollector
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -123,18 +123,17 @@ class _NetworkAliasResolver:
         the service or container with that alias. If the target is not an alias that the sender can
         resolve, `client` is returned unchanged.
         """
-        name, colon, port = client.to.partition(":")
-        alias = name if name in self.owners else name.removeprefix(TASKS_DNS_PREFIX)
+        name = client.to.host
+        alias = name if name in self.owners else client.to.name
         caller = source if source in self.networks else source.rpartition(".")[0]
-        is_alias = alias in self.owners and not isinstance(client.to, MultiServiceTarget)
+        is_alias = alias in self.owners and not client.to.group
         if not is_alias or caller not in self.networks:
             return client
         owners = self._find_alias_owners((*path, "to"), caller, alias)
         if not owners:
             return client
-        prefix = "" if alias == name else TASKS_DNS_PREFIX
-        targets = [f"{prefix}{owner}{colon}{port}" for owner in owners]
-        group = MultiServiceTarget.create(name, targets, is_replica_set=False)
+        targets = [Target(owner, client.to.port, is_tasks=alias != name) for owner in owners]
+        group = Target.for_group(name, targets, is_replica_set=False)
         return client.model_copy(update={"to": group if targets[1:] else targets[0]})
 
     def _list_owners(self, network: str, alias: str) -> list[str]:

@@ -16,8 +16,8 @@ from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, ServiceSpec
-from netsim.scenario.schema.targets import MultiServiceTarget
-from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX, CallSpec
+from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.work import LOCALHOST, CallSpec
 
 ClientSpecT = TypeVar("ClientSpecT", WorkloadSpec, CallSpec)
 #: The keys of a call that say what is requested and when. `client_options` acts through other keys.
@@ -37,7 +37,7 @@ _KEYS_THAT_POOLS_IGNORE = frozenset(
 )
 
 
-def resolve_target_to_endpoint(scenario: Scenario, target: str, source: str = "") -> str:
+def resolve_target_to_endpoint(scenario: Scenario, target: Target, source: str = "") -> str:
     """Return the service or container that the `to` value of a call or workload refers to.
 
     Args:
@@ -49,31 +49,28 @@ def resolve_target_to_endpoint(scenario: Scenario, target: str, source: str = ""
     Returns:
         The endpoint's name or, if the target is not an endpoint, the target without its port.
     """
-    name, _, port = target.partition(":")
+    name = target.name
     if name == LOCALHOST:
-        publishers = list_port_publishers(scenario, port)
+        publishers = list_port_publishers(scenario, target.port)
         local = [
             p for p in publishers if getattr(scenario.containers.get(p), "node", None) == source
         ]
         return [*local, *publishers, name][0]  # Services come first among the publishers.
-    without_prefix = name.removeprefix(TASKS_DNS_PREFIX)
-    if name not in scenario.services and without_prefix in scenario.services:
-        return without_prefix
     service, _, slot = name.rpartition(".")
     return service if slot.isdigit() and service in scenario.services else name
 
 
-def list_port_publishers(scenario: Scenario, port: str) -> list[str]:
+def list_port_publishers(scenario: Scenario, port: int | None) -> list[str]:
     """Return the names of the services and standalone containers that publish a port number."""
     return [
         name
         for name, spec in scenario.endpoints.items()
-        if any(str(entry.published) == port for entry in spec.ports)
+        if any(port and entry.published == port for entry in spec.ports)
     ]
 
 
 def find_endpoint_publishing_port(
-    scenario: Scenario, target: str, protocol: str = "tcp"
+    scenario: Scenario, target: Target, protocol: str = "tcp"
 ) -> str | None:
     """Return the service or container that receives traffic sent to a target like `node-2:80`.
 
@@ -82,14 +79,14 @@ def find_endpoint_publishing_port(
 
     Returns None if the target does not name a node or if nothing publishes the port.
     """
-    node, _, port = target.partition(":")
+    node, port = target.host, target.port
     if not port or get_endpoint_spec(scenario, node) or node not in scenario.node_names():
         return None
     owners = [
         (name in scenario.services, name in scenario.services and entry.mode == "host", name)
         for name, spec in scenario.endpoints.items()
         for entry in spec.ports
-        if (str(entry.published), entry.protocol) == (port, protocol)
+        if (entry.published, entry.protocol) == (port, protocol)
         and getattr(spec, "node", node) == node
     ]
     return min(owners, key=lambda owner: owner[:2])[2] if owners else None
@@ -107,14 +104,6 @@ def format_name_with_kind(scenario: Scenario, name: str) -> str:
     return next((kind for kind, is_match in matches.items() if is_match), "") + f'"{name}"'
 
 
-def format_target_for_display(target: str) -> str:
-    """Return a target as the user wrote it: `node-2:80` for the internal `web:80@node-2`."""
-    if isinstance(target, MultiServiceTarget):
-        return target.name
-    endpoint, _, node = target.partition(TARGET_NODE_SEPARATOR)
-    return f"{node}:{endpoint.partition(':')[2]}" if node else target
-
-
 def resolve_node_port_targets(scenario: Scenario) -> Scenario:
     """Return a scenario in which workloads that target a node's port also name who serves it.
 
@@ -124,8 +113,7 @@ def resolve_node_port_targets(scenario: Scenario) -> Scenario:
     rewritten = {}
     for name, workload in scenario.load.items():
         if owner := find_endpoint_publishing_port(scenario, workload.to, workload.protocol):
-            node, _, port = workload.to.partition(":")
-            target = f"{owner}:{port}{TARGET_NODE_SEPARATOR}{node}"
+            target = Target(owner, workload.to.port, node=workload.to.name)
             rewritten[name] = workload.model_copy(update={"to": target})
     return (
         scenario.model_copy(update={"load": scenario.load | rewritten}) if rewritten else scenario

@@ -19,7 +19,7 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import get_replica_set_name, list_targets
+from netsim.scenario.schema.targets import Target, get_replica_set_name, list_targets
 from netsim.scenario.schema.work import CallSpec
 
 #: A cycle of calls that has not died out at this depth is considered endless.
@@ -80,7 +80,7 @@ class RequestFanOut:
     """
 
     def __init__(
-        self, scenario: Scenario, target: str, source: str = "", route: str | None = None
+        self, scenario: Scenario, target: Target, source: str = "", route: str | None = None
     ) -> None:
         self.scenario = scenario
         self._handlers: dict[str, tuple[RouteHandler, ...]] = {}
@@ -214,7 +214,7 @@ class RequestFanOut:
 
 
 def count_requests_by_endpoint(
-    scenario: Scenario, target: str, source: str = "", route: str | None = None
+    scenario: Scenario, target: Target, source: str = "", route: str | None = None
 ) -> dict[str, float]:
     """Return the expected number of requests that each endpoint gets for one request to a target.
 

@@ -12,6 +12,7 @@ from netsim.core.messages import message
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.schema.load import needs_default_session_client
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST
 
 
@@ -34,14 +35,14 @@ def find_unmodeled_features(scenario: Scenario) -> Iterator[Finding]:
             )
             yield make_finding("kernel-setting", scenario.get_location(path), detail)
     mesh_addresses = {
-        f"{LOCALHOST}:{port.published}"
+        Target(LOCALHOST, port.published)
         for service in scenario.services.values()
         for port in service.ports
         if port.mode == "ingress"
     }
     for name, workload in scenario.load.items():
-        if workload.to.partition("/")[0] in mesh_addresses:
-            detail = message("not_modeled.localhost", workload=name, address=workload.to)
+        if workload.to in mesh_addresses:
+            detail = message("not_modeled.localhost", workload=name, address=workload.to.label)
             yield make_finding("ipv6", scenario.get_location(("load", name, "to")), detail)
     for name, written in (
         (scenario.to_input_data() or {})["load"] if scenario.sessions else {}

@@ -18,6 +18,7 @@ from netsim.scenario.programs import identify_endpoint, load_program_files
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.queues import MAX_PREFETCH, QueueSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import CallSpec
 
 #: The keys of a queue that say what happens to messages when a consumer or the broker dies.
@@ -36,7 +37,7 @@ def point_publish_calls_at_brokers(scenario: Scenario) -> Scenario:
 
     def target_broker(_: PathTuple, call: CallSpec) -> CallSpec:
         queue = scenario.queues.get(call.publish or "")
-        return call if queue is None else call.model_copy(update={"to": queue.at})
+        return call if queue is None else call.model_copy(update={"to": Target(queue.at)})
 
     return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, target_broker))
 

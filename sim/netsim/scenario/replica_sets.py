@@ -17,7 +17,7 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import Program, identify_endpoint, identify_program
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import MultiServiceTarget
+from netsim.scenario.schema.targets import Target
 
 _REPLICA_SET_KEY_PREFIX = "replica_set."
 _SENTINEL = "sentinel"
@@ -28,33 +28,33 @@ _SENTINEL_CANDIDATES = ("redis", "")
 def resolve_replica_set_targets(scenario: Scenario) -> Scenario:
     """Return a scenario in which calls and workloads to a replica set target its member services.
 
-    Each such `to` value becomes a `MultiServiceTarget`, which lists one target for each member.
+    Each such `to` value becomes a group, with one target for each member.
     """
 
     def resolve(_: PathTuple, source: str, client: ClientSpecT) -> ClientSpecT:
-        name, colon, port = client.to.partition(":")
+        name, port = client.to.host, client.to.port
         spec = scenario.replica_sets.get(name)
         members = [each for each in spec.members if each in scenario.services] if spec else []
         if not members:
             return client
-        targets = [f"{member}{colon}{port}" for member in members]
-        if resolve_target_to_endpoint(scenario, source) not in scenario.endpoints:
+        targets = [Target(member, port) for member in members]
+        if resolve_target_to_endpoint(scenario, Target(source)) not in scenario.endpoints:
             targets = [_find_published_address(scenario, member, port) for member in members]
-        target = MultiServiceTarget.create(name, targets, is_replica_set=True)
+        target = Target.for_group(name, targets, is_replica_set=True)
         return client.model_copy(update={"to": target})
 
     return transform_clients(scenario, resolve) if scenario.replica_sets else scenario
 
 
-def _find_published_address(scenario: Scenario, member: str, port: str) -> str:
+def _find_published_address(scenario: Scenario, member: str, port: int | None) -> Target:
     """Return the `SERVICE:PORT` target at which a client outside Docker reaches a set's member.
 
     The published port that matches `port` is preferred, and otherwise the first one is used. The
     result is only the service name `member` if it has no ports.
     """
     ports = scenario.services[member].ports
-    matching = [each for each in ports if port in (str(each.target), str(each.published))]
-    return next((f"{member}:{each.published}" for each in matching or ports), member)
+    matching = [each for each in ports if port and port in (each.target, each.published)]
+    return next((Target(member, each.published) for each in matching or ports), Target(member))
 
 
 def identify_replica_set_software(spec: ReplicaSetSpec) -> Program:
@@ -134,7 +134,7 @@ def find_calls_that_bypass_replica_sets(scenario: Scenario) -> Iterator[Finding]
     for name, spec in scenario.replica_sets.items():
         for path, source, client in iter_clients(scenario):
             member = resolve_target_to_endpoint(scenario, client.to)
-            is_direct = member in spec.members and not isinstance(client.to, MultiServiceTarget)
+            is_direct = member in spec.members and not client.to.group
             if is_direct and find_replica_set_of(scenario, source) != name:
                 detail = message(
                     "scenario.replica_set_bypassed", caller=source, service=member, replica_set=name

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from pydantic import ValidationError
@@ -42,9 +43,9 @@ from netsim.scenario.schema.software import (
     AppliedPreset,
     PresetValue,
 )
-from netsim.scenario.schema.targets import MultiServiceTarget
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.types import SchemaModel
-from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
+from netsim.scenario.schema.work import CallSpec
 
 #: A graceful shutdown waits for the last request. That wait is estimated as this multiple of the
 #: mean work per request, which covers all but 1 in 20,000 if the work is exponential.
@@ -148,7 +149,7 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         spec.software_options, cores, target.proxy_options if target else {}
     )
     if entry := program.facts.get("image.shutdown_time", {}).get("after_last_request"):
-        work_ps = RequestFanOut(scenario, name).compute_total_work_ps()
+        work_ps = RequestFanOut(scenario, Target(name)).compute_total_work_ps()
         drain_ps = max(MIN_DRAIN_TIME_PS, round(DRAIN_TIME_TO_MEAN_WORK_RATIO * work_ps))
         values["image.shutdown_time"] = format_exact_duration(drain_ps + parse_duration(entry))
     if "alpine" in spec.image.name:  # Unlike glibc, musl does not sort addresses.
@@ -208,12 +209,12 @@ def _apply_to_call(
         return call
     callee = resolve_target_to_endpoint(scenario, call.to)
     entries = _select_section(compute_preset_values(scenario, caller, callee), "calls")
-    service = scenario.services.get(call.to.partition(":")[0])
+    service = scenario.services.get(call.to.host)
     # The entry `tasks` means that the program bypasses the VIP and calls the tasks directly.
     bypasses_vip = entries.pop("tasks", False)
     sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
-    has_many_addresses = sees_tasks or call.to.startswith(TASKS_DNS_PREFIX)
-    if isinstance(call.to, MultiServiceTarget):  # These settings follow the tasks of one service.
+    has_many_addresses = sees_tasks or call.to.is_tasks
+    if call.to.group:  # These settings follow the tasks of one service.
         sees_tasks = has_many_addresses = False
     if call.connection.is_channel:  # The preset describes a pool, which a channel does not use.
         entries.pop("connection", None)
@@ -234,7 +235,7 @@ def _apply_to_call(
     }
     used |= {"calls.tasks": True} if sees_tasks and bypasses_vip else {}
     if sees_tasks and "discovery" in update:
-        update["to"] = f"{TASKS_DNS_PREFIX}{call.to}"
+        update["to"] = replace(call.to, is_tasks=True)
     return call.model_copy(update=update)
 
 

@@ -29,6 +29,7 @@ from netsim.network.path.reachability import UnreachableError, determine_how_tar
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.network.stage import PacketPath
 from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.schema.targets import Target
 
 __all__ = ["DriverContract", "installed"]
 
@@ -323,7 +324,7 @@ def _scenario_text(driver: Driver, settings: Mapping[str, Any]) -> str:
 
 
 def _build_request_and_reply_paths(model: Model, target: str) -> tuple[PacketPath, PacketPath]:
-    reachability = determine_how_target_is_reached(model, "client", target)
+    reachability = determine_how_target_is_reached(model, "client", Target(target))
     arguments = (model, reachability, "client", reachability.candidates[0], None)
     return build_request_packet_path(*arguments, is_new=True), build_reply_packet_path(*arguments)
 
@@ -343,7 +344,7 @@ def _assert_path_is_complete(path: PacketPath) -> None:
 def _unreachable_reason(model: Model, target: str) -> str:
     """Return why the client cannot reach a target, or "" if it can."""
     try:
-        determine_how_target_is_reached(model, "client", target)
+        determine_how_target_is_reached(model, "client", Target(target))
     except UnreachableError as error:
         return str(error)
     return ""

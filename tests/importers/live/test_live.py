@@ -61,7 +61,7 @@ def test_all_docker_releases_give_the_same_scenario(tmp_path: Path) -> None:
     assert actual[0] == actual[1] == actual[2]
     first = netsim.load(tmp_path / VERSIONS[0] / "shop.yaml")
     assert [first.nodes["worker"].cores, first.nodes["worker-b"].cores] == [2, 1]
-    assert [call.to for call in first.services["web"].calls] == ["api"]
+    assert [str(call.to) for call in first.services["web"].calls] == ["api"]
     assert netsim.check(tmp_path / VERSIONS[0] / "shop.yaml").valid
 
 

@@ -17,6 +17,7 @@ from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.scenario.schema.targets import Target
 from tools import validate_calibration as lab
 from tools.validate_calibration import ASSETS, COLD_START, EXPRESS, GITEA, WORDPRESS, Case
 
@@ -29,7 +30,7 @@ def test_static_files_do_not_reach_the_application() -> None:
     """One of five requests was for a page, which took 52 ms of CPU time in the load tests."""
     scenario = loads(import_swarm(lab.read_recordings(ASSETS)).to_yaml()[0])
 
-    assert count_requests_by_endpoint(scenario, "web:8001", "outside")[
+    assert count_requests_by_endpoint(scenario, Target.parse("web:8001"), "outside")[
         "wordpress"
     ] == pytest.approx(0.2)
     assert scenario.services["wordpress"].routes["/"].work.cpu.mean / 1e9 == pytest.approx(
@@ -54,7 +55,7 @@ def test_connection_reuse_is_an_assumption_with_a_range() -> None:
     scenario = loads(import_swarm([recording]).to_yaml()[0])
 
     calls = scenario.services["web"].calls
-    assert {call.to: call.connection.max_idle for call in calls} == {"people": 64, "posts": 0}
+    assert {str(call.to): call.connection.max_idle for call in calls} == {"people": 64, "posts": 0}
     assumed = [each for each in scenario.assumptions if "max_idle" in each.path]
     assert [(each.low, each.high) for each in assumed] == [("0", "64")] * 2
     changed = replace_assumed_values(scenario, dict.fromkeys(assumed, "0"))

@@ -108,8 +108,8 @@ def test_stack_without_ports_is_behind_a_proxy_that_skips_workers(tmp_path: Path
 
     scenario = netsim.load(stack)
 
-    assert [each.to for each in scenario.load.values()] == ["outer-proxy:80"]
-    assert [call.to for call in scenario.services["outer-proxy"].calls] == ["web"]
+    assert [str(each.to) for each in scenario.load.values()] == ["outer-proxy:80"]
+    assert [str(call.to) for call in scenario.services["outer-proxy"].calls] == ["web"]
 
 
 def test_proxy_without_configuration_skips_workers(tmp_path: Path) -> None:
@@ -118,7 +118,7 @@ def test_proxy_without_configuration_skips_workers(tmp_path: Path) -> None:
 
     scenario = netsim.load(write_stack(tmp_path, proxy, "api: {image: example/app}", tasks))
 
-    assert [call.to for call in scenario.services["front"].calls] == ["api"]
+    assert [str(call.to) for call in scenario.services["front"].calls] == ["api"]
 
 
 def test_check_does_not_tell_a_singleton_to_scale_or_start_first(tmp_path: Path) -> None:

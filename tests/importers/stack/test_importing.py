@@ -62,9 +62,9 @@ def test_imported_scenario_cites_evidence_for_calls_and_assumptions(shop: Path) 
     )
     scenario = netsim.load(out)
     assert [len(scenario.node_names()), scenario.nodes["node"].cores] == [5, 8]
-    assert [call.to for call in scenario.services["front"].calls] == ["shop"]
-    assert [call.to for call in scenario.services["shop"].calls] == ["db"]
-    assert scenario.load["users"].to == "front:80"
+    assert [str(call.to) for call in scenario.services["front"].calls] == ["shop"]
+    assert [str(call.to) for call in scenario.services["shop"].calls] == ["db"]
+    assert str(scenario.load["users"].to) == "front:80"
     text = out.read_text()
     assert "- {to: db}" in text
     assert "# explicit, docker-stack.yml:5: DB_HOST: db" in text
@@ -98,7 +98,7 @@ def test_second_import_preserves_user_edits(shop: Path) -> None:
         scenario = netsim.load(out)
         assert scenario.services["db"].work.cpu.mean == 4 * 10**9
         assert "# mine" in out.read_text()
-        assert [call.to for call in scenario.services["shop"].calls] == ["db", "cache"]
+        assert [str(call.to) for call in scenario.services["shop"].calls] == ["db", "cache"]
         assert scenario.thresholds == ("users.latency.p99 < 1s",)
     (shop.parent / "own.yaml").write_text("netsim: 1\n")
     assert main(["import", str(shop), "-o", str(shop.parent / "own.yaml")]) == 2

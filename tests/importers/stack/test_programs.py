@@ -269,7 +269,7 @@ def test_traefik_refresh_interval_is_read(tmp_path: Path) -> None:
 def test_lbswarm_label_sends_traefik_to_the_vip(tmp_path: Path) -> None:
     (call,) = load_traefik(tmp_path, labels="traefik.swarm.lbswarm=true").services["traefik"].calls
 
-    assert (call.to, call.discovery) == ("web", None)
+    assert (str(call.to), call.discovery) == ("web", None)
 
 
 def count_failures_after_crash(folder: Path, labels: str) -> float:

@@ -170,7 +170,9 @@ def test_client_calls_the_set_once_and_no_member_is_a_single_point_of_failure(
 ) -> None:
     scenario = netsim.load(DATA / file)
 
-    assert [list_targets(call.to) for call in scenario.services["api"].calls] == [members]
+    assert [tuple(map(str, list_targets(call.to))) for call in scenario.services["api"].calls] == [
+        members
+    ]
     assert len({scenario.services[name].work.cpu for name in members}) == 1
     assert {each.code for each in netsim.check(scenario).findings}.isdisjoint(
         {"single-replica", "update-downtime", "unreplicated-data", "single-point.service"}

@@ -46,7 +46,7 @@ def import_stacks(folder: Path, database_networks: str) -> netsim.Scenario:
 
 
 def list_callees(scenario: netsim.Scenario, caller: str) -> list[tuple[str, ...]]:
-    return [list_targets(call.to) for call in scenario.services[caller].calls]
+    return [tuple(map(str, list_targets(call.to))) for call in scenario.services[caller].calls]
 
 
 def list_shared_name_callers(scenario: netsim.Scenario) -> list[str]:

@@ -44,8 +44,8 @@ def test_traces_replace_the_calls_of_a_stack_and_keep_its_proxy(tmp_path: Path) 
     ]
     scenario = netsim.load(out)
     assert scenario.services["front"].replicas == 3
-    assert [call.to for _, call in iter_calls(scenario.services["proxy"])] == ["front"]
-    assert scenario.load["users"].to == "proxy:80"
+    assert [str(call.to) for _, call in iter_calls(scenario.services["proxy"])] == ["front"]
+    assert str(scenario.load["users"].to) == "proxy:80"
     assert "rate: 40/s" in out.read_text()
     assert set(scenario.services["cart"].networks) == {"other", "traced"}
 

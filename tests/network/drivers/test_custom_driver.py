@@ -9,6 +9,7 @@ from netsim.network.path.routes import build_request_packet_path
 from netsim.network.plugins import Bridge, Device, Devices, OverlayDriver, Veth, VxlanTunnel
 from netsim.network.stage import StageExecutionContext
 from netsim.scenario.schema.networks import NetworkSpec
+from netsim.scenario.schema.targets import Target
 from netsim.testing import installed
 from tests.helpers import simulate_data_plane
 
@@ -43,7 +44,7 @@ def test_wakeup_stage_of_a_driver_is_a_delay_without_cpu_time() -> None:
         scenario = loads(SLEEVE)
         model = build_model(scenario)
         path = build_request_packet_path(
-            model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
+            model, determine_how_target_is_reached(model, "a", Target.parse("b")), "a", "b", None
         )
         log = simulate_data_plane(scenario, model, 3, 1, keep_requests=True).workloads["x"].log
     wakes = [stage for stage in path.stages if stage.stage == "core.wake"]

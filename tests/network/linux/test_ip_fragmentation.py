@@ -18,6 +18,7 @@ from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.network.stage import PacketPath, StageExecutionContext
 from netsim.results.records.run_record import RunRecord
+from netsim.scenario.schema.targets import Target
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.route import PacketRoute
@@ -68,7 +69,7 @@ def build_request_path(
         load_scenario_text(make_scenario_yaml(mtu, encrypted=encrypted, version=version), folder)
     )
     return build_request_packet_path(
-        model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
+        model, determine_how_target_is_reached(model, "a", Target.parse("b")), "a", "b", None
     )
 
 
@@ -170,7 +171,7 @@ def test_receiver_with_smaller_mtu_than_sender_drops_fragments(folder: Path) -> 
     scenario = load_scenario_text(yaml.safe_dump(document), folder)
     scenario.ignore_limits()
     model = build_model(scenario)
-    target = determine_how_target_is_reached(model, "a", "b")
+    target = determine_how_target_is_reached(model, "a", Target.parse("b"))
     request = build_request_packet_path(model, target, "a", "b", None)
     reply = build_reply_packet_path(model, target, "a", "b", None)
     max_payloads_bytes = [

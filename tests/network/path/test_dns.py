@@ -12,6 +12,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.dns import compute_dns_lookup_cost, load_dns_constants, plan_dns_lookup
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.trace import trace
+from netsim.scenario.schema.targets import Target
 
 SCENARIO = """
 netsim: 1
@@ -70,7 +71,10 @@ def test_lookup_uses_the_resolver_that_knows_the_name(
     uses_embedded_dns: bool,
 ) -> None:
     lookup = plan_dns_lookup(
-        model, determine_how_target_is_reached(model, src, target), src, target
+        model,
+        determine_how_target_is_reached(model, src, Target.parse(target)),
+        src,
+        Target.parse(target),
     )
 
     assert lookup.uses_embedded_dns == uses_embedded_dns
@@ -83,24 +87,32 @@ def test_lookup_uses_the_resolver_that_knows_the_name(
 )
 def test_addresses_and_legacy_links_need_no_lookup(model: Model, src: str, target: str) -> None:
     assert (
-        plan_dns_lookup(model, determine_how_target_is_reached(model, src, target), src, target)
+        plan_dns_lookup(
+            model,
+            determine_how_target_is_reached(model, src, Target.parse(target)),
+            src,
+            Target.parse(target),
+        )
         is None
     )
 
 
 def test_tasks_prefix_resolves_to_task_addresses_instead_of_the_vip(model: Model) -> None:
-    by_name = determine_how_target_is_reached(model, "box", "web")
-    by_tasks = determine_how_target_is_reached(model, "box", "tasks.web")
+    by_name = determine_how_target_is_reached(model, "box", Target.parse("web"))
+    by_tasks = determine_how_target_is_reached(model, "box", Target.parse("tasks.web"))
     assert (by_name.kind, by_name.balancer) == ("vip", "ipvs")
     assert (by_tasks.kind, by_tasks.balancer) == ("direct", None)
     assert sorted(by_tasks.candidates) == ["web.1", "web.2", "web.3"]
     with pytest.raises(UnreachableError, match="tasks.box"):
-        determine_how_target_is_reached(model, "box", "tasks.box")
+        determine_how_target_is_reached(model, "box", Target.parse("tasks.box"))
 
 
 def test_truncated_response_is_repeated_over_tcp(model: Model) -> None:
     lookup = plan_dns_lookup(
-        model, determine_how_target_is_reached(model, "box", "rr"), "box", "rr"
+        model,
+        determine_how_target_is_reached(model, "box", Target.parse("rr")),
+        "box",
+        Target.parse("rr"),
     )
     assert lookup is not None
     assert lookup.max_udp_records == 30

@@ -10,6 +10,7 @@ from netsim.network.build import build_model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.network.stage import PacketPath, StageExecutionContext
+from netsim.scenario.schema.targets import Target
 
 SCENARIO = """
 netsim: 1
@@ -251,7 +252,7 @@ def summarize_stages(path: PacketPath) -> str:
 
 def round_trip(src: str, target: str) -> tuple[PacketPath, PacketPath]:
     """Return the request and reply path, preferring a backend on another node."""
-    reachability = determine_how_target_is_reached(MODEL, src, target)
+    reachability = determine_how_target_is_reached(MODEL, src, Target.parse(target))
     via = reachability.entry_nodes[0] if reachability.entry_nodes else None
     dst = next(
         (c for c in reachability.candidates if via and MODEL.tasks[c].node.name != via),
@@ -282,12 +283,12 @@ def test_path_has_dockers_stages(
 @pytest.mark.parametrize(("src", "target", "reason"), UNREACHABLE_PAIRS)
 def test_unreachable_target_raises_with_the_reason(src: str, target: str, reason: str) -> None:
     with pytest.raises(UnreachableError, match=reason):
-        determine_how_target_is_reached(MODEL, src, target)
+        determine_how_target_is_reached(MODEL, src, Target.parse(target))
 
 
 @pytest.mark.parametrize(("src", "target"), [row[:2] for row in EXPECTED_PATHS])
 def test_first_packet_differs_only_by_socket_and_new_entries(src: str, target: str) -> None:
-    reachability = determine_how_target_is_reached(MODEL, src, target)
+    reachability = determine_how_target_is_reached(MODEL, src, Target.parse(target))
     via = reachability.entry_nodes[0] if reachability.entry_nodes else None
     new, known = (
         build_request_packet_path(
@@ -347,7 +348,7 @@ containers: {{a: {{node: m-1, networks: [net]}}, b: {{node: m-1, networks: [net]
     model = build_model(loads(text))
 
     path = build_request_packet_path(
-        model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
+        model, determine_how_target_is_reached(model, "a", Target.parse("b")), "a", "b", None
     )
 
     assert path.mss_bytes == mtu - 52
@@ -381,13 +382,13 @@ containers:
     plan = model.networks["net"]
 
     request = build_request_packet_path(
-        model, determine_how_target_is_reached(model, "x", "y"), "x", "y", None
+        model, determine_how_target_is_reached(model, "x", Target.parse("y")), "x", "y", None
     )
     reply = build_reply_packet_path(
-        model, determine_how_target_is_reached(model, "x", "y"), "x", "y", None
+        model, determine_how_target_is_reached(model, "x", Target.parse("y")), "x", "y", None
     )
     local = build_request_packet_path(
-        model, determine_how_target_is_reached(model, "x", "z"), "x", "z", None
+        model, determine_how_target_is_reached(model, "x", Target.parse("z")), "x", "z", None
     )
 
     assert (request.mss_bytes, reply.mss_bytes) == mss_bytes

@@ -11,6 +11,7 @@ from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.trace import trace
+from netsim.scenario.schema.targets import Target
 
 SCENARIO = """
 netsim: 1
@@ -44,7 +45,7 @@ def build(engine: str, option: str) -> Model:
 
 def connect(model: Model, source: str, target: str) -> str:
     try:
-        return determine_how_target_is_reached(model, source, target).failure or "ok"
+        return determine_how_target_is_reached(model, source, Target.parse(target)).failure or "ok"
     except UnreachableError:
         return "timeout"
 

@@ -16,6 +16,7 @@ from netsim.network.linux.sysctl import parse_kernel_version
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
 from netsim.scenario import ScenarioError
+from netsim.scenario.schema.targets import Target
 from tests.helpers import REPO_ROOT, load_scenario_text
 
 NODES = """netsim: 1
@@ -120,7 +121,7 @@ def test_virtual_nic_lacks_tunnel_tso_by_default(
     model = build_model(loads(NODES.format(hypervisors=hypervisors, nic=nic)))
 
     path = build_request_packet_path(
-        model, determine_how_target_is_reached(model, "a", "b"), "a", "b", None
+        model, determine_how_target_is_reached(model, "a", Target.parse("b")), "a", "b", None
     )
 
     assert any(stage.stage == "gso.segment" for stage in path.stages) == uses_gso

@@ -14,6 +14,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.network.path.routes import build_link_specs_by_resource_name, build_request_packet_path
 from netsim.network.stage import PacketPath, StageExecutionContext
+from netsim.scenario.schema.targets import Target
 from tests.helpers import load_scenario_text
 
 SCENARIO = """netsim: 1
@@ -43,7 +44,11 @@ def path_to_node(model: Model, node: str) -> PacketPath:
     """Return the path from the container on m-1 to the task of web on a node."""
     (task,) = (task for task in model.services["web"] if task.node.name == node)
     return build_request_packet_path(
-        model, determine_how_target_is_reached(model, "box", "web"), "box", task.name, None
+        model,
+        determine_how_target_is_reached(model, "box", Target.parse("web")),
+        "box",
+        task.name,
+        None,
     )
 
 

@@ -10,6 +10,7 @@ from netsim.network.build import build_model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.scenario import ScenarioError
+from netsim.scenario.schema.targets import Target
 from tests.helpers import load_scenario_text, simulate_with_log
 
 SCENARIO = """netsim: 1
@@ -58,7 +59,7 @@ def test_node_port_reaches_its_publisher_through_that_node(
     src: str, target: str, backend: str, stages_by_node: dict[str, str], tmp_path: Path
 ) -> None:
     model = build_model(load_scenario_text(SCENARIO, tmp_path))
-    reachability = determine_how_target_is_reached(model, src, target)
+    reachability = determine_how_target_is_reached(model, src, Target.parse(target))
     assert reachability.candidates == (backend,)
     via = reachability.entry_nodes[0] if reachability.entry_nodes else None
     actual: dict[str, list[str]] = {}
@@ -87,7 +88,7 @@ def test_node_port_reaches_its_publisher_through_that_node(
 def test_unpublished_node_port_is_rejected(src: str, tmp_path: Path) -> None:
     with pytest.raises(UnreachableError, match='81 is not published on node "vm-3"'):
         determine_how_target_is_reached(
-            build_model(load_scenario_text(SCENARIO, tmp_path)), src, "vm-3:81"
+            build_model(load_scenario_text(SCENARIO, tmp_path)), src, Target.parse("vm-3:81")
         )
     with pytest.raises(ScenarioError, match=r"load\.x\.to: "):
         build_model(
@@ -119,7 +120,7 @@ def scenario_with_moving_task(src: str) -> str:
 def test_external_clients_can_call_the_host_port_of_a_moving_task(tmp_path: Path) -> None:
     scenario = load_scenario_text(scenario_with_moving_task("outside"), tmp_path)
 
-    assert scenario.load["x"].to == "web:8080@vm-2"
+    assert str(scenario.load["x"].to) == "web:8080@vm-2"
 
 
 @pytest.mark.parametrize("src", ["a", "vm-1"])

@@ -16,6 +16,7 @@ from netsim.network.path.routes import (
 )
 from netsim.network.path.trace import trace
 from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
+from netsim.scenario.schema.targets import Target
 from netsim.simulation.dataplane.setup.route import compute_stage_cost_ps
 
 SCENARIO = """
@@ -61,7 +62,7 @@ def wire_bytes(path: PacketPath) -> list[tuple[str, int]]:
 def round_trip(
     src: str, target: str, dst: str, via: str | None = None, *, is_new: bool = False
 ) -> tuple[PacketPath, PacketPath]:
-    reachability = determine_how_target_is_reached(MODEL, src, target)
+    reachability = determine_how_target_is_reached(MODEL, src, Target.parse(target))
     return build_request_packet_path(
         MODEL, reachability, src, dst, via, is_new=is_new
     ), build_reply_packet_path(MODEL, reachability, src, dst, via)
@@ -107,7 +108,11 @@ containers: {a: {node: m-1, networks: [host]}, b: {node: m-2, networks: [%s]}}
     for network in ("host", "bridge"):
         model = build_model(loads(text % network))
         path = build_request_packet_path(
-            model, determine_how_target_is_reached(model, "m-1", "m-2"), "m-1", "m-2", None
+            model,
+            determine_how_target_is_reached(model, "m-1", Target.parse("m-2")),
+            "m-1",
+            "m-2",
+            None,
         )
         rx[network] = softirq_ns(path.stages, 45 * path.mss_bytes, 45)["nic.rx"]
     assert rx["host"] < 5_000
@@ -212,7 +217,7 @@ def test_routing_mesh_reply_returns_through_the_entry_node() -> None:
 
 
 def test_stages_before_backend_selection_do_not_depend_on_the_backend() -> None:
-    reachability = determine_how_target_is_reached(MODEL, "outside", "web:8080")
+    reachability = determine_how_target_is_reached(MODEL, "outside", Target.parse("web:8080"))
     for via in MODEL.nodes:
         before = set()
         for dst in reachability.candidates:
@@ -246,7 +251,7 @@ def test_vip_is_balanced_on_the_clients_node() -> None:
 
 
 def test_host_mode_port_bypasses_ipvs() -> None:
-    reachability = determine_how_target_is_reached(MODEL, "outside", "web:9090")
+    reachability = determine_how_target_is_reached(MODEL, "outside", Target.parse("web:9090"))
     assert reachability.kind == "host"
     assert len(reachability.candidates) == 3
     request, reply = round_trip("outside", "web:9090", "web.3")
@@ -257,7 +262,9 @@ def test_host_mode_port_bypasses_ipvs() -> None:
 
 
 def test_candidates_are_newest_first() -> None:
-    assert determine_how_target_is_reached(MODEL, "outside", "web:8080").candidates == (
+    assert determine_how_target_is_reached(
+        MODEL, "outside", Target.parse("web:8080")
+    ).candidates == (
         "web.3",
         "web.2",
         "web.1",
@@ -278,7 +285,7 @@ def test_candidates_are_newest_first() -> None:
 )
 def test_unreachable_target_raises_with_the_reason(src: str, target: str, reason: str) -> None:
     with pytest.raises(UnreachableError, match=reason):
-        determine_how_target_is_reached(MODEL, src, target)
+        determine_how_target_is_reached(MODEL, src, Target.parse(target))
 
 
 def test_idle_one_way_latency_is_80_us_when_stock_and_8_us_when_tuned() -> None:
@@ -318,8 +325,12 @@ containers:
   set: {node: m-1, networks: {mm: {gw_priority: 1}, kk: }, ports: ["8081:80"]}
 """
     model = build_model(loads(text))
-    assert determine_how_target_is_reached(model, "outside", "box:8080").network == "kk"
-    assert determine_how_target_is_reached(model, "outside", "set:8081").network == "mm"
+    assert (
+        determine_how_target_is_reached(model, "outside", Target.parse("box:8080")).network == "kk"
+    )
+    assert (
+        determine_how_target_is_reached(model, "outside", Target.parse("set:8081")).network == "mm"
+    )
 
 
 def test_tcp_small_queues_applies_only_to_unrouted_packets_from_the_sending_node() -> None:
@@ -349,7 +360,7 @@ def test_rps_follows_gro_on_multicore_nodes_without_rfs(
 
     path = build_request_packet_path(
         model,
-        determine_how_target_is_reached(model, "outside", "web:8080"),
+        determine_how_target_is_reached(model, "outside", Target.parse("web:8080")),
         "outside",
         "web.2",
         "m-1",

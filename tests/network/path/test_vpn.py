@@ -10,6 +10,7 @@ from netsim.network.build import build_model
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.network.stage import PacketPath
+from netsim.scenario.schema.targets import Target
 from tests.network.path.test_paths import wire_bytes
 
 SCENARIO = """
@@ -29,7 +30,7 @@ WIREGUARD = "{vpn: wireguard}"
 
 def round_trip(underlay: str, source: str, target: str) -> tuple[PacketPath, PacketPath]:
     model = build_model(loads(SCENARIO % underlay))
-    reach = determine_how_target_is_reached(model, source, target)
+    reach = determine_how_target_is_reached(model, source, Target.parse(target))
     ends = (model, reach, source, reach.candidates[0], next(iter(reach.entry_nodes), None))
     return build_request_packet_path(*ends), build_reply_packet_path(*ends)
 

@@ -71,6 +71,8 @@ def make_failover(fault: str, outcome: str | None, **fields: Any) -> dict[str, A
     return {
         **dict.fromkeys((*absent, "error_budget_min"), sampled(None, None)),
         "fault": fault,
+        "kind": fault.partition(" ")[0],
+        "target": fault.partition(" ")[2],
         "at_s": 5,
         "gossip_removed_s": sampled(5.5, 7.1),
         "node_down_s": sampled(12.0, 14.0),

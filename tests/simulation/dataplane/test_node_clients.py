@@ -11,6 +11,7 @@ from netsim.network.build import build_model
 from netsim.network.path.trace import trace
 from netsim.scenario import Scenario
 from netsim.scenario.call_graph import list_port_publishers, resolve_target_to_endpoint
+from netsim.scenario.schema.targets import Target
 from tests.helpers import load_scenario_text
 
 SCENARIO = """netsim: 1
@@ -67,9 +68,10 @@ def test_localhost_port_leads_to_container_on_same_node(scenario: Scenario) -> N
         "b",
     ]
     assert list_port_publishers(scenario, "81") == ["a", "b"]
-    assert resolve_target_to_endpoint(scenario, "localhost:8080") == "web"
+    assert resolve_target_to_endpoint(scenario, Target.parse("localhost:8080")) == "web"
     assert [
-        resolve_target_to_endpoint(scenario, "localhost:81", node) for node in ("n-1", "n-2", "")
+        resolve_target_to_endpoint(scenario, Target.parse("localhost:81"), node)
+        for node in ("n-1", "n-2", "")
     ] == [
         "a",
         "b",

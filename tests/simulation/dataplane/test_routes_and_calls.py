@@ -11,6 +11,7 @@ from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.fan_out import RequestFanOut, count_requests_by_endpoint
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.targets import Target
 from tests.helpers import load_scenario_text, simulate_with_log
 
 CLUSTER = """
@@ -106,14 +107,18 @@ load: {users: {from: outside, to: "a:80", rate: 200/s}}
 def test_call_cycle_with_share_below_one_converges(tmp_path: Path) -> None:
     scenario = load_scenario_text(CLUSTER + CALL_CYCLE % ("50%", ""), tmp_path)
     # The visits to a form the series 1 + 1/2 + 1/4 + ...
-    assert count_requests_by_endpoint(scenario, "a:80") == pytest.approx({"a": 2, "b": 1})
+    assert count_requests_by_endpoint(scenario, Target.parse("a:80")) == pytest.approx(
+        {"a": 2, "b": 1}
+    )
     record = simulate_with_log(scenario)
     assert count_served(record, "a") == pytest.approx(2 * 200 * 21, rel=0.05)
     assert count_served(record, "b") == pytest.approx(200 * 21, rel=0.06)
 
 
 def test_async_call_cycle_is_accepted_and_marked_endless() -> None:
-    assert RequestFanOut(loads(CLUSTER + CALL_CYCLE % ("100%", ", wait: false")), "a").is_endless
+    assert RequestFanOut(
+        loads(CLUSTER + CALL_CYCLE % ("100%", ", wait: false")), Target.parse("a")
+    ).is_endless
 
 
 @pytest.mark.parametrize(("share", "options"), [("100%", ""), ("50%", ", count: 3")])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from functools import reduce
 from typing import Any
 
@@ -18,7 +18,8 @@ from netsim.scenario.schema.connection import ConnectionPolicy, KeepaliveSpec, R
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
+from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.work import CallSpec
 
 #: gRPC does not allow a shorter interval.
 PROPOSED_KEEPALIVE_INTERVAL_S = 10
@@ -41,7 +42,7 @@ def format_connection_as_yaml(policy: ConnectionPolicy) -> str:
 
 
 def change_connection(
-    paths: Sequence[PathTuple], policy: ConnectionPolicy, step: Message
+    paths: list[PathTuple], policy: ConnectionPolicy, step: Message
 ) -> ScenarioChange:
     """Return the change that sets the `connection` keys at `paths`, described by `step`."""
     return ScenarioChange.from_keys_and_value(
@@ -163,10 +164,12 @@ def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioCh
         if not caller.connection.is_channel or source not in scenario.endpoints:
             continue
         name = str(path[1])
-        if scenario.services[service].endpoint_mode == "vip" and caller.to.startswith(service):
+        if scenario.services[service].endpoint_mode == "vip" and caller.to.host == service:
             step = message("change.call_tasks", caller=name, service=service)
-            target = TASKS_DNS_PREFIX + caller.to
-            changes.append(ScenarioChange.from_keys_and_value([(*path, "to")], target, step))
+            target = Target(service, caller.to.port, is_tasks=True)
+            changes.append(
+                ScenarioChange.from_keys_and_value([(*path, "to")], target, step, str(target))
+            )
         if caller.client:
             changes.append(_propose_client_library_fix(path, caller, "round_robin"))
         elif caller.connection.balance != "round_robin":

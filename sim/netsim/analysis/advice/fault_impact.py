@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
@@ -105,8 +104,7 @@ def explain_failed_requests(
         cause = explain_slow_reconnection(event, records, waits_for_task=bool(cause)) or cause
     if cause := cause or explain_overload(scenario, event, records):
         return cause
-    names = re.findall(r"[\w-]+", event.target)
-    service = next((name for name in names if name in scenario.services), None)
+    service = None if event.nodes else next(iter(event.services), None)
     causes = [
         *_explain_stale_task_list(scenario, service),
         *(_explain_task_replacement(scenario, service, event) if service else ()),
@@ -161,11 +159,10 @@ def _explain_task_replacement(
 def _explain_undetected_node(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
     if event.gossip_removed_s.value is None:
         return None
-    node, balancer = event.fault.rpartition(" ")[2], scenario.outside.load_balancer
+    node, balancer = event.target or event.kind, scenario.outside.load_balancer
     is_behind_balancer = (
         balancer.vrrp is None
-        and (balancer.nodes == "all" or node in balancer.nodes)
-        and (node == "leader" or node.rpartition("-")[0] in scenario.nodes)
+        and any(balancer.nodes == "all" or each in balancer.nodes for each in event.nodes)
         and any(load.from_ == OUTSIDE_ENDPOINT for load in scenario.workloads.values())
     )
     healthcheck_ps = balancer.healthcheck.mean_detection_time_ps if balancer.healthcheck else 0

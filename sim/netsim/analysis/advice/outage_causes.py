@@ -17,7 +17,6 @@ from netsim.scenario.call_graph import iter_callers, iter_calls, resolve_target_
 from netsim.scenario.fan_out import find_required_endpoints, list_used_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import TASKS_DNS_PREFIX
 
 #: Errors that end within this time of a recovery step are attributed to the wait for that step.
 MAX_UNEXPLAINED_OUTAGE_S = 5
@@ -27,25 +26,24 @@ def explain_long_outage_after_crash(scenario: Scenario, event: FailoverMetrics) 
     """Return why requests kept failing after the swarm had stopped routing to a crashed node.
 
     The cause is either a call without a timeout that hangs on the dead node, or a service that had
-    all its tasks there. Return None if neither applies, or if `event` is not the crash of a named
-    node.
+    all its tasks there. Return None if neither applies, or if `event` is not a crash.
     """
     outage_s, detected_s = event.outage_s.value or 0.0, event.gossip_removed_s.value
-    if event.kind != "crash" or detected_s is None or event.target not in scenario.node_names():
+    if event.kind != "crash" or detected_s is None:
         return None
-    model, node = build_model(scenario), event.target
+    model, nodes = build_model(scenario), set(event.nodes)
     used = list_used_endpoints(scenario)
     hosts = {name: {task.node.name for task in model.tasks_of(name)} for name in used}
     required = {
         n for n in find_required_endpoints(scenario) if not find_replica_set_of(scenario, n)
     }
-    sole = [name for name in used if hosts[name] == {node} and name in required]
+    sole = [name for name in used if set() < hosts[name] <= nodes and name in required]
     replaced_s = event.replaced_s.value if sole else None
     if outage_s > max(detected_s, replaced_s or 0.0) + MAX_UNEXPLAINED_OUTAGE_S:
         for caller in used:
             for _, call in iter_calls(scenario.endpoints[caller]):
                 callee = resolve_target_to_endpoint(scenario, call.to, caller)
-                if call.timeout is None and node in hosts.get(callee, ()):
+                if call.timeout is None and nodes.intersection(hosts.get(callee, ())):
                     text = message("impact.hanging_calls", caller=caller, service=callee)
                     return Cause(code=CauseCode.DEAD_CONNECTION, where="calls", message=text)
     if replaced_s is None:
@@ -92,7 +90,7 @@ def explain_stale_dns(scenario: Scenario, services: Sequence[str], cause: Cause)
         if name not in services or name not in scenario.services:
             continue
         is_dnsrr = scenario.services[name].endpoint_mode == "dnsrr"
-        sees_tasks = is_dnsrr or caller.to.startswith(TASKS_DNS_PREFIX)
+        sees_tasks = is_dnsrr or caller.to.is_tasks
         if sees_tasks and (caller.dns.cache or caller.dns.once):
             text = message("impact.stale_dns", errors=cause.message, caller=path[1], service=name)
             return cause.model_copy(update={"message": text})

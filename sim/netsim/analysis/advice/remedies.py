@@ -325,7 +325,7 @@ def propose_fixes_for_stale_proxy_backends(
         period_s = math.ceil(interval_ps / PS_PER_S + PROXY_TASK_LIST_UPDATE_DELAY_S)
         yield _propose_serving_after_sigterm(scenario, where, period_s)
     targets: dict[PathTuple, str] = {
-        ("services", caller, *call_path): call.to
+        ("services", caller, *call_path): str(call.to)
         for call_path, call in iter_calls(scenario.services[caller])
         if call.discovery and call.discovery > PS_PER_S
     }
@@ -448,7 +448,9 @@ def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[Scena
     To open a firewall, the user removes the faults. The simulation shortens them to an instant
     instead, so that all events keep their positions in the result.
     """
-    faults = {index: fault for index, fault in enumerate(scenario.faults) if fault.block == where}
+    faults = {
+        index: fault for index, fault in enumerate(scenario.faults) if str(fault.block) == where
+    }
     if faults:
         traffic = list(dict.fromkeys(fault.traffic for fault in faults.values()))
         step = message("change.open_firewall", node=where, traffic=traffic)
@@ -457,7 +459,7 @@ def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[Scena
         # Removing an entry moves the later ones up, so the last one goes first.
         yield change._replace(cli_overrides={f"faults[{i}]": "null" for i in reversed(faults)})
     groups = [name for name, spec in scenario.nodes.items() if spec.behind_nat]
-    if groups and any(fault.restart_vpn == where for fault in scenario.faults):
+    if groups and any(str(fault.restart_vpn) == where for fault in scenario.faults):
         paths = [("nodes", group, "behind_nat") for group in groups]
         step = message("change.vpn_endpoints", groups=groups)
         yield ScenarioChange.from_keys_and_value(paths, value=False, step=step, yaml_value="false")

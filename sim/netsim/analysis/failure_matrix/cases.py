@@ -22,7 +22,7 @@ from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR
+from netsim.scenario.schema.targets import Selector
 from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
 from netsim.simulation.controlplane.managers.raft import draw_first_leader
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
@@ -65,7 +65,9 @@ class Case:
     def add_to(self, scenario: Scenario, at_ps: int) -> Scenario:
         """Return a copy of a scenario with this case as its only fault or operation."""
         if self.description.kind == "node":
-            fault = FaultSpec(crash=self.subject).model_copy(update={"at": at_ps})
+            fault = FaultSpec.model_construct(
+                at=at_ps, crash=Selector(self.subject, nodes=self.nodes)
+            )
             return scenario.model_copy(update={"faults": (fault,), "operations": ()})
         # The new image has the same size and timings, but no node has pulled it yet.
         image = scenario.services[self.subject].image
@@ -92,7 +94,7 @@ def explain_unsupported(scenario: Scenario) -> Message | None:
     """Return why no failure can be simulated in a scenario, or None if one can."""
     if all(load.bulk is not None for load in scenario.workloads.values()):
         return message("matrix.no_requests")
-    crash = FaultSpec(crash=scenario.node_names()[0])
+    crash = FaultSpec.model_construct(crash=Selector(scenario.node_names()[0]))
     with_fault = scenario.model_copy(update={"faults": (crash,)})
     for feature in iter_features_unsupported_with_task_changes(with_fault):
         return message("matrix.unsupported", key=format_key_path(feature.path))
@@ -204,8 +206,8 @@ def _group_nodes_by_role(
         for load in scenario.workloads.values()
         for name in (
             load.from_,
-            load.to.partition(":")[0],
-            load.to.partition(TARGET_NODE_SEPARATOR)[2],
+            load.to.host,
+            load.to.node,
         )
     }
     primaries = map(model.find_initial_replica_set_primary, scenario.replica_sets)

@@ -278,7 +278,7 @@ class FailureCaseSimulator:
         # Out-of-memory kills are events of their own, but here they are part of the case.
         index = [event["fault"] for event in record.failovers].index(case.label)
         record = record.with_events([index])
-        observed_s = record.duration_ps / PS_PER_S - float(record.failovers[0]["at_s"] or 0)
+        observed_s = record.duration_ps / PS_PER_S - record.failovers[0]["at_s"]
         fraction = 1.0
         if case.sampled_tasks:
             requests = self._count_requests_by_task(case.subject)

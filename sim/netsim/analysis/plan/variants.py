@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 
 from netsim.analysis.advice.outcome import TrialOutcome
 from netsim.analysis.rejections import describe_invalid_scenario
@@ -11,7 +12,6 @@ from netsim.core.messages import Message, message
 from netsim.results.schema.thresholds import Status
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR
 
 
 def resize_group(
@@ -49,7 +49,7 @@ def _map_pinned_nodes_to_loss_effects(scenario: Scenario) -> dict[str, Message]:
     effects = {
         node: message("analysis.workload_lost", workload=name)
         for name, workload in scenario.load.items()
-        for node in (workload.from_, workload.to.partition(TARGET_NODE_SEPARATOR)[2])
+        for node in (workload.from_, workload.to.node)
     }
     return effects | {
         container.node: message("analysis.container_lost", container=name)
@@ -171,10 +171,10 @@ def remove_nodes(scenario: Scenario, removed: Collection[str]) -> Scenario:
     }
     load = {}
     for name, workload in scenario.load.items():
-        target, separator, node = workload.to.partition(TARGET_NODE_SEPARATOR)
+        node = workload.to.node
         ends = {
             "from_": new_names.get(workload.from_, workload.from_),
-            "to": target + separator + new_names.get(node, node),
+            "to": replace(workload.to, node=new_names.get(node, node)),
         }
         load[name] = workload.model_copy(update=ends)
     new_names |= dict.fromkeys(removed, "-")  # No node has this name.

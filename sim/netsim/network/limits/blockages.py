@@ -9,7 +9,6 @@ from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
 from netsim.network.path.blockages import list_traffic_blockages
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS, list_unreachable_tasks
-from netsim.scenario.call_graph import format_target_for_display
 
 
 @limit_rule
@@ -32,7 +31,7 @@ def check_unreachable_tasks(model: Model) -> Iterator[Limit]:
         detail = message(
             "limit.unreachable_tasks",
             source=each.source,
-            target=format_target_for_display(each.target),
+            target=each.target.label,
             broken_paths=each.broken_paths,
             paths=each.paths,
             assumes_new_connections=each.assumes_new_connections,

@@ -30,7 +30,8 @@ from netsim.scenario.fan_out import RequestFanOut, list_session_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR, TASKS_DNS_PREFIX, CallSpec
+from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.work import CallSpec
 
 #: Ports that the kernel can choose when it translates a source port of 1024 or above
 #: (nf_nat_l4proto_unique_tuple in nf_nat_core.c).
@@ -55,7 +56,7 @@ class ConnectionUsageEstimate(NamedTuple):
     """
 
     source: str
-    destination: str
+    destination: Target
     new_connections_per_s: float
     keep_alive_connection_count: int
     client_count: int
@@ -165,14 +166,13 @@ def nodes_receiving_external_traffic(model: Model) -> list[str]:
     return nodes[:1] if model.outside.load_balancer.effective_algorithm == "first" else nodes
 
 
-def find_service_behind_routing_mesh(model: Model, source: str, destination: str) -> str | None:
+def find_service_behind_routing_mesh(model: Model, source: str, destination: Target) -> str | None:
     """Return the service that a connection reaches through the routing mesh, or else None."""
     if source != OUTSIDE_ENDPOINT:
         return None
     endpoint = resolve_target_to_endpoint(model.scenario, destination)
-    port_text = destination.partition(":")[2].partition(TARGET_NODE_SEPARATOR)[0]
     is_published = any(
-        port.mode == "ingress" and port_text in ("", str(port.published))
+        port.mode == "ingress" and destination.port in (None, port.published)
         for port in model.ports_of(endpoint)
     )
     return endpoint if is_published and endpoint in model.services else None
@@ -322,7 +322,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
             message(
                 "limit.client_ports",
                 source=demand.source,
-                destination=demand.destination,
+                destination=str(demand.destination),
                 used=round(time_wait + keep_alive),
                 max=maximum,
                 hold_s=None if keep_alive > time_wait else hold_s,
@@ -350,8 +350,8 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
                 used: float = demand.keep_alive_connection_count
                 if _closed_connections_hold_nat_ports(model, task.node.name):
                     used += demand.new_connections_per_s * hold_s
-                ports[task.node.name, demand.destination] += used / demand.client_count
-                key_paths.setdefault((task.node.name, demand.destination), demand.key_path)
+                ports[task.node.name, str(demand.destination)] += used / demand.client_count
+                key_paths.setdefault((task.node.name, str(demand.destination)), demand.key_path)
     for (node, destination), count in ports.items():
         # "outside" stands for many addresses, and each has its own port range.
         if destination != OUTSIDE_ENDPOINT and count >= MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
@@ -372,7 +372,7 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
             )
 
 
-def is_masqueraded(model: Model, task: str, destination: str) -> bool:
+def is_masqueraded(model: Model, task: str, destination: Target) -> bool:
     """Return whether a task reaches a destination through source NAT to its node's address."""
     try:
         return determine_how_target_is_reached(model, task, destination).kind == "nat"
@@ -461,10 +461,7 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
         service = resolve_target_to_endpoint(scenario, caller.to)
         if service not in scenario.services or policy.max_age or policy.max_requests_per_connection:
             continue
-        sees_tasks = (
-            caller.to.startswith(TASKS_DNS_PREFIX)
-            or scenario.services[service].endpoint_mode == "dnsrr"
-        )
+        sees_tasks = caller.to.is_tasks or scenario.services[service].endpoint_mode == "dnsrr"
         tasks, senders = len(model.services[service]), len(model.tasks_of(source))
         is_total = path[0] == "load" and caller.client is None
         reached = max(senders, policy.size) if is_total else senders * policy.size
@@ -484,7 +481,7 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
 
 def _uses_ipvs(model: Model, load: WorkloadSpec) -> bool:
     """Return whether a workload reaches its target through a service VIP or the routing mesh."""
-    spec = model.scenario.services.get(load.to.partition(":")[0])
+    spec = model.scenario.services.get(load.to.host)
     if spec is None:
         return False
     if load.from_ == OUTSIDE_ENDPOINT:

@@ -16,7 +16,7 @@ from netsim.network.linux.sysctl import marks_late_duplicates_invalid
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.dns import load_dns_constants, plan_dns_lookup
 from netsim.network.path.reachability import determine_how_target_is_reached
-from netsim.scenario.call_graph import format_target_for_display
+from netsim.scenario.schema.targets import Target
 
 #: A response of this size has enough packets that some are likely to arrive late.
 MIN_RESPONSE_BYTES_FOR_NAT_RESET = 1_000_000
@@ -31,13 +31,17 @@ def check_concurrent_dns_query_limit(model: Model) -> Iterator[Limit]:
     maximum, rtt_s = load_dns_constants().max_forwarded_queries, model.outside.rtt / PS_PER_S
     for demand in estimate_connection_usage(model):
         tasks = model.tasks_of(demand.source)
-        if demand.destination != OUTSIDE_ENDPOINT or not tasks or demand.new_connections_per_s == 0:
+        if (
+            demand.destination.name != OUTSIDE_ENDPOINT
+            or not tasks
+            or demand.new_connections_per_s == 0
+        ):
             continue
         lookup = plan_dns_lookup(
             model,
-            determine_how_target_is_reached(model, tasks[0].name, OUTSIDE_ENDPOINT),
+            determine_how_target_is_reached(model, tasks[0].name, Target(OUTSIDE_ENDPOINT)),
             tasks[0].name,
-            OUTSIDE_ENDPOINT,
+            demand.destination,
         )
         if lookup is not None and lookup.uses_embedded_dns:
             used = round(demand.new_connections_per_s * rtt_s / demand.client_count)
@@ -64,10 +68,7 @@ def check_udp_sent_before_tasks_start(model: Model) -> Iterator[Limit]:
     for name, load in model.scenario.load.items():
         service = find_service_behind_routing_mesh(model, load.from_, load.to)
         if load.datagram is not None and service is not None and not model.services[service]:
-            port = (
-                format_target_for_display(load.to).partition(":")[2]
-                or model.ports_of(service)[0].published
-            )
+            port = load.to.port or model.ports_of(service)[0].published
             yield make_limit(
                 "udp-before-service",
                 f"{name} -> {service}",
@@ -75,7 +76,7 @@ def check_udp_sent_before_tasks_start(model: Model) -> Iterator[Limit]:
                 None,
                 ("load", name),
                 message("limit.udp_before_service", workload=name, service=service),
-                message("limit.fix_udp_before_service", port=int(port)),
+                message("limit.fix_udp_before_service", port=port),
             )
 
 
@@ -83,9 +84,9 @@ def check_udp_sent_before_tasks_start(model: Model) -> Iterator[Limit]:
 def check_nat_resets_on_late_packets(model: Model) -> Iterator[Limit]:
     """Find large downloads through NAT, which older kernels reset if a packet arrives late."""
     for name, load in model.scenario.load.items():
-        tasks = model.tasks_of(load.from_) if load.to == OUTSIDE_ENDPOINT else []
+        tasks = model.tasks_of(load.from_) if load.to.name == OUTSIDE_ENDPOINT else []
         is_large = max(load.response_size, load.bulk or 0) >= MIN_RESPONSE_BYTES_FOR_NAT_RESET
-        if tasks and is_large and is_masqueraded(model, tasks[0].name, OUTSIDE_ENDPOINT):
+        if tasks and is_large and is_masqueraded(model, tasks[0].name, Target(OUTSIDE_ENDPOINT)):
             node = tasks[0].node
             kernel = node.profile.kernel["version"]
             yield make_limit(

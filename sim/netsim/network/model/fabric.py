@@ -10,6 +10,7 @@ from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import Selector
 
 
 def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
@@ -18,7 +19,7 @@ def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
     return group_by_key((model.switch.rack_of(node), node) for node in nodes)
 
 
-def find_nodes_targeted_by_fault(model: Model, target: str) -> list[SwarmNode]:
+def find_nodes_targeted_by_fault(model: Model, target: Selector) -> list[SwarmNode]:
     """Find the nodes that a fault's target refers to.
 
     Args:
@@ -28,16 +29,16 @@ def find_nodes_targeted_by_fault(model: Model, target: str) -> list[SwarmNode]:
     Returns:
         The nodes. The list is empty for targets that are resolved at run time, such as "leader".
     """
-    if target in model.scenario.hypervisors:
+    if target.text in model.scenario.hypervisors:
         return [
             node
             for node in model.nodes.values()
-            if node.is_virtual_machine and node.machine == target
+            if node.is_virtual_machine and node.machine == target.text
         ]
-    key, equals, value = target.partition("=")
-    if equals:
+    if target.label:
+        key, value = target.label
         return [node for node in model.nodes.values() if node.labels.get(key) == value]
-    return [model.nodes[target]] if target in model.nodes else []
+    return [model.nodes[name] for name in target.nodes or [target.text] if name in model.nodes]
 
 
 def iter_bond_and_ecmp_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:

@@ -14,16 +14,9 @@ from netsim.network.model.entities import (
     cached_per_model,
 )
 from netsim.scenario.schema.attachments import get_gateway_priority
-from netsim.scenario.schema.work import TASKS_DNS_PREFIX
 
 #: The network of processes that run directly on a node.
 HOST_NETWORK_NAME = "host"
-
-
-def strip_tasks_prefix(model: Model, name: str) -> str:
-    """Return the service that `tasks.NAME` refers to. Other names are returned unchanged."""
-    short = name.removeprefix(TASKS_DNS_PREFIX)
-    return short if name not in model.services and short in model.services else name
 
 
 def tasks_named(model: Model, name: str) -> list[Task]:
@@ -125,9 +118,9 @@ def can_publish_ports(model: Model, network: str) -> bool:
     return deployed_network.driver.publishes_ports and not deployed_network.spec.internal
 
 
-def find_published_port(model: Model, endpoint: str, port: str) -> PublishedPort | None:
-    """Return the endpoint's published port with this number, or its first if `port` is ""."""
-    return next((p for p in model.ports_of(endpoint) if not port or str(p.published) == port), None)
+def find_published_port(model: Model, endpoint: str, port: int | None) -> PublishedPort | None:
+    """Return the endpoint's published port with this number, or its first if `port` is None."""
+    return next((p for p in model.ports_of(endpoint) if port in (None, p.published)), None)
 
 
 def find_port_publishing_network(

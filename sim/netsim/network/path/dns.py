@@ -16,7 +16,7 @@ from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.engine_versions import get_engine_behavior_value
-from netsim.scenario.schema.work import TARGET_NODE_SEPARATOR
+from netsim.scenario.schema.targets import Target
 
 #: A record limit that no name reaches.
 UNLIMITED_RECORD_COUNT = 1 << 62
@@ -100,7 +100,7 @@ class DnsLookupCost(NamedTuple):
 
 
 def plan_dns_lookup(
-    model: Model, reachability: Reachability, src: str, target: str
+    model: Model, reachability: Reachability, src: str, target: Target
 ) -> DnsLookup | None:
     """Work out how a client resolves its target.
 
@@ -113,11 +113,11 @@ def plan_dns_lookup(
     Returns:
         The lookup, or None if the client uses an address or a hosts file.
     """
-    name = target.partition(":")[0]
+    name = target.host
     if (
         src == OUTSIDE_ENDPOINT
         or name in model.nodes
-        or TARGET_NODE_SEPARATOR in target
+        or target.node
         or reachability.kind in REACHABILITY_KINDS_WITHOUT_DNS
     ):
         return None

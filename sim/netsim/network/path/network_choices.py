@@ -11,9 +11,10 @@ from enum import Enum
 
 from netsim.network.drivers.gateway import choose_gateway_network
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
-from netsim.network.path.attachments import is_on_host_network, strip_tasks_prefix
+from netsim.network.path.attachments import is_on_host_network
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.scenario.schema.attachments import get_gateway_priority
+from netsim.scenario.schema.targets import Target
 
 
 class NetworkSelectionMethod(Enum):
@@ -25,12 +26,12 @@ class NetworkSelectionMethod(Enum):
     PUBLISHED_PORT = 3  # The network of the target's default route.
 
 
-def get_network_selection_method(model: Model, src: str, target: str) -> NetworkSelectionMethod:
+def get_network_selection_method(model: Model, src: str, target: Target) -> NetworkSelectionMethod:
     """Return how the network between a source and a target is chosen, such as by DNS name.
 
     The source is the name of a task or a node, or "outside".
     """
-    name = target.partition(":")[0]
+    name = target.host
     if src == OUTSIDE_ENDPOINT:
         return (
             NetworkSelectionMethod.PUBLISHED_PORT
@@ -39,11 +40,10 @@ def get_network_selection_method(model: Model, src: str, target: str) -> Network
         )
     if src not in model.tasks or name == src:
         return NetworkSelectionMethod.FIXED
-    endpoint = strip_tasks_prefix(model, name)
     if (
         name == OUTSIDE_ENDPOINT
         or name in model.nodes
-        or is_on_host_network(model, model.tasks[src], endpoint)
+        or is_on_host_network(model, model.tasks[src], target.name)
     ):
         return (
             NetworkSelectionMethod.DEFAULT_ROUTE
@@ -68,7 +68,7 @@ def initial_networks(model: Model, container: str) -> set[str]:
     return set(task.spec.networks or task.networks[:1] if task.service is None else task.networks)
 
 
-def is_reachable_through(model: Model, src: str, target: str, network: str) -> bool:
+def is_reachable_through(model: Model, src: str, target: Target, network: str) -> bool:
     """Return whether `src` can reach `target` through the Docker network named `network`.
 
     The check does not consider when containers connect to or disconnect from the network.

@@ -28,13 +28,13 @@ from netsim.network.path.attachments import (
     networks_of_services,
     refused_if_bridge_is_routed,
     shared_networks,
-    strip_tasks_prefix,
     tasks_named,
 )
 from netsim.scenario.call_graph import find_endpoint_publishing_port, format_name_with_kind
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.problems import find_closest_name, join_quoted
-from netsim.scenario.schema.work import LOCALHOST, TARGET_NODE_SEPARATOR
+from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.work import LOCALHOST
 
 
 class UnreachableError(NetsimError, ValueError):
@@ -77,7 +77,7 @@ class Reachability:
 
 
 def determine_how_target_is_reached(
-    model: Model, src: str, target: str, requested_network: str | None = None
+    model: Model, src: str, target: Target, requested_network: str | None = None
 ) -> Reachability:
     """Find out how a source reaches a target.
 
@@ -100,10 +100,9 @@ def determine_how_target_is_reached(
 
 
 def _resolve_reachability(
-    model: Model, src: str, target: str, requested_network: str | None
+    model: Model, src: str, target: Target, requested_network: str | None
 ) -> Reachability:
-    name, _, port = target.partition(":")
-    port, _, node = port.partition(TARGET_NODE_SEPARATOR)
+    name, port, node = target.host, target.port, target.node
     if port and name in model.nodes:
         endpoint = find_endpoint_publishing_port(model.scenario, target)
         if endpoint is None:
@@ -120,17 +119,17 @@ def _resolve_reachability(
     source = model.tasks[src]
     if name == OUTSIDE_ENDPOINT or name in model.nodes:
         return _resolve_container_to_underlay(model, source, name, requested_network)
-    endpoint = strip_tasks_prefix(model, name)
+    endpoint = target.name if target.name in model.services else name
     _require_known_name(model, endpoint)
     if name == src:
         return Reachability("loopback", None, (src,))
     return _resolve_through_shared_network(
-        model, source, endpoint, requested_network, use_vip=endpoint == name
+        model, source, endpoint, requested_network, use_vip=not target.is_tasks
     )
 
 
 def _resolve_node_port(
-    model: Model, src: str, name: str, port: str, node: str, requested_network: str | None
+    model: Model, src: str, name: str, port: int | None, node: str, requested_network: str | None
 ) -> Reachability:
     """Work out how a source reaches a published port at the address of a specific node."""
     published, tasks = find_published_port(model, name, port), model.tasks_of(name)
@@ -207,7 +206,7 @@ def _resolve_container_to_routed_bridge(
 
 
 def _resolve_for_external_client(
-    model: Model, name: str, port: str, requested_network: str | None = None
+    model: Model, name: str, port: int | None, requested_network: str | None = None
 ) -> Reachability:
     if name in model.nodes:
         return Reachability("direct", None, (name,))
@@ -278,7 +277,9 @@ def uses_node_address(model: Model, reachability: Reachability) -> bool:
     )
 
 
-def _resolve_for_process_on_node(model: Model, src: str, name: str, port: str) -> Reachability:
+def _resolve_for_process_on_node(
+    model: Model, src: str, name: str, port: int | None
+) -> Reachability:
     if name == OUTSIDE_ENDPOINT or name in model.nodes:
         return Reachability("loopback" if name == src else "direct", None, (name,))
     if name == LOCALHOST:
@@ -350,14 +351,14 @@ def _resolve_node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> R
     )
 
 
-def _resolve_node_to_localhost(model: Model, src: str, port: str) -> Reachability:
+def _resolve_node_to_localhost(model: Model, src: str, port: int | None) -> Reachability:
     """Work out how a process on the node `src` reaches a published port at 127.0.0.1.
 
     A routing mesh port is reached through IPVS, and a host-mode port through docker-proxy. A task
     on the host network is reached directly.
     """
     for published in model.ports:
-        if str(published.published) != port:
+        if published.published != port:
             continue
         if published.mode == "ingress":
             return _resolve_node_to_routing_mesh(model, model.tasks_of(published.endpoint))
@@ -535,7 +536,7 @@ def _make_no_published_port_error(model: Model, name: str) -> UnreachableError:
     )
 
 
-def _port_not_on_node_error(port: str, node: str) -> UnreachableError:
+def _port_not_on_node_error(port: int | None, node: str) -> UnreachableError:
     return UnreachableError(
         f'port {port} is not published on node "{node}"; publish it in ingress mode, or use a '
         "node that publishes it"

@@ -15,11 +15,10 @@ from netsim.network.path.reachability import (
 )
 from netsim.scenario.call_graph import (
     format_name_with_kind,
-    format_target_for_display,
     iter_clients,
 )
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.targets import list_targets
+from netsim.scenario.schema.targets import Target, list_targets
 
 
 def check_reachability(model: Model, problems: ModelProblems) -> None:
@@ -30,8 +29,7 @@ def check_reachability(model: Model, problems: ModelProblems) -> None:
                 determine_how_target_is_reached(model, name, target)
             except UnreachableError as error:
                 problem = " cannot reach ".join(
-                    format_name_with_kind(model.scenario, end)
-                    for end in (source, format_target_for_display(target))
+                    format_name_with_kind(model.scenario, end) for end in (source, target.label)
                 )
                 problems.report(path, "UNREACHABLE", problem, str(error))
                 break
@@ -46,7 +44,7 @@ def iter_reachability_by_sender_node(model: Model) -> Iterator[tuple[str, Reacha
                 yield node, determine_how_target_is_reached(model, sender, target)
 
 
-def _connections_to_check_reachability(model: Model) -> Iterator[tuple[PathTuple, str, str]]:
+def _connections_to_check_reachability(model: Model) -> Iterator[tuple[PathTuple, str, Target]]:
     """Yield the scenario path, source and target of each connection whose reachability is in doubt.
 
     Calls between services that have VIPs and use only overlay networks need no check and are
@@ -56,7 +54,7 @@ def _connections_to_check_reachability(model: Model) -> Iterator[tuple[PathTuple
         for target in list_targets(client.to):
             if path[0] == "load" or not (
                 _is_overlay_vip_service(model, source)
-                and _is_overlay_vip_service(model, target.partition(":")[0])
+                and _is_overlay_vip_service(model, target.host)
             ):
                 yield (*path, "to"), source, target
 

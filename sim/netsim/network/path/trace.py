@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from netsim.core.time_units import PS_PER_NS
+from netsim.core.units import UnitError
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import compute_dns_lookup_cost, plan_dns_lookup
 from netsim.network.path.reachability import (
@@ -19,13 +20,14 @@ from netsim.network.path.routes import (
     build_request_packet_path,
 )
 from netsim.network.stage import LinkSpec, PacketPath, StageExecutionContext
+from netsim.scenario.schema.targets import Target
 
 DEFAULT_PAYLOAD_BYTES = 100
 MIN_FRAME_BYTES = 84  # The shortest Ethernet frame, with preamble and inter-frame gap.
 
 
 def trace(
-    model: Model, src: str, dst: str, payload_bytes: int = DEFAULT_PAYLOAD_BYTES
+    model: Model, src: str, dst: Target | str, payload_bytes: int = DEFAULT_PAYLOAD_BYTES
 ) -> dict[str, Any]:
     """Trace a request and its reply over an open connection on an idle system.
 
@@ -42,6 +44,12 @@ def trace(
     Raises:
         UnreachableError: There is no path, or an endpoint has no task.
     """
+    try:
+        dst = Target.parse(dst) if isinstance(dst, str) else dst
+    except UnitError as error:
+        raise UnreachableError(
+            f'"{dst}" is not a valid target; expected {error.expected}'
+        ) from None
     if src in model.services:
         tasks = model.services[src]
         if not tasks:
@@ -69,7 +77,7 @@ def trace(
     )
     return {
         "from": src,
-        "to": dst,
+        "to": str(dst),
         "backend": target,
         "ingress_node": entry_node,
         "kind": reachability.kind,
@@ -82,7 +90,7 @@ def trace(
 
 
 def _dns_lookup_trace_rows(
-    model: Model, reachability: Reachability, src: str, dst: str
+    model: Model, reachability: Reachability, src: str, dst: Target
 ) -> list[dict[str, Any]]:
     """Return the stages of the DNS lookup that precedes a new connection."""
     lookup = plan_dns_lookup(model, reachability, src, dst)

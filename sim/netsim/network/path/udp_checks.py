@@ -8,6 +8,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelProblems
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
+from netsim.scenario.schema.targets import Target
 
 
 def check_datagram_sizes(model: Model, problems: ModelProblems) -> None:
@@ -26,7 +27,7 @@ def check_datagram_sizes(model: Model, problems: ModelProblems) -> None:
             )
 
 
-def largest_datagram_bytes(model: Model, source: str, target: str) -> int | None:
+def largest_datagram_bytes(model: Model, source: str, target: Target) -> int | None:
     """Return the largest UDP payload that a source can send to a target without fragmentation.
 
     Returns None if the source cannot reach the target.

@@ -17,7 +17,7 @@ from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKi
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
-from netsim.scenario.schema.targets import list_targets
+from netsim.scenario.schema.targets import Target, list_targets
 from netsim.scenario.schema.work import CallSpec
 
 FINDING_UNREACHABLE_TASKS = "unreachable-tasks"
@@ -38,7 +38,7 @@ class UnreachableTasks(NamedTuple):
 
     key_path: PathTuple
     source: str
-    target: str
+    target: Target
     broken_paths: int
     paths: int
     assumes_new_connections: bool
@@ -97,7 +97,7 @@ def _list_lasting_overlay_rules(model: Model) -> list[DropRule]:
     return [rule for rule in rules if rule.traffic & TrafficKind.OVERLAY]
 
 
-def _test_paths(model: Model, rules: list[DropRule], source: str, target: str) -> list[bool]:
+def _test_paths(model: Model, rules: list[DropRule], source: str, target: Target) -> list[bool]:
     """Return for each pair of a sending node and a task of `target` whether a rule cuts it."""
     are_broken = []
     senders = {task.node.name: task.name for task in model.tasks_of(source)} or {source: source}

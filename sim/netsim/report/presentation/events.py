@@ -53,7 +53,7 @@ def label_event(event: FailoverMetrics, *, in_sentence: bool = False) -> str:
     With `in_sentence`, the name gets an article, or quotes if it is the text of the scenario.
     """
     if noun := _NOUN_BY_EVENT_KIND.get(event.kind):
-        return f"{'the ' * in_sentence}{noun} of {event.target}"
+        return f"{'the ' * in_sentence}{noun} of {event.target} {event.detail}".rstrip()
     return f'"{event.fault}"' if in_sentence else event.fault
 
 

@@ -192,7 +192,9 @@ def _find_max_cpu_and_link_utilization(
     """Return the utilization of the busiest CPU and link on the machines that a workload uses."""
     endpoints = count_requests_by_endpoint(model.scenario, load.to, load.from_, load.route)
     nodes = {task.node.name for name in (load.from_, *endpoints) for task in model.tasks_of(name)}
-    nodes.update(model.entry_nodes() if load.from_ == OUTSIDE_ENDPOINT else (load.from_, load.to))
+    nodes.update(
+        model.entry_nodes() if load.from_ == OUTSIDE_ENDPOINT else (load.from_, load.to.name)
+    )
     nodes |= {model.nodes[name].machine for name in nodes if name in model.nodes}
 
     def find_highest(*kinds: str) -> float:

@@ -19,7 +19,12 @@ from netsim.results.metrics.recovery import (
     merge_recovery_outcomes,
 )
 from netsim.results.metrics.sessions import summarize_fault_impact_on_sessions
-from netsim.results.records.run_record import FAILOVER_MILESTONES, RunRecord
+from netsim.results.records.run_record import (
+    FAILOVER_MILESTONES,
+    RecordedEvent,
+    RunRecord,
+    get_milestone_s,
+)
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failovers import FailoverMetrics
 
@@ -69,8 +74,13 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
     failures, budgets_min = zip(*(_measure_error_budget(run, index) for run in runs), strict=True)
     views = records[0].removed_by_node_s
     return FailoverMetrics(
-        fault=str(first["fault"]),
-        at_s=float(first["at_s"] or 0),
+        fault=first["fault"],
+        kind=first["kind"],
+        target=first["target"],
+        detail=first["detail"],
+        nodes=first["nodes"],
+        services=first["services"],
+        at_s=first["at_s"],
         **milestones,
         outcome=outcome,
         # A cause that cost neither the recovery nor a request is not worth reporting.
@@ -146,7 +156,7 @@ def collect_longest_recovery_step_times_s(
 
 
 def _get_recovery_step_time_s(
-    event: Mapping[str, str | float | None], impact: ClientImpact, name: str
+    event: RecordedEvent, impact: ClientImpact, name: str
 ) -> float | None:
     """Return the seconds from a fault to the recovery step `name`, or the outage's length.
 
@@ -155,5 +165,5 @@ def _get_recovery_step_time_s(
     """
     if name == "outage_s":
         return None if impact.outages_s is None else sum(impact.outages_s)
-    time_s = impact.recovered_s if name == "recovered_s" else event.get(name)
+    time_s = impact.recovered_s if name == "recovered_s" else get_milestone_s(event, name)
     return None if time_s is None else float(time_s)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -35,8 +35,10 @@ from netsim.results.metrics.sessions import (
 )
 from netsim.results.records.run_record import (
     JobInterruption,
+    RecordedEvent,
     RecoveryOutcome,
     RunRecord,
+    get_milestone_s,
 )
 from netsim.results.schema.failovers import RecoveryState
 
@@ -123,13 +125,15 @@ def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[in
 
     The second time is None if no later fault or operation follows.
     """
-    times_ps = [round(float(event["at_s"] or 0) * PS_PER_S) for event in record.failovers[index:]]
+    times_ps = [round(event["at_s"] * PS_PER_S) for event in record.failovers[index:]]
     return times_ps[0], min((time for time in times_ps if time > times_ps[0]), default=None)
 
 
-def get_swarm_recovery_time_ps(event: Mapping[str, str | float | None]) -> int:
+def get_swarm_recovery_time_ps(event: RecordedEvent) -> int:
     """Return when the swarm had recovered from an entry of `failovers`, or else when that began."""
-    return sum(round(float(event.get(key) or 0) * PS_PER_S) for key in ("at_s", "recovered_s"))
+    return sum(
+        round((get_milestone_s(event, key) or 0) * PS_PER_S) for key in ("at_s", "recovered_s")
+    )
 
 
 def merge_recovery_outcomes(
@@ -169,11 +173,11 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     event = record.failovers[index]
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     until_ps = record.duration_ps if next_ps is None else next_ps
-    swarm_s = event.get("recovered_s")
+    swarm_s = get_milestone_s(event, "recovered_s")
     swarm_ps = get_swarm_recovery_time_ps(event)
     clients = [WorkloadRecovery(record, name) for name in record.workloads]
     outages = [each.list_outages_ps(start_ps, until_ps) for each in clients]
-    where = str(event["fault"]).rpartition(" ")[2]
+    where = event["target"] or event["kind"]
     problems = (each.find_problem(swarm_ps, until_ps) for each in clients)
     worst = max(filter(None, problems), key=lambda each: each.error_rate, default=None)
     backlog = next(find_message_backlogs(record), None) if next_ps is None else None

@@ -10,6 +10,7 @@ from netsim.network.path.reachability import UnreachableError
 from netsim.network.path.trace import trace
 from netsim.results.schema.setup import PathStage, RequestPath
 from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.schema.targets import Target
 
 MAX_TRACED_PATHS = 8
 
@@ -21,13 +22,13 @@ def trace_request_paths(model: Model) -> list[RequestPath]:
     """
     paths: dict[tuple[str, str], RequestPath] = {}
     for workload, source, target, size_bytes in _list_requests_to_trace(model):
-        if (source, target) in paths or len(paths) == MAX_TRACED_PATHS:
+        if (source, str(target)) in paths or len(paths) == MAX_TRACED_PATHS:
             continue
         try:
             traced = trace(model, source, target, size_bytes)
         except UnreachableError:
             continue
-        paths[source, target] = RequestPath(
+        paths[source, str(target)] = RequestPath(
             workload=workload,
             source=traced["from"],
             target=traced["to"],
@@ -42,7 +43,7 @@ def trace_request_paths(model: Model) -> list[RequestPath]:
     return list(paths.values())
 
 
-def _list_requests_to_trace(model: Model) -> Iterator[tuple[str, str, str, int]]:
+def _list_requests_to_trace(model: Model) -> Iterator[tuple[str, str, Target, int]]:
     """Yield each kind of request in the scenario as (workload, source, target, size in bytes).
 
     The clients' requests come first, followed by the calls between services that they trigger.

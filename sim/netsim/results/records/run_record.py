@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from types import SimpleNamespace
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypedDict, cast
 
 import numpy as np
 import numpy.typing as npt
@@ -397,6 +397,26 @@ class RecoveryOutcome:
     is_rolled_back: bool = False
 
 
+class RecordedEvent(TypedDict):
+    """A fault or operation of one run. `FailoverMetrics` describes the keys.
+
+    It also has a key for each of the `FAILOVER_MILESTONES` that applies; see `get_milestone_s`.
+    """
+
+    fault: str
+    kind: str
+    target: str
+    detail: str
+    nodes: tuple[str, ...]
+    services: tuple[str, ...]
+    at_s: float
+
+
+def get_milestone_s(event: RecordedEvent, name: str) -> float | None:
+    """Return the seconds from an event until a milestone, or None if it was not reached."""
+    return cast("float | None", event.get(name))
+
+
 @dataclass(slots=True)
 class RunRecord:
     """Everything that was recorded in one run (replication).
@@ -413,8 +433,7 @@ class RunRecord:
         resources: The record of each resource, by name.
         conntrack_peak: The largest number of conntrack entries, by node.
         timeline: The control-plane events, with the fields of `TimelineEvent`.
-        failovers: An entry for each fault and operation, in time order. It has `fault`, `at_s`, and
-            the seconds from then until each milestone, which are None if it was not reached.
+        failovers: An entry for each fault and operation, in time order.
         outcomes: The state of the recovery for each entry of `failovers`.
         removed_by_node_s: For each entry of `failovers`, the seconds until each node had removed
             the lost tasks from load balancing, earliest first.
@@ -438,7 +457,7 @@ class RunRecord:
     resources: Mapping[str, ResourceRecord]
     conntrack_peak: dict[str, int] = field(default_factory=dict)
     timeline: list[dict[str, object]] = field(default_factory=list)
-    failovers: list[dict[str, str | float | None]] = field(default_factory=list)
+    failovers: list[RecordedEvent] = field(default_factory=list)
     outcomes: list[RecoveryOutcome] = field(default_factory=list)
     removed_by_node_s: list[dict[str, float]] = field(default_factory=list)
     queues: dict[str, QueueRecord] = field(default_factory=dict)

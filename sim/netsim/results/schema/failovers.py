@@ -33,7 +33,17 @@ class FailoverMetrics(ResultModel):
     """The recovery from one fault or operation. Milestones are in seconds after `at_s`."""
 
     fault: str
-    """The kind of event and its target, such as `crash worker-3`."""
+    """The name of the event for display, such as `crash worker-3`."""
+    kind: str = ""
+    """The scenario key of the fault or operation, such as `crash`."""
+    target: str = ""
+    """What the event was aimed at. A label that selects one node is replaced by that node."""
+    detail: str = ""
+    """What the name adds to the target, such as `to 6` in `scale web to 6`."""
+    nodes: tuple[str, ...] = ()
+    """The nodes that the event took down or drained in the first run."""
+    services: tuple[str, ...] = ()
+    """The services whose tasks it ended or changed in the first run."""
     at_s: float
     """The time of the event."""
     exit_detected_s: SampledEstimate
@@ -83,16 +93,6 @@ class FailoverMetrics(ResultModel):
     def other_causes(self) -> list[Cause]:
         """The causes of harm other than failed requests, such as lost jobs."""
         return [each.cause for each in (self.jobs, self.sessions) if each and each.cause]
-
-    @property
-    def kind(self) -> str:
-        """The scenario key of the fault or operation, such as `crash`."""
-        return self.fault.partition(" ")[0]
-
-    @property
-    def target(self) -> str:
-        """The node, service or label that the event was aimed at, such as `worker-3`."""
-        return self.fault.partition(" ")[2]
 
 
 class TimelineEvent(ResultModel):

@@ -184,7 +184,7 @@ def _judge_rollouts(scenario: Scenario, records: Sequence[RunRecord]) -> Iterato
             outcome
             for record in records
             for event, outcome in zip(record.failovers, record.outcomes, strict=False)
-            if str(event["fault"]).split()[:2] == [verb, service]
+            if (event["kind"], event["target"]) == (verb, service)
         ]
         failed = (each for each in outcomes if each.state == "not_recovered" or each.is_rolled_back)
         cause = next((each.cause.message for each in failed if each.cause), None)

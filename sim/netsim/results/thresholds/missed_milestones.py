@@ -89,11 +89,9 @@ def evaluate_missed_milestone(
 def _list_missed_milestones(record: RunRecord, milestone: str) -> list[MissedMilestone]:
     end_s = record.duration_ps / PS_PER_S
     return [
-        MissedMilestone(
-            str(event["fault"]), at_s, end_s - at_s, outcome.cause, outcome.is_permanent
-        )
+        MissedMilestone(event["fault"], at_s, end_s - at_s, outcome.cause, outcome.is_permanent)
         for index, event in enumerate(record.failovers)
         for outcome in [measure_client_impact(record, index).outcome]
         if milestone in outcome.missed_milestones
-        for at_s in [float(event["at_s"] or 0)]
+        for at_s in [event["at_s"]]
     ]

@@ -12,9 +12,9 @@ from netsim.scenario.schema.client_presets import (
     merge_mappings,
 )
 from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.targets import TargetField
 from netsim.scenario.schema.types import (
     DurationPs,
-    NonEmptyText,
     PositiveDurationPs,
     SchemaModel,
     SizeBytes,
@@ -135,7 +135,7 @@ class ClientSpec(SchemaModel):
     A key that is added here exists for both, and reaches the data plane as `SimulatedClient.spec`.
     """
 
-    to: NonEmptyText
+    to: TargetField
     route: UrlRouteName | None = Field(
         default=None,
         description="Route of the target to request; can also be appended to `to`. Default: a "

@@ -8,6 +8,7 @@ from pydantic import Field, PrivateAttr
 from netsim.scenario.problems import join_quoted, suggest_closest_name
 from netsim.scenario.schema.attachments import SingleNetworkAttachment
 from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.targets import SelectorField
 from netsim.scenario.schema.types import (
     DurationPs,
     NonEmptyText,
@@ -80,18 +81,18 @@ class OperationSpec(ScheduledEvent):
     )
     example = "{at: 20s, scale: {web: 60}}"
 
-    drain: NonEmptyText | None = Field(
+    drain: SelectorField | None = Field(
         default=None, description="Node to drain. Its tasks move to other nodes."
     )
-    pause: NonEmptyText | None = Field(
+    pause: SelectorField | None = Field(
         default=None, description="Node that stops accepting new tasks."
     )
-    activate: NonEmptyText | None = Field(
+    activate: SelectorField | None = Field(
         default=None, description="Node that accepts tasks again after `drain` or `pause`."
     )
-    promote: NonEmptyText | None = Field(default=None, description="Worker to promote to manager.")
-    demote: NonEmptyText | None = Field(default=None, description="Manager to demote to worker.")
-    unlock: NonEmptyText | None = Field(
+    promote: SelectorField | None = Field(default=None, description="Worker to promote to manager.")
+    demote: SelectorField | None = Field(default=None, description="Manager to demote to worker.")
+    unlock: SelectorField | None = Field(
         default=None,
         description="Locked manager to unlock with the swarm's key. See `swarm.autolock`.",
     )

@@ -10,6 +10,7 @@ from typing import Annotated, Any, NamedTuple
 from pydantic import Field
 
 from netsim.scenario.schema.events import ScheduledEvent
+from netsim.scenario.schema.targets import Selector, SelectorField
 from netsim.scenario.schema.types import (
     BitsPerSecond,
     DurationPs,
@@ -77,27 +78,27 @@ class FaultSpec(ScheduledEvent):
         alias="for",
         description="How long the fault lasts. Default: until the end of the run.",
     )
-    crash: NonEmptyText | None = Field(default=None, description="Node that loses power.")
-    reboot: NonEmptyText | None = Field(
+    crash: SelectorField | None = Field(default=None, description="Node that loses power.")
+    reboot: SelectorField | None = Field(
         default=None, description="Node that reboots gracefully: its containers are stopped first."
     )
-    kill_daemon: NonEmptyText | None = Field(
+    kill_daemon: SelectorField | None = Field(
         default=None, description="Node whose dockerd is killed."
     )
-    link_down: NonEmptyText | None = Field(
+    link_down: SelectorField | None = Field(
         default=None, description="Node whose network link goes down."
     )
-    flap: NonEmptyText | None = Field(
+    flap: SelectorField | None = Field(
         default=None, description="Node whose network link goes down and up repeatedly."
     )
-    link: NonEmptyText | None = Field(
+    link: SelectorField | None = Field(
         default=None,
         description="Node whose network link is degraded by `loss`, `delay` or `rate`.",
     )
-    block: NonEmptyText | None = Field(
+    block: SelectorField | None = Field(
         default=None, description="Node whose firewall drops one kind of `traffic`."
     )
-    restart_vpn: NonEmptyText | None = Field(
+    restart_vpn: SelectorField | None = Field(
         default=None,
         description="Node whose VPN restarts, which takes `for` (default: 0.5s). Peers that are "
         "`behind_nat` stay cut off from it until they start a new handshake.",
@@ -109,22 +110,22 @@ class FaultSpec(ScheduledEvent):
         default=None,
         description="Name of the rack whose leaf switch fails, or `true` for all switches.",
     )
-    kill_task: NonEmptyText | None = Field(
+    kill_task: SelectorField | None = Field(
         default=None, description="Task or standalone container whose process is killed."
     )
-    unhealthy: NonEmptyText | None = Field(
+    unhealthy: SelectorField | None = Field(
         default=None,
         description="Task whose health checks fail. It keeps serving requests until it is stopped.",
     )
-    random: NonEmptyText | None = Field(
+    random: SelectorField | None = Field(
         default=None,
         description="Node group or service whose members fail at random. See `mtbf` and `mttr`.",
     )
-    steal: NonEmptyText | None = Field(
+    steal: SelectorField | None = Field(
         default=None,
         description="Node that loses CPU time to its hypervisor. At 99% or more, the node freezes.",
     )
-    slow_disk: NonEmptyText | None = Field(
+    slow_disk: SelectorField | None = Field(
         default=None, description="Manager whose disk slows down, which delays Raft commits."
     )
     registry_down: StrictBoolean | NonEmptyText | None = Field(
@@ -182,16 +183,18 @@ class FaultSpec(ScheduledEvent):
 
     @property
     def target(self) -> Any:
-        """What the fault applies to, such as `"worker-3"` for `crash: worker-3`."""
+        """What the fault applies to, which is a `Selector` for nodes and tasks."""
         return getattr(self, self.verb)
 
     @property
     def label(self) -> str:
         """The fault's name in results, such as `crash worker-3` or `crash leader`."""
-        return f"{self.verb} {self.target}" if isinstance(self.target, str) else self.verb
+        return (
+            f"{self.verb} {self.target}" if isinstance(self.target, str | Selector) else self.verb
+        )
 
     @property
-    def downed_nodes_target(self) -> str | None:
+    def downed_nodes_target(self) -> Selector | None:
         """The fault's target, such as `worker-3`, if the fault takes whole nodes out of service.
 
         That applies to a crash, a killed Docker daemon and the loss of a node's entire network

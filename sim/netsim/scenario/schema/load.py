@@ -15,6 +15,7 @@ from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
+from netsim.scenario.schema.targets import TargetField
 from netsim.scenario.schema.types import (
     PER_SECOND_PATTERN,
     DurationPs,
@@ -217,7 +218,7 @@ class WorkloadSpec(ClientSpec):
         description="Source of the traffic: `outside`, a service, a task, a container or a node. "
         "The tasks of a service share the load, also while it scales.",
     )
-    to: NonEmptyText = Field(
+    to: TargetField = Field(
         description="Destination: a service (`web:8080`, `db`), a route (`web:8080/search`), a "
         "task, a container, `outside`, or a port published on a node (`node-2:8080`). From a "
         "node, `localhost:8080` also works."

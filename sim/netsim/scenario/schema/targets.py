@@ -1,38 +1,126 @@
-"""Targets of calls and workloads that stand for several services."""
+"""What calls, workloads, faults and operations are aimed at, parsed when a scenario is loaded."""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Annotated
 
-class MultiServiceTarget(str):
-    """The `to` of a call or workload that names a replica set, or a name that services share.
+from netsim.core.units import UnitError
+from netsim.scenario.problems import format_yaml_value
+from netsim.scenario.schema.types import NONEMPTY_STRING_SCHEMA, ValueParser, parse_text
 
-    Its value is the target that the first of the services would have, such as `mongo1:27017`, so
-    code that needs only one representative can treat it like any other target.
+#: In Docker's DNS, `tasks.NAME` resolves to the addresses of a service's tasks instead of its VIP.
+TASKS_DNS_PREFIX = "tasks."
+#: Matches a task name such as `web.3` and captures the service and the slot.
+TASK_NAME_PATTERN = re.compile(r"(.+)\.([1-9][0-9]{0,6})")
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """The `to` of a call or workload.
 
     Attributes:
-        name: The name as the user wrote it.
-        targets: The target of each service.
-        is_replica_set: True if only the primary gets requests. Otherwise, DNS returns the addresses
-            of all the services.
+        name: A service, task, container or node, `outside` or `localhost`.
+        port: The port number, if one is given.
+        is_tasks: Whether the target is `tasks.NAME`, which bypasses the service's VIP.
+        node: The node at whose address `name` is reached. The loader turns `node-2:80` into the
+            port's owner and this node.
+        group: The replica set or shared alias that the user named. The attributes above then
+            describe its first member, for code that needs only one representative.
+        members: One target for each service of `group`.
+        is_replica_set: Whether only the primary of `group` gets requests. Otherwise, DNS returns
+            the addresses of all members.
     """
 
     name: str
-    targets: tuple[str, ...]
-    is_replica_set: bool
+    port: int | None = None
+    is_tasks: bool = False
+    node: str = ""
+    group: str = ""
+    members: tuple[Target, ...] = ()
+    is_replica_set: bool = False
 
     @classmethod
-    def create(cls, name: str, targets: list[str], *, is_replica_set: bool) -> MultiServiceTarget:
-        """Create a target from the values of its attributes."""
-        group = cls(targets[0])
-        group.name, group.targets, group.is_replica_set = name, tuple(targets), is_replica_set
-        return group
+    def parse(cls, value: object) -> Target:
+        """Parse text such as `tasks.db:5432`. Raises `UnitError` if it is invalid."""
+        host, colon, port = parse_text(value).partition(":")
+        if "]" in port:
+            help = 'use a name such as "localhost"; netsim simulates the connection over IPv4'
+            raise UnitError("UNSUPPORTED", "a name", help, found="an IPv6 address")
+        if colon and not (re.fullmatch("[0-9]{1,9}", port) and 0 < int(port) < 65536):
+            expected = "a port from 1 to 65535 after the colon"
+            raise UnitError("BAD_VALUE", expected, found=format_yaml_value(port))
+        # `tasks.1` is a task of a service named "tasks".
+        name = host if TASK_NAME_PATTERN.fullmatch(host) else host.removeprefix(TASKS_DNS_PREFIX)
+        return cls(name, int(port) if colon else None, name != host)
+
+    @staticmethod
+    def for_group(name: str, members: Sequence[Target], *, is_replica_set: bool) -> Target:
+        """Return the target of a name that stands for several services."""
+        return replace(
+            members[0], group=name, members=tuple(members), is_replica_set=is_replica_set
+        )
+
+    @property
+    def host(self) -> str:
+        """The name that a client looks up, such as `db` or `tasks.db`."""
+        return TASKS_DNS_PREFIX + self.name if self.is_tasks else self.name
+
+    @property
+    def label(self) -> str:
+        """The target as the user named it, such as `node-2:80`."""
+        return self.group or (f"{self.node}:{self.port}" if self.node else str(self))
+
+    def __str__(self) -> str:
+        """Return the resolved address, such as `tasks.db:5432` or `web:80@node-2`."""
+        return self.host + (f":{self.port}" if self.port else "") + (self.node and f"@{self.node}")
 
 
-def list_targets(target: str) -> tuple[str, ...]:
+def list_targets(target: Target) -> tuple[Target, ...]:
     """Return one target for each service that can serve a call or workload with this `to`."""
-    return target.targets if isinstance(target, MultiServiceTarget) else (target,)
+    return target.members or (target,)
 
 
-def get_replica_set_name(target: str) -> str | None:
+def get_replica_set_name(target: Target) -> str | None:
     """Return the replica set that the `to` of a call or workload names, or None."""
-    return target.name if isinstance(target, MultiServiceTarget) and target.is_replica_set else None
+    return target.group if target.is_replica_set else None
+
+
+@dataclass(frozen=True, slots=True)
+class Selector:
+    """The nodes or tasks that a fault or operation is aimed at.
+
+    Attributes:
+        text: The selector as written. If nothing else is set, it is a plain name or `leader`.
+        random_of: The node group, role or service in `random(NAME)`.
+        label: The key and value of a node label such as `rack=a`.
+        task: The service and slot of a task such as `web.3`.
+        nodes: Several nodes that fail together. Only the failure matrix sets this.
+    """
+
+    text: str
+    random_of: str | None = None
+    label: tuple[str, str] | None = None
+    task: tuple[str, int] | None = None
+    nodes: tuple[str, ...] = ()
+
+    @classmethod
+    def parse(cls, value: object) -> Selector:
+        """Parse a selector. Raises `UnitError` if the value is not text."""
+        text = parse_text(value)
+        if match := re.fullmatch(r"random\((.+)\)", text):
+            return cls(text, random_of=match[1])
+        if match := re.fullmatch(r"(.*?)=(.*)", text):
+            return cls(text, label=(match[1], match[2]))
+        match = TASK_NAME_PATTERN.fullmatch(text)
+        return cls(text, task=(match[1], int(match[2])) if match else None)
+
+    def __str__(self) -> str:
+        """Return the selector as written."""
+        return self.text
+
+
+TargetField = Annotated[Target, ValueParser(Target.parse, NONEMPTY_STRING_SCHEMA)]
+SelectorField = Annotated[Selector, ValueParser(Selector.parse, NONEMPTY_STRING_SCHEMA)]

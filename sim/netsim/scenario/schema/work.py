@@ -9,10 +9,10 @@ from netsim.core.units import parse_duration
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
+from netsim.scenario.schema.targets import TargetField
 from netsim.scenario.schema.types import (
     DURATION_PATTERN,
     DurationPs,
-    NonEmptyText,
     PositiveDurationPs,
     SchemaModel,
     SizeBytes,
@@ -26,12 +26,8 @@ from netsim.scenario.schema.types import (
     make_schema_error,
 )
 
-#: In Docker's DNS, `tasks.NAME` resolves to the addresses of a service's tasks instead of its VIP.
-TASKS_DNS_PREFIX = "tasks."
 #: The target by which a workload on a node reaches that node's published ports.
 LOCALHOST = "localhost"
-#: The loader rewrites the target `node-2:80` as `web:80@node-2`, naming the port's owner.
-TARGET_NODE_SEPARATOR = "@"
 
 
 class PassiveCheck(SchemaModel):
@@ -89,7 +85,7 @@ class CallSpec(ClientSpec):
 
     model_config = ConfigDict(json_schema_extra=_require_target_queue_or_group_in_schema)
 
-    to: NonEmptyText = Field(
+    to: TargetField = Field(
         description="Service or container to call, such as `db` or `db:5432`. Use `tasks.db` to "
         "bypass the VIP, and `api/search` to call a route."
     )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -17,7 +16,8 @@ from netsim.scenario.call_graph import (
 from netsim.scenario.fan_out import MAX_CALL_DEPTH, NEGLIGIBLE_REQUEST_COUNT, RouteHandlerKey
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import TASKS_DNS_PREFIX, CallSpec
+from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
+from netsim.scenario.schema.work import CallSpec
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
 
@@ -66,17 +66,14 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
         (*path, "publish"), call.publish, scenario.queues, "queue"
     ):
         return
-    name, _, port = call.to.partition(":")
-    if port:
-        check_port_number(collector, to_path, port)
-    target = name.removeprefix(TASKS_DNS_PREFIX)
-    if target != name and target in scenario.containers:
-        text = f'"{TASKS_DNS_PREFIX}{target}" needs a service, but "{target}" is a container'
+    name, target = call.to.host, call.to.name
+    if call.to.is_tasks and target in scenario.containers:
+        text = f'"{name}" needs a service, but "{target}" is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f'use "to: {target}"')
     elif target in scenario.services or collector.check_reference(
         to_path, name, scenario.endpoints, "service"
     ):
-        if call.discovery is not None and target == name:
+        if call.discovery is not None and not call.to.is_tasks:
             text = '"discovery" requires the tasks of a service as the target'
             collector.report(to_path, "BAD_VALUE", text, f'use "to: {TASKS_DNS_PREFIX}{call.to}"')
         if call.active_check is not None and not call.discovery:
@@ -84,21 +81,6 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
             collector.report((*path, "active_check"), "MISSING", text, 'add "discovery: 15s"')
         check_url_route_exists(collector, path, target, call.route)
         check_shared_network(collector, to_path, caller, target)
-
-
-def check_port_number(collector: ProblemCollector, path: PathTuple, port: str) -> bool:
-    """Report a problem if the port in a target such as `web:80` is invalid.
-
-    Returns whether the port is valid.
-    """
-    if re.fullmatch("[0-9]{1,9}", port) and 0 < int(port) < 65536:
-        return True
-    if "]" in port:
-        hint = 'use a name such as "localhost"; netsim simulates the connection over IPv4'
-        collector.report(path, "UNSUPPORTED", "IPv6 addresses are not modeled", hint)
-        return False
-    collector.report_mismatch(path, "BAD_VALUE", "a port from 1 to 65535 after the colon", port)
-    return False
 
 
 def check_url_route_exists(

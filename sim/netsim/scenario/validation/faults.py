@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from netsim.scenario.problems import PathTuple, join_quoted, suggest_valid_names
 from netsim.scenario.schema.fault_spec import FAULT_KINDS, FaultSpec
+from netsim.scenario.schema.targets import Selector
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.targets import (
-    RANDOM_TARGET_PATTERN,
     check_multi_node_target,
     check_task_target,
 )
@@ -35,7 +35,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
         check_multi_node_target(collector, target_path, fault.target)
     match fault.verb:
         case "link_down" if fault.cable is not None:
-            _check_bond_link(collector, (*path, "cable"), fault.target, fault.cable)
+            _check_bond_link(collector, (*path, "cable"), fault.target.text, fault.cable)
         case "block" if fault.traffic is None:
             text = 'a "block" fault needs the kind of traffic to drop'
             collector.report(path, "MISSING", text, 'add a key such as "traffic: vxlan"')
@@ -116,7 +116,7 @@ def _check_switch_down_target(
         )
 
 
-def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target: str) -> None:
+def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target: Selector) -> None:
     """Check that the target of an `unhealthy` fault belongs to a service with a health check.
 
     A health check that a service update adds during the run also counts.
@@ -139,9 +139,9 @@ def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target:
 
 
 def _check_random_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
-    scenario, target = collector.scenario, fault.target
+    scenario, target = collector.scenario, fault.target.text
     names = [*scenario.nodes, *scenario.services, *scenario.node_names(), "worker", "manager"]
-    if RANDOM_TARGET_PATTERN.sub(r"\1", target) not in names:
+    if (fault.target.random_of or target) not in names:
         hint = suggest_valid_names(target, names, "names")
         collector.report_mismatch(
             (*path, "random"), "UNKNOWN_TARGET", "a node group or a service", target, hint

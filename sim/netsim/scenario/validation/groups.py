@@ -8,7 +8,7 @@ from netsim.scenario.programs import load_program_files
 from netsim.scenario.replica_sets import identify_replica_set_software
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
-from netsim.scenario.schema.targets import MultiServiceTarget
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
 
@@ -63,10 +63,10 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
     """
     scenario = collector.scenario
     for path, source, client in iter_clients(scenario):
-        if not isinstance(group := client.to, MultiServiceTarget):
+        if not client.to.group:
             continue
-        sender = resolve_target_to_endpoint(scenario, source)
-        names = [resolve_target_to_endpoint(scenario, target) for target in group.targets]
+        sender = resolve_target_to_endpoint(scenario, Target(source))
+        names = [resolve_target_to_endpoint(scenario, target) for target in client.to.members]
         specs = [scenario.endpoints[name] for name in names]
         is_external = sender not in scenario.endpoints
         for name in () if is_external else names[1:]:
@@ -82,7 +82,7 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
             reason, help = "the workload sends no requests", f'send to service "{names[0]}"'
         else:
             continue
-        text = f'cannot simulate traffic to "{group.name}", because {reason}'
+        text = f'cannot simulate traffic to "{client.to.group}", because {reason}'
         collector.report((*path, "to"), "UNSUPPORTED", text, help)
 
 

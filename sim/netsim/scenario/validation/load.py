@@ -14,11 +14,11 @@ from netsim.scenario.call_graph import (
 from netsim.scenario.problems import PathTuple, join_quoted, suggest_valid_names
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
-from netsim.scenario.validation.calls import check_port_number, check_url_route_exists
+from netsim.scenario.schema.targets import TASK_NAME_PATTERN, TASKS_DNS_PREFIX
+from netsim.scenario.schema.work import LOCALHOST
+from netsim.scenario.validation.calls import check_url_route_exists
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
-from netsim.scenario.validation.targets import TASK_NAME_PATTERN
 
 #: The names and addresses under which a host reaches itself.
 _LOOPBACK_PATTERN = re.compile(r"localhost|127(\.\d+){3}|0\.0\.0\.0")
@@ -140,15 +140,12 @@ def _resolve_source_or_target_name(
 def _resolve_workload_target(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> str | None:
-    name, colon, port = workload.to.partition(":")
-    if colon and not check_port_number(collector, path, port):
-        return None
+    name, service = workload.to.host, workload.to.name
     if name == LOCALHOST and workload.from_ in collector.scenario.node_names():
         return LOCALHOST
     if _LOOPBACK_PATTERN.fullmatch(name) and name not in collector.scenario.endpoints:
         _report_loopback_target(collector, path, workload)
         return None
-    service = name.removeprefix(TASKS_DNS_PREFIX)
     return (
         service
         if service in collector.scenario.services
@@ -160,7 +157,7 @@ def _report_loopback_target(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> None:
     """Report a target such as `127.0.0.1:80`, and suggest the spelling that reaches the port."""
-    scenario, (host, _, port) = collector.scenario, workload.to.partition(":")
+    scenario, host, port = collector.scenario, workload.to.host, workload.to.port
     if workload.from_ in scenario.node_names():
         text, target = f'"{host}" is an IP address, not a name', f"{LOCALHOST}:{port or 'PORT'}"
     else:
@@ -179,12 +176,12 @@ def _check_target_is_reachable(
     if source in endpoints:
         if target in endpoints:
             check_shared_network(collector, path, source, target)
-    elif workload.to.startswith(TASKS_DNS_PREFIX) and target in scenario.services:
+    elif workload.to.is_tasks and target in scenario.services:
         text = f'names that start with "{TASKS_DNS_PREFIX}" resolve only inside containers'
         collector.report(path, "BAD_LOAD", text, f'use a published port, as in "{target}:8080"')
     elif target in endpoints:
         # Without a port, a node reaches its local containers at their bridge addresses.
-        if source == "outside" or ":" in workload.to:
+        if source == "outside" or workload.to.port:
             _check_port_is_published(collector, path, workload, target)
     elif source == target == "outside":
         text = "the source and the target are both outside the swarm"
@@ -202,8 +199,8 @@ def _check_port_is_published(
     spec = collector.scenario.endpoints[target]
     if any(map(collector.driver_checker.is_reachable_from_outside, spec.networks)):
         return
-    port, owner = workload.to.partition(":")[2], format_name_with_kind(collector.scenario, target)
-    protocols = {entry.protocol for entry in spec.ports if port in ("", str(entry.published))}
+    port, owner = workload.to.port, format_name_with_kind(collector.scenario, target)
+    protocols = {entry.protocol for entry in spec.ports if port in (None, entry.published)}
     if protocols and workload.protocol not in protocols:
         text = (
             f'the workload uses {workload.protocol.upper()}, but "{workload.to}" is published as '
@@ -219,6 +216,6 @@ def _check_port_is_published(
     elif not port:
         text = 'traffic from outside needs a port number in "to"'
         collector.report(path, "NOT_PUBLISHED", text, f'write "to: {target}:{published[0]}"')
-    elif int(port) not in published:
+    elif port not in published:
         help = f"use port {join_with_conjunction(dict.fromkeys(published), 'or')}"
         collector.report(path, "NOT_PUBLISHED", f"{owner} does not publish port {port}", help)

@@ -7,14 +7,13 @@ from typing import NamedTuple
 
 from netsim.scenario.call_graph import (
     find_endpoint_publishing_port,
-    format_target_for_display,
     iter_clients,
 )
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
-from netsim.scenario.schema.targets import list_targets
-from netsim.scenario.schema.work import LOCALHOST, TASKS_DNS_PREFIX
+from netsim.scenario.schema.targets import Target, list_targets
+from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.validation.collector import ProblemCollector
 
 #: Service keys that cannot be updated under load, as the data plane reads them only at the start.
@@ -69,13 +68,13 @@ def report_unsupported_features(collector: ProblemCollector) -> None:
         collector.report(path, "UNSUPPORTED", f"cannot simulate {description}", help)
 
 
-def _get_port_publish_modes(spec: EndpointSpec | None, port: str) -> set[str]:
+def _get_port_publish_modes(spec: EndpointSpec | None, port: int | None) -> set[str]:
     """Return the modes ("ingress" or "host") in which a service or container publishes a port.
 
-    If `port` is empty, the result covers all of its published ports.
+    If `port` is None, the result covers all of its published ports.
     """
     ports = spec.ports if spec is not None else ()
-    return {entry.mode for entry in ports if port in ("", str(entry.published))}
+    return {entry.mode for entry in ports if port in (None, entry.published)}
 
 
 def _iter_unsupported_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
@@ -106,7 +105,7 @@ def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[Unsuppor
     endpoints, nodes = scenario.endpoints, scenario.node_names()
     for name, workload in scenario.load.items():
         path = ("load", name, "to")
-        target, _, port = workload.to.partition(":")
+        target, port = workload.to.host, workload.to.port
         modes = _get_port_publish_modes(endpoints.get(target), port)
         uses_vrrp = workload.from_ == "outside" and scenario.outside.load_balancer.vrrp
         if uses_vrrp and not (target in scenario.services and "ingress" in modes):
@@ -115,7 +114,7 @@ def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[Unsuppor
         if workload.datagram is not None and len(modes) > 1:
             text = f'datagrams to "{workload.to}", which is published in both ingress and host mode'
             yield UnsupportedFeature(path, text, "publish the port in one mode")
-        if workload.to in nodes:
+        if target in nodes and not port:
             help = 'send to a container on that node, such as one with "networks: [host]"'
             yield UnsupportedFeature(path, "traffic to a node itself", help)
 
@@ -135,7 +134,7 @@ def _iter_source_target_pairs(scenario: Scenario) -> Iterator[tuple[PathTuple, s
     """Yield (key path, source, target name) for every call and workload in a scenario."""
     for path, source, client in iter_clients(scenario):
         for target in list_targets(client.to):
-            yield (*path, "to"), source, target.partition(":")[0].removeprefix(TASKS_DNS_PREFIX)
+            yield (*path, "to"), source, target.name
 
 
 def _iter_updates_breaking_connectivity(scenario: Scenario) -> Iterator[UnsupportedFeature]:
@@ -172,9 +171,9 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
             text = f'traffic from a container to service "{target}" on the host network {when}'
             yield UnsupportedFeature(path, text, f'attach "{target}" to an overlay network')
     for name, workload in scenario.load.items():
-        path, address = ("load", name, "to"), format_target_for_display(workload.to)
-        target, _, port = address.partition(":")
-        owner = find_endpoint_publishing_port(scenario, address)
+        path, address = ("load", name, "to"), workload.to.label
+        target, port = workload.to.group or workload.to.node or workload.to.host, workload.to.port
+        owner = find_endpoint_publishing_port(scenario, Target(target, port))
         is_host_port = "host" in _get_port_publish_modes(
             scenario.services.get(owner or target), port
         )

@@ -24,13 +24,16 @@ class FailoverRecord:
     """One fault or operation, such as a node crash, and how far the swarm has recovered from it.
 
     Attributes:
-        label: The verb and target, such as `crash worker-1`.
+        verb: The kind of event, such as `crash` or `update`.
+        target: What it is aimed at, as the scenario names it. Empty if it has no single target.
         at_ps: When the event happened.
         failed_nodes: The nodes that the event took down.
         ended_tasks: The tasks that the event ends.
         affected_services: The services that must get back to their desired number of replicas.
         took_down_leader: Whether the Raft leader is among the failed nodes.
         drained_nodes: Nodes whose tasks do not count as replicas although they are running.
+        detail: What the label adds to the target, such as `to 6` for `scale web to 6`.
+        labeled_node: The node that a label selector took down, if it was only one.
         waits_for_job_completion: Whether a job's tasks must complete, rather than only start.
         is_waiting_for_kv_store: Whether the operation is waiting for the key-value store.
         is_operation_refused: Whether the operation was refused.
@@ -45,13 +48,16 @@ class FailoverRecord:
         backend_removed_at_ps_by_node: When each node stopped sending traffic to the lost tasks.
     """
 
-    label: str
+    verb: str
+    target: str
     at_ps: int
     failed_nodes: frozenset[int] = frozenset()
     ended_tasks: tuple[StoredTask, ...] = ()
     affected_services: tuple[str, ...] = ()
     took_down_leader: bool = False
     drained_nodes: frozenset[int] = frozenset()
+    detail: str = ""
+    labeled_node: str = ""
     waits_for_job_completion: bool = False
     is_waiting_for_kv_store: bool = False
     is_operation_refused: bool = False
@@ -66,9 +72,14 @@ class FailoverRecord:
     backend_removed_at_ps_by_node: dict[int, int] = field(default_factory=dict)
 
     @property
-    def verb(self) -> str:
-        """The kind of fault or operation, such as `crash` or `update`."""
-        return self.label.partition(" ")[0]
+    def label(self) -> str:
+        """The event's name for display, such as `crash worker-1`."""
+        return " ".join(filter(None, (self.verb, self.target, self.detail)))
+
+    @property
+    def subject(self) -> str:
+        """The target, with a label that selects one node replaced by that node."""
+        return self.labeled_node or self.target
 
     @property
     def is_awaiting_recovery(self) -> bool:
@@ -115,11 +126,16 @@ class FailoverTimeline(SwarmComponent):
 
     def on_oom_kill(self, task: StoredTask) -> None:
         """Track the first out-of-memory kill in each service as a separate fault."""
-        label = f"oom_kill {task.service}"
-        if not any(record.label == label for record in self.records):
+        if not any(
+            (record.verb, record.target) == ("oom_kill", task.service) for record in self.records
+        ):
             self.add_record(
                 FailoverRecord(
-                    label, self.env.now_ps, ended_tasks=(task,), affected_services=(task.service,)
+                    "oom_kill",
+                    task.service,
+                    self.env.now_ps,
+                    ended_tasks=(task,),
+                    affected_services=(task.service,),
                 )
             )
 

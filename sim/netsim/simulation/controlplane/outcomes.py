@@ -159,7 +159,7 @@ def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause |
     if record.is_fault_active and (
         record.verb == "link" or not (record.failed_nodes or record.affected_services)
     ):
-        where = (record.label.split()[1:] or ["registry"])[0]
+        where = record.subject or "registry"
         reason = message("cause.permanent_fault", event=record.label)
         return Cause(code=CauseCode.PERMANENT_FAULT, where=where, message=reason)
     return None

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.results.records.run_record import FAILOVER_MILESTONES
+from netsim.results.records.run_record import FAILOVER_MILESTONES, RecordedEvent
 from netsim.simulation.controlplane.faults.injection import FaultInjector
 from netsim.simulation.controlplane.faults.operations import OperationRunner
 from netsim.simulation.controlplane.faults.power import NodePower
@@ -58,7 +58,7 @@ def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
     }
 
 
-def collect_failovers(swarm: SwarmCluster) -> list[dict[str, str | float | None]]:
+def collect_failovers(swarm: SwarmCluster) -> list[RecordedEvent]:
     """Return the label, start time and recovery times of each fault and operation so far.
 
     Times are in seconds. A recovery step that has not been reached, such as `replaced_s`, is None.
@@ -66,11 +66,22 @@ def collect_failovers(swarm: SwarmCluster) -> list[dict[str, str | float | None]
     applies = {"takeover_s": swarm.vrrp is not None, "promoted_s": bool(swarm.replica_sets)}
     names = [name for name in FAILOVER_MILESTONES if applies.get(name, True)]
     return [
-        {
-            "fault": record.label,
-            "at_s": record.at_ps / PS_PER_S,
-            **{name: record.milestone_times_s.get(name) for name in names},
-        }
+        cast(
+            "RecordedEvent",
+            {
+                "fault": record.label,
+                "kind": record.verb,
+                "target": record.subject,
+                "detail": record.detail,
+                "nodes": tuple(
+                    swarm.underlay.names[node]
+                    for node in sorted(record.failed_nodes | record.drained_nodes)
+                ),
+                "services": record.affected_services,
+                "at_s": record.at_ps / PS_PER_S,
+                **{name: record.milestone_times_s.get(name) for name in names},
+            },
+        )
         for record in swarm.failovers.records
     ]
 

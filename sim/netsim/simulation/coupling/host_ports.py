@@ -32,7 +32,7 @@ def _find_host_port_routes(model: Model) -> dict[str, Reachability]:
     """Return how external clients reach each service that they use through a host-mode port."""
     routes: dict[str, Reachability] = {}
     for load in model.scenario.workloads.values():
-        service = load.to.partition(":")[0]
+        service = load.to.host
         if load.from_ == OUTSIDE_ENDPOINT and service in model.services:
             route = determine_how_target_is_reached(model, OUTSIDE_ENDPOINT, load.to)
             if route.kind == "host":
@@ -147,7 +147,7 @@ class LocalhostPortRouter(SwarmComponent):
         self._routes = dict.fromkeys(
             determine_how_target_is_reached(self.model, load.from_, load.to)
             for load in self.scenario.workloads.values()
-            if load.from_ in self.model.nodes and load.to.partition(":")[0] == LOCALHOST
+            if load.from_ in self.model.nodes and load.to.host == LOCALHOST
         )
         self.channel.on_task_start.append(self._on_task_start)
 

@@ -10,7 +10,7 @@ import numpy as np
 from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun, add_container_network
 from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, Model
-from netsim.network.path.attachments import can_publish_ports, shared_networks, strip_tasks_prefix
+from netsim.network.path.attachments import can_publish_ports, shared_networks
 from netsim.network.path.network_choices import (
     NetworkSelectionMethod,
     find_default_route_network,
@@ -20,6 +20,7 @@ from netsim.network.path.network_choices import (
 )
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.schema.targets import Target
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.managers.store import StoredTask
@@ -30,7 +31,7 @@ from netsim.simulation.environment import AFTER_OTHER_EVENTS
 
 def _list_client_and_target_pairs(
     model: Model, sources: Iterable[str]
-) -> Iterator[tuple[str, str]]:
+) -> Iterator[tuple[str, Target]]:
     """Yield a (sender, target) pair for each target to which one of `sources` sends requests."""
     for source in sources:
         task = model.tasks.get(source)
@@ -50,7 +51,7 @@ class NetworkChoice:
     """
 
     source: str
-    target: str
+    target: Target
     method: NetworkSelectionMethod
     name: str
     candidates: tuple[str, ...] = ()
@@ -75,7 +76,7 @@ class ClientNetworkSelector(SwarmComponent):
         # Which nodes have a container's DNS record on a network, if it has ever changed.
         self._has_record: dict[tuple[str, str], Bools] = {}
         self._tasks_by_name: dict[str, list[StoredTask]] = {}  # By service and by task name.
-        self._choices: dict[tuple[str, str], NetworkChoice] = {}
+        self._choices: dict[tuple[str, Target], NetworkChoice] = {}
         self._changed_names: set[str] = set()
         self._disconnect_networks_joined_later()
         self.channel.on_task_start.append(self._on_task_start)
@@ -118,9 +119,9 @@ class ClientNetworkSelector(SwarmComponent):
         for source, target in _list_client_and_target_pairs(self.model, sources):
             self._add_network_choice(source, target)
 
-    def _add_network_choice(self, source: str, target: str) -> None:
+    def _add_network_choice(self, source: str, target: Target) -> None:
         model, method = self.model, get_network_selection_method(self.model, source, target)
-        name = strip_tasks_prefix(model, target.partition(":")[0])
+        name = target.name
         name = source if method == NetworkSelectionMethod.DEFAULT_ROUTE else name
         choice = self._choices.get((source, target)) or NetworkChoice(source, target, method, name)
         if method == NetworkSelectionMethod.DNS_NAME:
@@ -239,7 +240,7 @@ class ClientNetworkSelector(SwarmComponent):
                     CommandKind.CHANGE_CLIENT_NETWORK,
                     choice.source,
                     self.env.now_ps,
-                    groups=((choice.target,),),
+                    groups=((str(choice.target),),),
                     network=network,
                 )
             )

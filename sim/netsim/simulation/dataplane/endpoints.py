@@ -58,7 +58,7 @@ def _iter_affected_clients(
         )
     for client in plane.topology.clients:
         is_source = client.source == command.subject
-        is_target = client.target.partition(":")[0] == command.subject
+        is_target = client.target.host == command.subject
         for network in client.networks if is_source or is_target else ():
             if not command.network or network == command.network:
                 yield (
@@ -92,7 +92,7 @@ def copy_new_clients_to_tables(plane: DataPlane) -> None:
     memory.copy_builder_changes_to_tables()
     for row in range(first_row, memory.run.clients.rows):
         client, network = memory.builder.client_and_network_by_row[row]
-        target, missing = client.target.partition(":")[0], plane.missing_endpoint_state
+        target, missing = client.target.host, plane.missing_endpoint_state
         flags = missing.get((client.source, network, ""), 0)
         if target != client.source:
             flags |= missing.get((target, network, client.node), 0)
@@ -158,7 +158,7 @@ def _switch_client_network(plane: DataPlane, command: DataPlaneCommand) -> None:
     """
     builder, new = plane.memory.builder, command.network
     for client in plane.topology.clients:
-        if client.source != command.subject or client.target not in command.groups[0]:
+        if client.source != command.subject or str(client.target) not in command.groups[0]:
             continue
         if new and new not in client.networks:
             builder.add_client_network(client, new)

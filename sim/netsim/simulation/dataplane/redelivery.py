@@ -75,8 +75,8 @@ class Redelivery:
         """
         self._started_at_ps[task] = self._plane.now_ps
         for client in self._iter_broker_to_consumer_clients():
-            if client.source == task and client.target in self._connects_at_ps:
-                at_ps = self._connects_at_ps[client.target]
+            if client.source == task and client.target.name in self._connects_at_ps:
+                at_ps = self._connects_at_ps[client.target.name]
                 self._memory.run.clients[self._get_id(client)].consumer_connects_at_ps = at_ps
                 self._schedule_redelivery_check(at_ps)
         self.redeliver_due_messages()
@@ -85,7 +85,7 @@ class Redelivery:
         """Return the prefetched messages of a consumer that shuts down gracefully."""
         self._stopping.add(task)
         for client in self._iter_broker_to_consumer_clients():
-            if client.target == task:
+            if client.target.name == task:
                 self._requeue_messages(client, self._pop_prefetched_messages(client))
         self.redeliver_due_messages()
 
@@ -98,7 +98,7 @@ class Redelivery:
         for client in self._iter_broker_to_consumer_clients():
             if client.source == task:
                 self._handle_broker_exit(client, is_silent=is_silent)
-            elif client.target == task and self._is_listening(client.source):
+            elif client.target.name == task and self._is_listening(client.source):
                 self._handle_consumer_exit(client, is_silent=is_silent)
         self.redeliver_due_messages()
 
@@ -180,7 +180,7 @@ class Redelivery:
         interruption = JobInterruption(
             at_ps=self._plane.now_ps,
             queue=queue,
-            service=self._topology.servers[client.target].task.endpoint,
+            service=self._topology.servers[client.target.name].task.endpoint,
             is_assumed=not has_publisher(self._topology.scenario, queue),
             **fields,
         )
@@ -206,7 +206,7 @@ class Redelivery:
         for dead in [each for each in self._dead if each.client is client]:
             self._record_lost_messages(client, (each for _, each in dead.expiring))
             self._dead.remove(dead)
-        consumer, queue = client.target, self._topology.get_consumer_queue_spec(client)
+        consumer, queue = client.target.name, self._topology.get_consumer_queue_spec(client)
         is_direct = self._topology.scenario.services[queue.at].endpoint_mode == "dnsrr"
         if is_silent and is_direct and self._is_listening(consumer):
             delay_ps = None
@@ -237,7 +237,7 @@ class Redelivery:
         self._memory.call_handler_until_done(changes.stop_client, self._get_id(client))
         held += self._pop_prefetched_messages(client)
         interruption = self._record_interruption(client)
-        if interruption.is_assumed and client.target not in self._stopping:
+        if interruption.is_assumed and client.target.name not in self._stopping:
             running = [(now_ps, None, now_ps)] * client.max_connections
             held = [(now_ps, None, now_ps)] * queue.prefetch
         if queue.ack == "early":
@@ -322,7 +322,7 @@ class Redelivery:
         now_ps = self._plane.now_ps
         if rule.from_ == "delivery":
             return max(now_ps, delivered_at_ps + rule.after)
-        age_ps = round(self._draw_uniform(client.target, "heartbeat") * rule.heartbeat)
+        age_ps = round(self._draw_uniform(client.target.name, "heartbeat") * rule.heartbeat)
         if rule.from_ == "heartbeat" and rule.heartbeat and delivered_at_ps < now_ps:
             age_ps = (now_ps - delivered_at_ps) % rule.heartbeat  # Each job has its own.
         return max(now_ps, now_ps - age_ps + rule.after)
@@ -343,11 +343,11 @@ class Redelivery:
         if not rule.sweep and not rule.sweep_chance:
             return expiry_ps
         if rule.from_ == "disconnect":
-            task = dead.client.target  # The broker's checks start with its connection.
+            task = dead.client.target.name  # The broker's checks start with its connection.
             started_ps = self._started_at_ps.get(task)
             return self._find_next_expiry_scan_time_ps(task, rule.sweep, expiry_ps, started_ps)
         clients = self._topology.deliveries[dead.interruption.queue, broker]
-        tasks = [*filter(self._is_listening, (client.target for client in clients))]
+        tasks = [*filter(self._is_listening, (client.target.name for client in clients))]
         tasks.sort(key=lambda task: self._started_at_ps.get(task, -NEVER))
         messages_per_ps = dead.messages_per_ps
         if messages_per_ps is None:
@@ -357,7 +357,7 @@ class Redelivery:
         for task in tasks[:1] if rule.shared_sweep else tasks:
             started_ps = self._started_at_ps.get(task)
             if rule.sweep_chance and wakeups_per_ps:
-                draw = self._draw_uniform(task, f"sweep for {dead.client.target}")
+                draw = self._draw_uniform(task, f"sweep for {dead.client.target.name}")
                 wait_ps = round(-math.log(draw) / (rule.sweep_chance * wakeups_per_ps))
                 times_ps.append(max(expiry_ps, started_ps or expiry_ps) + wait_ps)
             elif rule.sweep:

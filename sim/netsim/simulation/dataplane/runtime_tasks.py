@@ -56,5 +56,5 @@ def _adjust_next_consumer_index(memory: DataPlaneMemory, task: str) -> None:
     for key, clients in memory.topology.deliveries.items():
         queue = memory.run.message_queues[memory.builder.queue_ids[key]]
         queue.next_consumer_index += any(
-            client.target == task for client in clients[: queue.next_consumer_index]
+            client.target.name == task for client in clients[: queue.next_consumer_index]
         )

@@ -28,6 +28,7 @@ from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import Target
 
 NS_PER_S = 1_000_000_000
 #: The payload of a 1,500-byte packet, after IP and TCP headers with timestamps.
@@ -49,7 +50,7 @@ class _EndpointPairTraffic(NamedTuple):
     """The requests that one workload causes from one sender to one target, such as a service."""
 
     source: str
-    target: str
+    target: Target
     request_count: float
     request_and_response_bytes: tuple[int, int]  # Request and response.
     connection: ConnectionPolicy

@@ -116,7 +116,7 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
 
 
 def _build_pool_bottleneck_candidate(
-    paths: Sequence[PathTuple],
+    paths: list[PathTuple],
     pool: ConnectionPolicy,
     description: Message,
     demand: float,
@@ -195,11 +195,15 @@ def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioCha
     old, client = call.connection, str(path[1])
     if old.max_idle is None:
         new = old.replace(pool=PROPOSED_IDLE_CONNECTIONS, requests=None)
-        step = message("change.reuse_connections", client=client, callee=call.to, size=new.size)
+        step = message(
+            "change.reuse_connections", client=client, callee=call.to.label, size=new.size
+        )
     else:
         idle = min(old.size, max(PROPOSED_IDLE_CONNECTIONS, 4 * old.max_idle))
         new = old.replace(max_idle=idle)
-        step = message("change.max_idle", client=client, callee=call.to, old=old.max_idle, new=idle)
+        step = message(
+            "change.max_idle", client=client, callee=call.to.label, old=old.max_idle, new=idle
+        )
     return change_connection([(*path, "connection")], new, step)
 
 

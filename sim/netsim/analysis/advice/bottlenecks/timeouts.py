@@ -52,7 +52,7 @@ def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
             for call_path, call in iter_calls(service):
                 if call.timeout is not None and not call.optional:
                     path = ("services", name, *call_path, "timeout")
-                    yield _build_timeout_bottleneck_candidate(path, call.timeout, call.to)
+                    yield _build_timeout_bottleneck_candidate(path, call.timeout, call.to.label)
 
 
 def _build_timeout_bottleneck_candidate(

@@ -14,7 +14,7 @@ from netsim.network.model.fabric import nodes_by_rack
 from netsim.network.model.required_ports import list_required_ports
 from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
 from netsim.scenario.schema.fault_spec import FaultSpec
-from netsim.scenario.validation.targets import RANDOM_TARGET_PATTERN
+from netsim.scenario.schema.targets import Selector
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.faults.bonds import BondDrivers
@@ -80,7 +80,7 @@ class FaultInjector(SwarmComponent):
 
     def reboot(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Shut the nodes down gracefully, and boot them after the fault's duration, if any."""
-        self._start_failover_record(fault.label, nodes)
+        self._start_failover_record(fault, nodes)
         for node in nodes:
             self.env.process(self.power.reboot(node, fault.for_ or 0))
         yield self.env.timeout_ps(0)
@@ -97,13 +97,13 @@ class FaultInjector(SwarmComponent):
         If the fault names a `cable`, only that link of each node's bonded NIC goes down.
         """
         if fault.cable is None:
-            self._start_failover_record(fault.label, nodes)
+            self._start_failover_record(fault, nodes)
             self._set_node_link_state(nodes, up=False, one_way=fault.one_way)
             yield from self._wait_for_fault_end(fault)
             self._set_node_link_state(nodes, up=True, one_way=fault.one_way)
             return
         bonded = [node for node in nodes if node in self.bonds.bonds]
-        self._start_failover_record(f"{fault.label} cable {fault.cable}")
+        self._start_failover_record(fault)
         for node in bonded:
             self.bonds.set_link_state(node, fault.cable, up=False)
         yield from self._wait_for_fault_end(fault)
@@ -117,7 +117,7 @@ class FaultInjector(SwarmComponent):
         """
         period_ps = fault.period or DEFAULT_FLAP_PERIOD_PS
         cycles = DEFAULT_FLAP_CYCLES if fault.for_ is None else max(1, fault.for_ // period_ps)
-        self._start_failover_record(fault.label, nodes)
+        self._start_failover_record(fault, nodes)
         for _ in range(fault.times or cycles):
             self._set_node_link_state(nodes, up=False, one_way=fault.one_way)
             yield self.env.timeout_ps(max(1, period_ps // 2))
@@ -127,7 +127,7 @@ class FaultInjector(SwarmComponent):
     def link(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Add loss or delay to the links of the nodes, or limit their bandwidth."""
         underlay = self.underlay
-        self._start_failover_record(fault.label, nodes)
+        self._start_failover_record(fault, nodes)
         links = np.ix_([DIRECTION_TX] if fault.one_way else [DIRECTION_TX, DIRECTION_RX], nodes)
         columns = (
             underlay.loss_rate,
@@ -153,13 +153,13 @@ class FaultInjector(SwarmComponent):
         rule = DropRule(TRAFFIC_BY_FIREWALL_RULE[traffic], frozenset(nodes), everyone)
         rules = [rule] if fault.one_way else rule.in_both_directions()
         # Only the loss of the control connection makes the managers replace a node's tasks.
-        record = self._start_failover_record(fault.label, nodes if traffic == "control" else ())
+        record = self._start_failover_record(fault, nodes if traffic == "control" else ())
         for port in list_required_ports(self.model):
             if port.traffic == traffic:
                 names = [self.underlay.names[node] for node in nodes]
                 text = message("cause.firewall", nodes=names, traffic=traffic, port=port.port)
                 record.blocked_traffic_cause = Cause(
-                    code=CauseCode.BLOCKED, where=fault.target, message=text
+                    code=CauseCode.BLOCKED, where=fault.target.text, message=text
                 )
         self._change_drop_rules(add=rules)
         yield from self._wait_for_fault_end(fault)
@@ -186,11 +186,11 @@ class FaultInjector(SwarmComponent):
         isolated = np.flatnonzero(was_reachable & ~self.swarm.raft.find_reachable_nodes()).tolist()
         # A restart of the default length is too short for any node to be marked Down.
         is_long = fault.for_ is not None and not isolated
-        record = self._start_failover_record(fault.label, nodes if is_long else isolated)
+        record = self._start_failover_record(fault, nodes if is_long else isolated)
         if stale_ps and behind_nat - restarted:
-            text = message("cause.vpn_restart", node=fault.target, gap_s=vpn.rehandshake_s)
+            text = message("cause.vpn_restart", node=fault.target.text, gap_s=vpn.rehandshake_s)
             record.blocked_traffic_cause = Cause(
-                code=CauseCode.BLOCKED, where=fault.target, message=text
+                code=CauseCode.BLOCKED, where=fault.target.text, message=text
             )
         self._change_drop_rules(add=to_all)
         yield self.env.timeout_ps(down_ps)
@@ -220,7 +220,7 @@ class FaultInjector(SwarmComponent):
             if manager_sides.count(quorum_side) < raft.quorum_size:
                 quorum_side = None
         isolated = [node for node, side in enumerate(sides) if quorum_side not in (None, side)]
-        self._start_failover_record(fault.label, isolated)
+        self._start_failover_record(fault, isolated)
         self.swarm.on_topology_change()
         yield from self._wait_for_fault_end(fault)
         underlay.partition_side[:] = saved
@@ -231,7 +231,7 @@ class FaultInjector(SwarmComponent):
         if rack := nodes_by_rack(self.model).get(str(fault.target)):
             yield from self.link_down(fault, [node.index for node in rack])
             return
-        self._start_failover_record(fault.verb, range(len(self.underlay.names)))
+        self._start_failover_record(fault, range(len(self.underlay.names)))
         self.underlay.fabric.switch_up = False
         self.swarm.on_topology_change()
         yield from self._wait_for_fault_end(fault)
@@ -241,12 +241,12 @@ class FaultInjector(SwarmComponent):
     def kill_task(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Kill the process of a task or of a standalone container."""
         swarm = self.swarm
-        if fault.target in swarm.standalone.by_name:
-            self._start_failover_record(fault.label)
-            if not swarm.standalone.kill(fault.target):
+        if fault.target.text in swarm.standalone.by_name:
+            self._start_failover_record(fault)
+            if not swarm.standalone.kill(fault.target.text):
                 self.log("no target", fault.label)
         elif task := resolve_task(swarm, fault.target):
-            self._start_failover_record(fault.label, tasks=[task])
+            self._start_failover_record(fault, tasks=[task])
             swarm.agents.kill_task(task)
             yield self.env.timeout_ps(0)
         else:
@@ -261,7 +261,7 @@ class FaultInjector(SwarmComponent):
         if not (task and container and healthcheck) or healthcheck.disable:
             self.log("no target", fault.label)
             return
-        failover = self._start_failover_record(fault.label, tasks=[task])
+        failover = self._start_failover_record(fault, tasks=[task])
         swarm.agents.health.start_failing_checks(container, check_ps)
         yield from self._wait_for_fault_end(fault)
         yield from swarm.agents.health.stop_failing_checks(container, check_ps)
@@ -278,7 +278,7 @@ class FaultInjector(SwarmComponent):
 
         The times between failures and the repair times are exponentially distributed.
         """
-        name = RANDOM_TARGET_PATTERN.sub(r"\1", fault.target)
+        name = fault.target.random_of or fault.target.text
         if name in self.store.services:
             yield from self._run_until_fault_ends(fault, self._kill_tasks_at_random(fault, name))
             return
@@ -297,7 +297,7 @@ class FaultInjector(SwarmComponent):
         cpus = self.swarm.cpus
         fraction = DEFAULT_STEAL_FRACTION if fault.share is None else fault.share
         freezes = self.constants.is_machine_frozen(fraction)
-        self._start_failover_record(fault.label, nodes if freezes else ())
+        self._start_failover_record(fault, nodes if freezes else ())
         if freezes:
             fraction = 1
         pools = (pool[node] for node in nodes for pool in (cpus.dockerd, cpus.busy_threads))
@@ -319,7 +319,7 @@ class FaultInjector(SwarmComponent):
     def slow_disk(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Slow down the Raft log writes of the nodes."""
         raft = self.swarm.raft
-        self._start_failover_record(fault.label)
+        self._start_failover_record(fault)
         slowdown = fault.factor or (DEFAULT_DISK_SLOWDOWN if fault.delay is None else 1.0)
         raft.disk_faults |= dict.fromkeys(nodes, (slowdown, fault.delay or 0))
         yield from self._wait_for_fault_end(fault)
@@ -328,13 +328,13 @@ class FaultInjector(SwarmComponent):
 
     def registry_down(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Make all image pulls fail until the fault ends, as if the registry were unreachable."""
-        self._start_failover_record(fault.verb)
+        self._start_failover_record(fault)
         self.swarm.agents.is_registry_up = False
         yield from self._wait_for_fault_end(fault)
         self.swarm.agents.is_registry_up = True
 
     def _start_failover_record(
-        self, label: str, nodes: Iterable[int] = (), tasks: Iterable[StoredTask] = ()
+        self, fault: FaultSpec, nodes: Iterable[int] = (), tasks: Iterable[StoredTask] = ()
     ) -> FailoverRecord:
         """Log a fault, and return a new record that times the swarm's recovery from it.
 
@@ -345,12 +345,21 @@ class FaultInjector(SwarmComponent):
             task.service for task in killed
         }
         hits_leader = swarm.raft.leader in failed
-        self.log("fault", label)
-        return swarm.failovers.add_record(
-            FailoverRecord(
-                label, self.env.now_ps, failed, killed, tuple(sorted(services)), hits_leader
-            )
+        target = str(fault.target) if isinstance(fault.target, str | Selector) else ""
+        record = FailoverRecord(
+            fault.verb,
+            target,
+            self.env.now_ps,
+            failed,
+            killed,
+            tuple(sorted(services)),
+            hits_leader,
+            detail=f"cable {fault.cable}" if fault.cable else "",
         )
+        if isinstance(fault.target, Selector) and fault.target.label and len(failed) == 1:
+            record.labeled_node = self.underlay.names[min(failed)]
+        self.log("fault", record.label)
+        return swarm.failovers.add_record(record)
 
     def _wait_for_fault_end(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Wait until the fault that has just started ends, or forever if it has no duration."""
@@ -366,7 +375,7 @@ class FaultInjector(SwarmComponent):
         stop: Callable[[int], object],
         start: Callable[[int], object],
     ) -> SimpyProcessGenerator:
-        self._start_failover_record(fault.label, nodes)
+        self._start_failover_record(fault, nodes)
         for node in nodes:
             stop(node)
         yield from self._wait_for_fault_end(fault)
@@ -398,7 +407,7 @@ class FaultInjector(SwarmComponent):
         while True:
             yield self._create_exponential_timeout(name, "mtbf", fault.mtbf or 0)
             if self.underlay.powered[node]:
-                self._start_failover_record(f"crash {name}", [node])
+                self._start_failover_record(FaultSpec.model_construct(crash=Selector(name)), [node])
                 self.power.power_off(node)
                 yield self._create_exponential_timeout(name, "mttr", fault.mttr or 0)
                 yield from self.power.power_on(node)
@@ -408,6 +417,8 @@ class FaultInjector(SwarmComponent):
         mean_ps = (fault.mtbf or 0) / max(1, self.store.services[service].replicas)
         while True:
             yield self._create_exponential_timeout(service, "mtbf", mean_ps)
-            if task := resolve_task(swarm, f"random({service})"):
-                self._start_failover_record(f"kill_task {task.name}", tasks=[task])
+            if task := resolve_task(swarm, Selector(f"random({service})", random_of=service)):
+                self._start_failover_record(
+                    FaultSpec.model_construct(kill_task=Selector(task.name)), tasks=[task]
+                )
                 swarm.agents.kill_task(task)

@@ -7,6 +7,7 @@ from typing import Any
 
 from netsim.core.messages import message
 from netsim.scenario.schema.events import OperationSpec, parse_service_update
+from netsim.scenario.schema.targets import Selector
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.faults.power import NodePower
@@ -43,13 +44,13 @@ class OperationRunner(SwarmComponent):
                 return
             case "scale":
                 for name, replicas in argument.items():
-                    self._start_rollout_failover_record(f"scale {name} to {replicas}", name)
+                    self._start_rollout_failover_record(verb, name, f"to {replicas}")
                     self._set_replicas(name, replicas)
             case "update":
                 for name, changes in argument.items():
                     self._update_service(name, changes, operation.sampled_tasks)
             case "reload":
-                self._start_rollout_failover_record(f"reload {argument}", argument)
+                self._start_rollout_failover_record("reload", argument)
                 self.channel.record_container_event(CommandKind.CLOSE_SESSIONS, argument)
             case "connect" | "disconnect":
                 for container, network in argument.items():
@@ -63,7 +64,7 @@ class OperationRunner(SwarmComponent):
                 return
         yield self.env.timeout_ps(0)
 
-    def _resolve_node(self, verb: str, target: str) -> int | None:
+    def _resolve_node(self, verb: str, target: Selector) -> int | None:
         node = resolve_node(self.swarm, target)
         if node is None:
             self.log("no target", f"{verb} {target}")
@@ -73,15 +74,22 @@ class OperationRunner(SwarmComponent):
         self.log("operation", record.label)
         return self.swarm.failovers.add_record(record)
 
-    def _start_rollout_failover_record(self, label: str, service: str) -> FailoverRecord:
+    def _start_rollout_failover_record(
+        self, verb: str, service: str, detail: str = ""
+    ) -> FailoverRecord:
         return self._start_failover_record(
             FailoverRecord(
-                label, self.env.now_ps, affected_services=(service,), waits_for_job_completion=True
+                verb,
+                service,
+                self.env.now_ps,
+                detail=detail,
+                affected_services=(service,),
+                waits_for_job_completion=True,
             )
         )
 
     def _change_node_availability_or_role(
-        self, verb: str, target: str, node: int
+        self, verb: str, target: Selector, node: int
     ) -> SimpyProcessGenerator:
         """Change a node's availability or role, like `docker node update`."""
         swarm, raft, name = self.swarm, self.swarm.raft, self.underlay.names[node]
@@ -90,7 +98,8 @@ class OperationRunner(SwarmComponent):
             services = tuple(sorted(self.store.find_services_running_on_nodes(drained)))
             self._start_failover_record(
                 FailoverRecord(
-                    f"drain {target}",
+                    verb,
+                    target.text,
                     self.env.now_ps,
                     affected_services=services,
                     drained_nodes=drained,
@@ -133,7 +142,7 @@ class OperationRunner(SwarmComponent):
         If only `replicas` changes, the service is scaled and its existing tasks are not replaced.
         `only` limits the update to the named tasks. If it is empty, all tasks are updated.
         """
-        record = self._start_rollout_failover_record(f"update {name}", name)
+        record = self._start_rollout_failover_record("update", name)
         service = self.store.services[name]
         parsed = parse_service_update(changes)
         spec = service.spec.model_copy(
@@ -147,7 +156,7 @@ class OperationRunner(SwarmComponent):
             self.env.process(self.swarm.updater.update(name, spec, only))
 
     def _roll_back_service(self, name: str) -> SimpyProcessGenerator:
-        record = self._start_rollout_failover_record(f"rollback {name}", name)
+        record = self._start_rollout_failover_record("rollback", name)
         service = self.store.services[name]
         if service.previous_spec is not None:
             record.ended_tasks = tuple(service.running_tasks)

@@ -178,7 +178,7 @@ class KvCluster(SwarmCluster):
         node, env, kv = self.model.tasks[container].node.index, self.env, self.kv_constants
         verb = "connect" if attached else "disconnect"
         record = self.failovers.add_record(
-            FailoverRecord(f"{verb} {container}", env.now_ps, is_waiting_for_kv_store=True)
+            FailoverRecord(verb, container, env.now_ps, is_waiting_for_kv_store=True)
         )
         if not self.underlay.is_daemon_active_in_swarm(node):  # Another host forces the disconnect.
             node = next(filter(self.sessions.is_connected, range(len(self.underlay.names))))

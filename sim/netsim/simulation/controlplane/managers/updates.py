@@ -152,7 +152,7 @@ class ServiceUpdater(SwarmComponent):
         """
         failure = self.blockers.last_failures.get(service.name)
         for record in reversed(self.failovers.records):
-            if record.label == f"update {service.name}":
+            if (record.verb, record.target) == ("update", service.name):
                 record.is_rolled_back = True
                 consequence = message("cause.rolled_back", service=service.name)
                 record.cause = (

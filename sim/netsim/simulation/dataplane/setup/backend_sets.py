@@ -17,6 +17,7 @@ from netsim.network.path.reachability import (
     uses_node_address,
 )
 from netsim.scenario.call_graph import find_endpoint_publishing_port, resolve_target_to_endpoint
+from netsim.scenario.schema.targets import Target
 
 
 def _copy_model_with_only_these_tasks(model: Model, service: str, tasks: list[Task]) -> Model:
@@ -24,12 +25,12 @@ def _copy_model_with_only_these_tasks(model: Model, service: str, tasks: list[Ta
     return replace(model, services={name: [] for name in model.services} | {service: tasks})
 
 
-def _find_target_service(model: Model, target: str) -> str | None:
+def _find_target_service(model: Model, target: Target) -> str | None:
     """Return the service that a destination such as `web:80` refers to.
 
     Return None if it refers to something else, such as a single task or container.
     """
-    name = target.partition(":")[0]
+    name = target.host
     endpoint = (
         find_endpoint_publishing_port(model.scenario, target)
         if name in model.nodes
@@ -38,7 +39,7 @@ def _find_target_service(model: Model, target: str) -> str | None:
     return endpoint if endpoint in model.services and name not in model.tasks else None
 
 
-def resolve_target(model: Model, source: str, target: str, network: str | None) -> Reachability:
+def resolve_target(model: Model, source: str, target: Target, network: str | None) -> Reachability:
     """Return how a sender reaches a destination, such as through a VIP or a published port.
 
     Unlike `determine_how_target_is_reached`, this also works for a service that has no reachable
@@ -51,7 +52,7 @@ def resolve_target(model: Model, source: str, target: str, network: str | None) 
             raise
         empty = _copy_model_with_only_these_tasks(model, service, [])
         return determine_how_target_is_reached(empty, source, target, network)
-    service = target.partition(":")[0]
+    service = target.host
     if source == OUTSIDE_ENDPOINT and reach.kind == "host" and model.services.get(service) == []:
         # The network of a host-mode port is that of the task, so ask about a task that may come.
         spec, node = model.scenario.services[service], next(iter(model.nodes.values()))
@@ -83,7 +84,7 @@ class BackendSet:
     """
 
     def __init__(
-        self, source: str, target: str, endpoint: str, reach: Reachability, names: list[str]
+        self, source: str, target: Target, endpoint: str, reach: Reachability, names: list[str]
     ) -> None:
         self.endpoint = endpoint
         self.source, self.target, self.reach, self.names = source, target, reach, names
@@ -134,7 +135,7 @@ class BackendSets:
         self._sets: dict[tuple[object, ...], BackendSet] = {}
         self._sets_by_service: dict[str | None, list[BackendSet]] = {}
 
-    def get_or_create(self, source: str, target: str, reach: Reachability) -> BackendSet:
+    def get_or_create(self, source: str, target: Target, reach: Reachability) -> BackendSet:
         """Return the list of the tasks that may serve connections from `source` to `target`.
 
         `reach` says how the target is reached, such as through a VIP. The list is created on first
@@ -149,7 +150,7 @@ class BackendSets:
             key += (reach.kind, reach.network, origin)
         if key not in self._sets:
             service = _find_target_service(self.model, target)
-            task = self.model.tasks.get(target.partition(":")[0])
+            task = self.model.tasks.get(target.host)
             endpoint = service or ("" if task is None else task.endpoint)
             if reach.balancer is None:
                 backends = BackendSet(source, target, endpoint, reach, list(reach.candidates))

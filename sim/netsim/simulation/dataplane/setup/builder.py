@@ -14,6 +14,7 @@ from netsim.network.model.mtu_checks import find_routing_mesh_path_mtu_bytes
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.schema.connection import TCP_CONGESTION_ALGORITHMS
 from netsim.scenario.schema.distributions import Distribution
+from netsim.scenario.schema.targets import Target
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
 from netsim.simulation.dataplane.keys import hash_name
@@ -390,7 +391,7 @@ class TableBuilder:
             **build_proxy_session_fields(topology, client),
         )
 
-    def add_alternative_target(self, client: SimulatedClient, target: str) -> int:
+    def add_alternative_target(self, client: SimulatedClient, target: Target) -> int:
         """Add a `ClientRow` with which a caller reaches another destination, and return its ID.
 
         Examples are a new database primary and a second service with the same DNS name.

@@ -9,7 +9,7 @@ from netsim.network.path.dns import DnsLookup, plan_dns_lookup
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.targets import get_replica_set_name, list_targets
+from netsim.scenario.schema.targets import Target, get_replica_set_name, list_targets
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, resolve_target
 
 if TYPE_CHECKING:
@@ -47,7 +47,6 @@ class SimulatedClient:
     ) -> None:
         self.topology: Topology = proxy(topology)  # A proxy avoids a reference cycle.
         self.name, self.source, self.spec = name, source, spec
-        self.target = spec.to
         self.is_udp = isinstance(spec, WorkloadSpec) and spec.protocol == "udp"
         #: How often it polls the task list, `DISCOVERY_ONLY_AT_STARTUP`, or None if it uses DNS.
         self.discovery_interval_ps = call.discovery if call else None
@@ -55,6 +54,7 @@ class SimulatedClient:
         self.pool_owner: SimulatedClient | None = None
         #: One target for each service that can serve its requests.
         self.targets = list_targets(spec.to)
+        self.target = self.targets[0]
         #: The task to which it connects, if its target is a replica set.
         self.primary: str | None = None
         if replica_set := get_replica_set_name(spec.to):
@@ -86,7 +86,7 @@ class SimulatedClient:
             self.dns_lookup = plan_dns_lookup(topology.model, reach, source, spec.to)
         topology.clients.append(self)
 
-    def get_replica_set_member_target(self, task: str) -> str:
+    def get_replica_set_member_target(self, task: str) -> Target:
         """Return the destination name with which this caller reaches one task of a replica set.
 
         For a calling container, it is the task's name. For a host, it is the published port of the
@@ -94,8 +94,8 @@ class SimulatedClient:
         """
         tasks = self.topology.model.tasks
         if self.source in tasks:
-            return task
-        return next(each for each in self.targets if each.partition(":")[0] == tasks[task].service)
+            return Target(task)
+        return next(each for each in self.targets if each.host == tasks[task].service)
 
     def add_network(self, network: str | None) -> Reachability:
         """Let the caller use a Docker network, and return how it reaches its target there.

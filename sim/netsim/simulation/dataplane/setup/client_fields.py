@@ -63,7 +63,7 @@ def build_outgoing_call_fields(builder: TableBuilder, client: SimulatedClient) -
     if client.delivered_queue is not None:
         columns |= {
             "message_queue_id": builder.queue_ids[client.delivered_queue, client.source],
-            "consumer_server_id": builder.server_ids[client.target],
+            "consumer_server_id": builder.server_ids[client.target.name],
             "free_consumer_workers": client.max_connections,
             "free_prefetch_slots": builder.topology.get_consumer_queue_spec(client).prefetch,
             "prefetched_messages": NULL_ROW_INDEX,

@@ -21,10 +21,10 @@ from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
 from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
-from netsim.network.path.attachments import strip_tasks_prefix
 from netsim.network.path.reachability import Reachability
 from netsim.network.stage import PacketPath
 from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.keys import hash_name
@@ -61,10 +61,10 @@ _IPVS_FLAGS = {"fallback": SCHEDULER_FLAG_FALLBACK, "port": SCHEDULER_FLAG_HASH_
 
 
 #: Identifies a backend list: its owner, the target and the network.
-BackendListKey = tuple[str, str, str]
+BackendListKey = tuple[str, Target, str]
 
 
-def _make_backend_list_name(owner: str, target: str, reach: Reachability) -> str:
+def _make_backend_list_name(owner: str, target: Target, reach: Reachability) -> str:
     return f"{owner}|{target}" + (f"|{reach.requested_network}" if reach.requested_network else "")
 
 
@@ -207,7 +207,7 @@ class ConntrackAndIpvsRegistry:
         return address_to_int(address) if address else 0
 
     def hash_connection_destination(
-        self, owner: str, target: str, reach: Reachability, dst: str
+        self, owner: str, target: Target, reach: Reachability, dst: str
     ) -> int:
         """Return a hash of a connection's destination. Source ports are unique per destination.
 
@@ -230,7 +230,7 @@ class ConntrackAndIpvsRegistry:
             return NULL_ROW_INDEX
         key = (owner, backends.target, reach.network)
         if key not in self._balancer_ids:
-            service = self.model.scenario.services.get(backends.target.partition(":")[0])
+            service = self.model.scenario.services.get(backends.target.host)
             scheduler = "rr" if service is None else service.ipvs.scheduler
             copies = self._get_or_create_replicated_list(
                 BackendListKind.NODE, backends, reach, None if scheduler == "rr" else scheduler
@@ -248,7 +248,7 @@ class ConntrackAndIpvsRegistry:
 
     def _add_ipvs_service(self, owner: str, copies: ReplicatedBackendList, random_key: int) -> int:
         """Create the records of an IPVS service with the kernel settings of node `owner`."""
-        endpoint = copies.backends.target.partition(":")[0]
+        endpoint = copies.backends.target.host
         service = self.model.scenario.services.get(endpoint)
         vip = self.model.networks[copies.reach.network].vips.get(endpoint, "")
         kernel = self.model.get_kernel_settings(owner)
@@ -279,11 +279,9 @@ class ConntrackAndIpvsRegistry:
         """
         if reach.kind == "vip":
             return self.get_or_create_ipvs_service_id(owner, backends, reach)
-        name = backends.target.partition(":")[0]
+        name = backends.target.host
         service = (
-            self.model.tasks[name].service
-            if name in self.model.tasks
-            else strip_tasks_prefix(self.model, name)
+            self.model.tasks[name].service if name in self.model.tasks else backends.target.name
         )
         if (
             reach.kind != "direct"
@@ -298,7 +296,7 @@ class ConntrackAndIpvsRegistry:
 
         Returns `NULL_ROW_INDEX` if the target is not a host-mode port of a service.
         """
-        if reach.kind != "host" or backends.target.partition(":")[0] not in self.model.services:
+        if reach.kind != "host" or backends.target.host not in self.model.services:
             return NULL_ROW_INDEX
         return self._get_or_create_address_list_id(
             BackendListKind.HOST_PORT, OUTSIDE_ENDPOINT, backends, reach

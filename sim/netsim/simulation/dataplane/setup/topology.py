@@ -20,6 +20,7 @@ from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import CallSpec
 from netsim.simulation.dataplane.random_streams import make_random_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
@@ -133,9 +134,9 @@ class Topology:
 
     def get_consumer_queue_spec(self, client: SimulatedClient) -> QueueSpec:
         """Return a consumer's queue settings, given the broker's connection pool to it."""
-        return self._delivery_by_consumer[self.servers[client.target].task.endpoint]
+        return self._delivery_by_consumer[self.servers[client.target.name].task.endpoint]
 
-    def copy_client_for_target(self, client: SimulatedClient, target: str) -> SimulatedClient:
+    def copy_client_for_target(self, client: SimulatedClient, target: Target) -> SimulatedClient:
         """Return a copy of a caller with another destination, such as a new database primary.
 
         The copy is used only to work out how that destination is reached. It has no pool of its
@@ -203,7 +204,7 @@ class Topology:
             self,
             f"{client.source}/{server.call_clients.index(client)}>{task}",
             client.source,
-            client.spec.replace(to=task),
+            client.spec.replace(to=Target(task)),
         )
         backend_client.dns_lookup, backend_client.opens_on_demand = None, True
         server.backend_clients[client].append(backend_client)
@@ -223,7 +224,9 @@ class Topology:
                         self._add_queue_delivery_client(name, server, consumer)
             elif self._is_consumer(server, name):
                 for (other, broker), clients in self.deliveries.items():
-                    if other == name and all(client.target != server.name for client in clients):
+                    if other == name and all(
+                        client.target.name != server.name for client in clients
+                    ):
                         self._add_queue_delivery_client(name, self.servers[broker], server)
 
     def _is_consumer(self, server: SimulatedServer, queue: str) -> bool:
@@ -239,7 +242,7 @@ class Topology:
         ]
         size = max((call.request_size for call in calls if call.publish == queue), default=0)
         spec = ClientSpec.model_construct(
-            to=consumer.name,
+            to=Target(consumer.name),
             request_size=size,
             response_size=AMQP_ACK_BYTES,
             connection=ConnectionPolicy.model_construct(pool=consumer.work.workers),
@@ -247,4 +250,4 @@ class Topology:
         client = SimulatedClient(self, f"{queue}@{broker.name}/{consumer.name}", broker.name, spec)
         client.delivered_queue, client.dns_lookup = queue, None
         broker.other_clients.append(client)
-        insort(self.deliveries[queue, broker.name], client, key=lambda c: c.target)
+        insort(self.deliveries[queue, broker.name], client, key=lambda c: c.target.name)
