@@ -12,7 +12,7 @@ from llvmlite import binding
 from netsim.core.errors import EngineError
 from netsim.core.jit.backend import load_llvm
 from netsim.core.jit.compiled import entry_point
-from netsim.core.jit.expressions import register_intrinsic
+from netsim.core.jit.intrinsics import register_intrinsic
 from netsim.core.jit.types import INT, CompileError, IrValue
 from tests.helpers import REPO_ROOT
 

@@ -20,7 +20,8 @@ from netsim.core.cache_dir import get_or_create_cache_dir
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.backend import load_llvm
 from netsim.core.jit.code_cache import hash_module_and_imports, load_cached_code, store_cached_code
-from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter, register_intrinsic
+from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter
+from netsim.core.jit.intrinsics import register_intrinsic
 from netsim.core.jit.python_binding import (
     DTYPE_BY_LLVM_TYPE,
     ENTRY_WRAPPER_SYMBOL_NAME,

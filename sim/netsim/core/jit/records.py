@@ -18,7 +18,8 @@ from typing import TYPE_CHECKING, Any, ClassVar, Generic, Self, TypeVar, cast
 import numpy as np
 
 from netsim.core.jit import types as jit_types
-from netsim.core.jit.expressions import ExpressionEmitter, register_intrinsic
+from netsim.core.jit.expressions import ExpressionEmitter
+from netsim.core.jit.intrinsics import register_intrinsic
 from netsim.core.jit.types import INT, CompileError, IrValue
 
 #: Tables start at a cache line boundary, and so does each row unless its class opts out.

@@ -27,14 +27,13 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any
 
-from netsim.core.data_files import load_data_table
 from netsim.core.jit import types as jit_types
-from netsim.core.jit.expressions import INTRINSIC_EMITTER_BY_FUNCTION, ExpressionEmitter
-from netsim.core.jit.types import BOOL, INT, VOID, CompileError, IrValue, JitType, make_constant
+from netsim.core.jit.branches import BranchEmitter
+from netsim.core.jit.intrinsics import INTRINSIC_EMITTER_BY_FUNCTION, emit_bit_length
+from netsim.core.jit.types import INT, VOID, CompileError, IrValue, JitType, make_constant
 
 #: The functions that a `for` loop can count with, and the LLVM metadata that each adds to the loop.
 _LLVM_LOOP_METADATA_BY_RANGE_FUNCTION = {"range": "", "vector_range": ", !llvm.loop !1"}
-_BRANCH_WEIGHT_SCALE = 10_000  # LLVM's branch weights are integers.
 #: The functions whose calls are being translated, to detect recursion.
 _callers: ContextVar[tuple[FunctionType, ...]] = ContextVar("callers", default=())
 #: `FunctionEmitter`, or its subclass for the checked build.
@@ -154,18 +153,15 @@ def _bind_arguments(
     ]
 
 
-class FunctionEmitter(ExpressionEmitter):
+class FunctionEmitter(BranchEmitter):
     """Translates the statements and control flow of one Python function to LLVM IR.
 
     Attributes:
         function: The Python function.
-        profile_name: Its name in the branch profile.
         attributes: The LLVM attributes of its definition.
         variable_types: The types inferred so far for the locals and, under "return", for the
             result. The dictionary is shared between attempts at translating the function.
         allocas: The instructions that reserve the stack slots of the locals.
-        assigned_locals_by_label: For each label that a branch jumps to, the locals that are
-            assigned on all those branches.
         loops: The `continue` and `break` labels of the enclosing loops.
         line: The source line of the current statement, for error messages.
     """
@@ -184,11 +180,9 @@ class FunctionEmitter(ExpressionEmitter):
         self.parameters = [arg.arg for arg in (*node.args.args, *node.args.kwonlyargs)]
         super().__init__(function.__globals__, self.assigned_names | set(self.parameters))
         self.function = function
-        self.profile_name = f"{function.__module__.rpartition('.')[2]}.{function.__name__}"
         self.attributes = "alwaysinline" if hasattr(function, "always_inline") else ""
         self.variable_types = variable_types
         self.allocas: list[str] = []
-        self.assigned_locals_by_label: dict[str, frozenset[str]] = {}
         self.loops: list[tuple[str, str]] = []
         self.line = node.lineno
 
@@ -230,7 +224,7 @@ class FunctionEmitter(ExpressionEmitter):
 
     def _emit_call(self, node: ast.Call) -> IrValue:
         if isinstance(node.func, ast.Attribute) and node.func.attr == "bit_length":
-            return self.emit_bit_length(self.emit_expression(node.func.value))
+            return emit_bit_length(self, self.emit_expression(node.func.value))
         try:
             function = self.resolve_global(node.func)
         except LookupError:
@@ -268,174 +262,6 @@ class FunctionEmitter(ExpressionEmitter):
             _callers.reset(token)
         self.callees.append(translated)
         return self.emit_call(translated.name, translated.return_type, args)
-
-    # Basic blocks and branches
-
-    def new_label(self) -> str:
-        """Return an unused label for a basic block."""
-        return f"l.{self.next_id()}"
-
-    def terminate_block(self, text: str, *targets: str) -> None:
-        """End the current LLVM basic block with the instruction `text`, a return or a branch.
-
-        `targets` are the labels to which it can jump.
-        """
-        assigned = self.assigned_on_all_paths
-        for label in targets:
-            self.assigned_locals_by_label[label] = (
-                self.assigned_locals_by_label.get(label, assigned) & assigned
-            )
-        self.lines.append(text)
-        self.is_terminated = True
-
-    def jump(self, label: str) -> None:
-        """Emit an unconditional jump to a label.
-
-        Nothing is emitted if the current basic block already ends with a jump or a return.
-        """
-        if not self.is_terminated:
-            self.terminate_block(f"br label %{label}", label)
-
-    def start_block(self, label: str) -> None:
-        """Start a new basic block with the given label.
-
-        If no jump leads to the label, the block is unreachable and no code is emitted for it.
-        """
-        self.jump(label)
-        if label in self.assigned_locals_by_label:
-            self.assigned_on_all_paths = self.assigned_locals_by_label[label]
-            self.lines.append(f"{label}:")
-            self.current_label, self.is_terminated = label, False
-
-    def branch_on_condition(self, node: ast.expr, if_true: str, if_false: str) -> None:
-        """Emit a jump to one of two labels based on a Python condition, with short-circuiting."""
-        if isinstance(node, ast.BoolOp):
-            is_and = isinstance(node.op, ast.And)
-            for item in node.values[:-1]:
-                next_label = self.new_label()
-                self.branch_on_condition(
-                    item, *((next_label, if_false) if is_and else (if_true, next_label))
-                )
-                self.start_block(next_label)
-                if self.is_terminated:
-                    return
-            self.branch_on_condition(node.values[-1], if_true, if_false)
-        elif isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
-            self.branch_on_condition(node.operand, if_false, if_true)
-        elif isinstance(node, ast.Compare) and len(node.ops) > 1:
-            left = self.emit_expression(node.left)
-            for number, (op, right) in enumerate(zip(node.ops, node.comparators, strict=True)):
-                value = self.emit_expression(right)
-                next_label = if_true if number == len(node.ops) - 1 else self.new_label()
-                condition = self.emit_comparison(type(op), left, value)
-                self.branch(condition, next_label, if_false, right)
-                if next_label != if_true:
-                    self.start_block(next_label)
-                left = value
-        else:
-            value = self.emit_expression(node)
-            if value.known is not None:
-                self.jump(if_true if value.known else if_false)
-            else:
-                self.branch(self.to_bool(value), if_true, if_false, node)
-
-    def branch(
-        self, condition: str, if_true: str, if_false: str, source: ast.expr | None = None
-    ) -> None:
-        """Emit a jump to one of two labels, depending on the LLVM boolean operand `condition`.
-
-        `source` is the expression under which the branch profile lists how often it is true. LLVM
-        then keeps the frequent path straight, and gives it the registers and the inlined calls.
-        """
-        text = f"br i1 {condition}, label %{if_true}, label %{if_false}"
-        conditions = load_data_table("branch_profile.yaml").get(self.profile_name, {})
-        if source is not None and (share := conditions.get(ast.unparse(source))) is not None:
-            weights = (round(_BRANCH_WEIGHT_SCALE * x) + 1 for x in (share, 1 - share))
-            text += ', !prof !{{!"branch_weights", i32 {}, i32 {}}}'.format(*weights)
-        self.terminate_block(text, if_true, if_false)
-
-    # Expressions that contain branches
-
-    def _emit_compare(self, node: ast.Compare) -> IrValue:
-        if len(node.ops) == 1:
-            a, b = self.emit_expression(node.left), self.emit_expression(node.comparators[0])
-            return IrValue(BOOL, self.emit_comparison(type(node.ops[0]), a, b))
-        return self.emit_conditional(node, make_constant(number=True), make_constant(number=False))
-
-    def emit_conditional(
-        self, node: ast.expr, if_true: IrValue | ast.expr, if_false: IrValue | ast.expr
-    ) -> IrValue:
-        """Emit `if_true if node else if_false`, evaluating only the selected side."""
-        labels, end_label = (self.new_label(), self.new_label()), self.new_label()
-        self.branch_on_condition(node, *labels)
-        incoming = []
-        for label, item in zip(labels, (if_true, if_false), strict=True):
-            self.start_block(label)
-            if not self.is_terminated:
-                incoming.append(
-                    self.emit_jump_to_merge_block(
-                        item if isinstance(item, IrValue) else self.emit_expression(item), end_label
-                    )
-                )
-        return self.emit_phi_for_branch_values(incoming, end_label)
-
-    def emit_jump_to_merge_block(
-        self, value: IrValue, end_label: str
-    ) -> tuple[IrValue, str, list[str]]:
-        """End one branch of a conditional expression by jumping to the block where they merge.
-
-        Return the branch's value, the label of its block, and a placeholder for a cast that may be
-        needed once the common type of the branches is known.
-        """
-        cast_slot: list[str] = []
-        self.lines.append(cast_slot)
-        source_label = self.current_label
-        self.jump(end_label)
-        return value, source_label, cast_slot
-
-    def emit_phi_for_branch_values(
-        self, incoming: Sequence[tuple[IrValue, str, list[str]]], end_label: str
-    ) -> IrValue:
-        """Start the block where a conditional expression's branches join, and return the result.
-
-        `incoming` holds the result of `emit_jump_to_merge_block` for each branch. An LLVM `phi`
-        instruction selects the value of the branch that was taken.
-        """
-        self.start_block(end_label)
-        kind = incoming[0][0].kind
-        for value, _, _ in incoming[1:]:
-            kind = jit_types.unify_types(kind, value.kind)
-        texts, lines = [], self.lines
-        for value, source_label, cast_slot in incoming:
-            self.lines = cast_slot  # type: ignore[assignment]
-            texts.append(f"[{self.to_operand(self.widen(value, kind))}, %{source_label}]")
-        self.lines = lines
-        return IrValue(kind, self.emit(f"phi {kind.llvm} {', '.join(texts)}"))
-
-    def _emit_ifexp(self, node: ast.IfExp) -> IrValue:
-        return self.emit_conditional(node.test, node.body, node.orelse)
-
-    def _emit_boolop(self, node: ast.BoolOp) -> IrValue:
-        incoming, end_label = [], self.new_label()
-        for item in node.values[:-1]:
-            value, next_label = self.emit_expression(item), self.new_label()
-            condition, exit_label = self.to_bool(value), self.new_label()
-            self.branch(
-                condition,
-                *(
-                    (next_label, exit_label)
-                    if isinstance(node.op, ast.And)
-                    else (exit_label, next_label)
-                ),
-                item,
-            )
-            self.start_block(exit_label)
-            incoming.append(self.emit_jump_to_merge_block(value, end_label))
-            self.start_block(next_label)
-        incoming.append(
-            self.emit_jump_to_merge_block(self.emit_expression(node.values[-1]), end_label)
-        )
-        return self.emit_phi_for_branch_values(incoming, end_label)
 
     # Statements
 
@@ -601,7 +427,6 @@ class FunctionEmitter(ExpressionEmitter):
             self.emit(f"icmp {'slt' if step > 0 else 'sgt'} i64 {counter}, {last.text}"),
             inside,
             end_label,
-            node.iter,
         )
         self.start_block(inside)
         self.emit_assignment_to_target(node.target, IrValue(INT, counter))

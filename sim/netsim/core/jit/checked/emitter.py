@@ -14,10 +14,10 @@ from netsim.core.jit import types as jit_types
 from netsim.core.jit.checked import runtime
 from netsim.core.jit.checked.runtime import Frame, Violation
 from netsim.core.jit.compiled import call_at
-from netsim.core.jit.expressions import MAX_EXACT_FLOAT_INTEGER
 from netsim.core.jit.records import Table, list_table_fields, mark_row_allocated, mark_row_freed
 from netsim.core.jit.statements import EmitterClass, FunctionEmitter
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, IrValue, JitType, make_constant
+from netsim.core.jit.values import MAX_EXACT_FLOAT_INTEGER
 
 #: The type of the hidden last argument of every checked function.
 CALLER_FRAME_TYPE = jit_types.get_record_type(runtime.RuntimeCheckState)
