@@ -8,16 +8,18 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from netsim.core.jit.interpreted import Interpreter
+from netsim.core.jit.records import init_row
 from netsim.network.build import build_model
 from netsim.network.stage import PacketPath, PacketStage
 from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane.collect import collect_resource_table
 from netsim.simulation.dataplane.handlers import skb as skb_handlers
 from netsim.simulation.dataplane.handlers.opcodes import PacketKind
+from netsim.simulation.dataplane.handlers.primitives import allocate_row
 from netsim.simulation.dataplane.memory import DataPlaneMemory
-from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.route import PacketRoute
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables.hosts import ResourceCounters
 from tests.helpers import load_scenario_text
 
 #: The skb handlers, interpreted, so that Python can call those that are not entry points.
@@ -46,27 +48,33 @@ class PacketHarness:
             (Path(folder) / "packets.yaml").write_text(f"name: packets\nbase: zero\n{profile}\n")
             scenario = load_scenario_text(scenario_yaml, Path(folder))
             topology = Topology(scenario, build_model(scenario), 1, 0)
-        streams = [
-            PacketStream(f"way{k}", PacketRoute(PacketPath(tuple(stages), mss_bytes)), 0, 1, 0)
-            for k, stages in enumerate(paths)
+        self.memory = DataPlaneMemory(topology)
+        self.route_ids = [
+            self.memory.builder.route_tables.add_route(
+                PacketRoute(PacketPath(tuple(stages), mss_bytes))
+            )
+            for stages in paths
         ]
-        self.memory = DataPlaneMemory(topology, streams)
         # Tests enqueue thousands of packets at once.
         self.memory.row_capacity_by_table |= dict.fromkeys(("skbs", "events", "queued"), 8192)
         self.memory.copy_builder_changes_to_tables()
         self.sent = 0
+        # The packets are resets of a closed connection, which their receiver ignores.
+        run = self.memory.run
+        self.conn_id = allocate_row(run, run.connections)
+        init_row(run.connections[self.conn_id], is_closed=1, reference_count=1)
 
     def send(self, at_ps: int, size_bytes: int, flow_hash: int = 0, path_index: int = 0) -> None:
         """Schedule a packet's arrival at the first hop of a path."""
-        run, route = self.memory.run, self.memory.run.packet_streams[path_index].route_id
+        run, route = self.memory.run, self.route_ids[path_index]
         self.sent += 1
         skb_id = SKB_HANDLERS.create_skb(
             run,
             route,
             self.sent,
             flow_hash,
-            PacketKind.STREAM,
-            path_index,
+            PacketKind.RESET,
+            self.conn_id,
             payload_bytes=size_bytes,
         )
         self.memory.run.skbs[skb_id].last_packet_arrival_ps = at_ps
@@ -76,9 +84,9 @@ class PacketHarness:
         """Process all events before the given time."""
         self.memory.advance(until_ps, lambda now_ps: False)
 
-    def count_drops(self, path_index: int = 0) -> int:
-        """Return the number of packets dropped on a path."""
-        return int(self.memory.run.packet_streams[path_index].lost_count)
+    def count_drops(self) -> int:
+        """Return the number of packets that links and receive rings have dropped."""
+        return int(self.memory.view_table("resources", ResourceCounters)["total_drop_count"].sum())
 
     def collect_resources(self) -> Mapping[str, ResourceRecord]:
         """Return the counters of all resources so far, by name."""

@@ -138,7 +138,7 @@ def test_shared_buffer_occupancy_follows_dynamic_threshold(alpha: float, busy: i
         assert ports.get_link(name).backlog_bytes == pytest.approx(share, abs=(1 + alpha) * frame)
     ports.send(2, frame, path_index=10)
     ports.run(3)
-    assert ports.count_drops(10) == 0  # Space remains for a port with an empty queue.
+    assert ports.get_link(names[10]).backlog_bytes == frame  # Space remains for an empty queue.
 
 
 @pytest.mark.parametrize("speed", [1, 2, 10])

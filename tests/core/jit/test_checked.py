@@ -29,8 +29,8 @@ class Item(Row, line=False):
 
 
 class Root(Row):
-    items: Table[Item]
-    others: Table[Item]
+    items: Table[int, Item]
+    others: Table[int, Item]
 
 
 root_at = make_root_struct_accessor(Root)

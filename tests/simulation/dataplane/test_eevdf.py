@@ -15,9 +15,10 @@ from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import cpu, eevdf, primitives
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import Operation
 
 MS_PS = 10**9
 SCENARIO = "netsim: 1\nduration: 10s\nwarmup: 0s\nnodes: {n: {role: manager, cores: 1}}\n"
@@ -43,13 +44,11 @@ class SingleCoreHarness:
     def intercept_work_done(self, original: Callable[..., None]) -> Callable[..., None]:
         """Wrap `push_retained_operation` so that finished work continues its job."""
 
-        def push_operation(
-            run: Any, opcode: int, subject_id: int, first_operand: int, second_operand: int
-        ) -> None:
-            if opcode == Opcode.DOCKERD_WORK_DONE:
-                self.continue_job(first_operand)
+        def push_operation(run: Any, operation: Operation) -> None:
+            if operation[0] == Event.finish_dockerd_work.opcode:
+                self.continue_job(operation[2])
             else:
-                original(run, opcode, subject_id, first_operand, second_operand)
+                original(run, operation)
 
         return push_operation
 
@@ -62,9 +61,7 @@ class SingleCoreHarness:
                 self.plane.memory.run,
                 thread,
                 round(pieces_ms.pop(0) * MS_PS),
-                Opcode.DOCKERD_WORK_DONE,
-                thread,
-                job_index,
+                (Event.finish_dockerd_work.opcode, thread, job_index, 0),
             )
         else:
             self.finish_times_ms.append((name, self.plane.now_ps / MS_PS))

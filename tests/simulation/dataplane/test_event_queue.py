@@ -9,8 +9,9 @@ import numpy as np
 import numpy.typing as npt
 import pytest
 
-from benchmarks.star_benchmark import StarBenchmark
+from netsim.analysis.loading import loads
 from netsim.core.jit.compiled import entry_point
+from netsim.network.build import build_model
 from netsim.simulation.dataplane.events.queue import (
     enqueue_event,
     move_heap_events_to_wheel,
@@ -19,7 +20,9 @@ from netsim.simulation.dataplane.events.queue import (
     resize_timing_wheel_buckets,
 )
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER, view_memory_as_run_state
+from tools.minimal_scenario import MINIMAL_SCENARIO
 
 PUSH, POP, TUNE = range(3)
 STEP_COUNT = 6000
@@ -31,7 +34,7 @@ def _replay_steps(memory: Any, actions: Any, times_ps: Any, orders: Any, popped:
     run = view_memory_as_run_state(memory)
     for i in range(len(actions)):
         if actions[i] == PUSH:
-            enqueue_event(run, times_ps[i], orders[i], 0, i, 0, 0)
+            enqueue_event(run, times_ps[i], orders[i], (0, i, 0, 0))
         elif actions[i] == TUNE:
             resize_timing_wheel_buckets(run)
         else:
@@ -42,7 +45,7 @@ def _replay_steps(memory: Any, actions: Any, times_ps: Any, orders: Any, popped:
             popped[i, 0], popped[i, 1], popped[i, 2] = (
                 event.time_ps,
                 event.tiebreak_order,
-                event.operated_on_row_id,
+                event.subject_id,
             )
 
 
@@ -109,7 +112,8 @@ def test_events_pop_in_order_of_time_and_sort_order(
     actions, times_ps, orders, expected = generate_steps(
         np.random.default_rng(seed), gaps_ps, max_order
     )
-    memory = DataPlaneMemory(StarBenchmark(2, 1000).topology)
+    scenario = loads(MINIMAL_SCENARIO)
+    memory = DataPlaneMemory(Topology(scenario, build_model(scenario), 1, 0))
     memory.run.now_ps, memory.run.advance_until_ps = 0, NEVER
     popped = np.zeros((STEP_COUNT, 3), np.int64)
     replay_steps(memory.cells, actions, times_ps, orders, popped)

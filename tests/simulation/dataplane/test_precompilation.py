@@ -28,6 +28,7 @@ from netsim.simulation.dataplane.handlers import (
     primitives,
     udp,
 )
+from netsim.simulation.dataplane.handlers.dispatch import UNITS
 from netsim.simulation.runner.precompile import _create_compile_job, precompile_engine
 from tools.minimal_scenario import MINIMAL_SCENARIO
 
@@ -53,7 +54,7 @@ def test_entry_point_is_compiled_with_its_callees_only() -> None:
     lblc_job = dispatch.get_compiled_scheduler_functions("lblc")["schedule"].job
     assert is_compiled_in(cpu.remove_killed_thread_from_core, kill_job)
     assert is_compiled_in(primitives.count_drop_at_resource, kill_job)
-    assert not is_compiled_in(loop.dispatch_protocol_or_app_event, kill_job)
+    assert not is_compiled_in(cpu.handle_running_thread_stop, kill_job)
     # It is called as a module attribute.
     assert is_compiled_in(cache.get_or_create_cache_entry, lblc_job)
 
@@ -65,19 +66,19 @@ EXTERNAL_WORKLOAD = 'from: outside, to: "s:80", users: 1, think_time: 1ms'
     ("unit", "function", "before", "after"),
     [
         (
-            lazy_units.dispatch_bulk_flow_operation,
+            UNITS["bulk"],
             bulk.receive_bulk_skb,
             "users: 1, think_time: 1ms",
             "bulk: 1MB",
         ),
         (
-            lazy_units.dispatch_udp_operation,
+            UNITS["udp"],
             udp.receive_datagram,
             EXTERNAL_WORKLOAD,
             "from: s, to: outside, rate: 1/s, datagram: 9B",
         ),
         (
-            lazy_units.run_transmit_with_link_faults,
+            UNITS["link_faults"],
             link_faults.transmit_with_faults,
             "load:",
             "faults: [{at: 1ms, crash: m-1}]\nload:",

@@ -14,9 +14,10 @@ from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import cpu, server
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import Operation
 from tests.simulation.dataplane.planes import run_to_completion
 
 #: A proxy on two managers, in front of services with explicit worker limits.
@@ -150,9 +151,9 @@ def test_late_tls_reply_to_external_client_uses_no_cpu_time() -> None:
     started_by_opcode = Counter[int]()
 
     def wrap_start(start_work: Callable[..., Any]) -> Callable[..., Any]:
-        def start(run: Any, thread_id: int, cost_ps: int, opcode: int, *rest: int) -> Any:
-            started_by_opcode[opcode] += 1
-            return start_work(run, thread_id, cost_ps, opcode, *rest)
+        def start(run: Any, thread_id: int, cost_ps: int, done: Operation) -> Any:
+            started_by_opcode[done[0]] += 1
+            return start_work(run, thread_id, cost_ps, done)
 
         return start
 
@@ -162,8 +163,8 @@ def test_late_tls_reply_to_external_client_uses_no_cpu_time() -> None:
         DataPlane(Topology(scenario, build_model(scenario), 1, 1), interpreter=interpreter)
     )
     assert record.workloads["users"].outcome_counts_by_start_slice.sum() > 200
-    assert started_by_opcode[Opcode.SERVER_TLS_DONE] > 100
-    assert started_by_opcode[Opcode.CLIENT_TLS_DONE] == 0
+    assert started_by_opcode[Event.send_server_hello.opcode] > 100
+    assert started_by_opcode[Event.finish_tls_handshake.opcode] == 0
 
 
 @pytest.mark.slow

@@ -14,6 +14,7 @@ from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.tables.ids import WorkloadId
 from netsim.simulation.run import SimulationRun
 
 
@@ -68,7 +69,7 @@ class WorkloadView:
     @property
     def sent(self) -> int:
         """The number of requests that have started. Retries do not count."""
-        return int(self._memory.run.workloads[self._id].started_count)
+        return int(self._memory.run.workloads[WorkloadId(self._id)].started_count)
 
     @property
     def completed(self) -> int:

@@ -4,6 +4,7 @@ The data plane is written once and runs in three ways: compiled (the `fast` engi
 checks (`checked`) or as ordinary Python (`reference`). To write such code, read:
 
 1. `compiled`: the decorators, such as `@entry_point`, and a few intrinsic functions.
+   `jump_table` calls a function by its number.
 2. `statements`: the module docstring lists the supported subset of Python.
 3. `records`: structs and tables in a shared array of 64-bit integers.
 4. `interpreted`: runs the same functions without compiling them.

@@ -44,7 +44,8 @@ def describe_platform() -> str:
 def _hash_source_and_list_imports(module: str) -> tuple[bytes, frozenset[str]]:
     """Return a hash of a module's source and data files, and the modules that it imports.
 
-    Only top-level imports of netsim or of the module's own package count.
+    Only top-level imports of netsim or of the module's own package count. If the module creates
+    constants at run time, it must describe them in a global named `CODE_CACHE_KEY`.
     """
     try:
         with open(str(sys.modules[module].__file__), "rb") as file:
@@ -54,6 +55,7 @@ def _hash_source_and_list_imports(module: str) -> tuple[bytes, frozenset[str]]:
     text = content.decode("utf-8", "replace")
     for name in _DATA_FILE_PATTERN.findall(text) if "table(" in text else ():
         content += (files("netsim") / "data" / name).read_bytes()
+    content += repr(vars(sys.modules[module]).get("CODE_CACHE_KEY")).encode()
     packages, candidates = {module.partition(".")[0], "netsim"}, set()
     for base, names, plain_import in _IMPORT_PATTERN.findall("\n" + text):
         if (imported := base or plain_import).partition(".")[0] in packages:

@@ -12,7 +12,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable
 from functools import cached_property, update_wrapper
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar, cast
 
 import numpy as np
 
@@ -36,6 +36,8 @@ from netsim.core.jit.statements import (
     translate_function,
 )
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, CompileError, IrValue, JitType
+
+_FunctionT = TypeVar("_FunctionT", bound=Callable[..., Any])
 
 #: The directory of the code cache, or None if there is no private, writable one.
 CODE_CACHE_DIR = get_or_create_cache_dir("code")
@@ -283,15 +285,15 @@ def precompile_uncached_functions(
             on_progress(done_chars / total_chars, expected_s * (1 - done_chars / total_chars))
 
 
-def entry_point(function: Callable[..., Any]) -> Any:
+def entry_point(function: _FunctionT) -> _FunctionT:
     """Decorate a function so that calls from Python run it as machine code.
 
     The functions that it calls need no decorator. It can return one number, a bool or nothing.
     """
-    return CompiledFunction(function)
+    return cast(_FunctionT, CompiledFunction(function))
 
 
-def always_inline(function: Callable[..., Any]) -> Callable[..., Any]:
+def always_inline(function: _FunctionT) -> _FunctionT:
     """Mark a compiled function to be inlined into all its callers.
 
     Use this for functions whose main cost is passing the arguments.
@@ -300,7 +302,7 @@ def always_inline(function: Callable[..., Any]) -> Callable[..., Any]:
     return function
 
 
-def releases_gil(function: Callable[..., Any]) -> Callable[..., Any]:
+def releases_gil(function: _FunctionT) -> _FunctionT:
     """Mark an entry point that lets other Python threads run while its machine code runs.
 
     Apply it below `@entry_point`. No other thread may use the function's arguments meanwhile.
@@ -309,7 +311,7 @@ def releases_gil(function: Callable[..., Any]) -> Callable[..., Any]:
     return function
 
 
-def wraps_at_64_bits(function: Callable[..., Any]) -> Callable[..., Any]:
+def wraps_at_64_bits(function: _FunctionT) -> _FunctionT:
     """Mark a function that relies on 64-bit integer overflow.
 
     Python integers do not overflow, so the function runs as machine code even when the code around
@@ -319,7 +321,7 @@ def wraps_at_64_bits(function: Callable[..., Any]) -> Callable[..., Any]:
     return function
 
 
-def accesses_free_rows(function: Callable[..., Any]) -> Callable[..., Any]:
+def accesses_free_rows(function: _FunctionT) -> _FunctionT:
     """Mark a function that deliberately reads freed table records, such as a full table scan.
 
     Runtime checks then report no use after free in this function, but still do in its callees.

@@ -9,12 +9,14 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Mapping
+from functools import partial
 from types import FunctionType, ModuleType
 from typing import Any
 
 import numpy as np
 
 from netsim.core.jit import compiled
+from netsim.core.jit.jump_table import JumpTable
 from netsim.core.jit.statements import get_python_source_function
 
 _UINT64_MASK = (1 << 64) - 1
@@ -64,6 +66,8 @@ class Interpreter:
             return self._replacements[id(value)]
         if isinstance(value, ModuleType) and value.__name__.startswith("netsim."):
             return _InterpretedModuleProxy(self, value)
+        if isinstance(value, JumpTable):
+            return partial(value, wrap=self)
         source = get_python_source_function(value)
         if source is None or source.__closure__:
             return value

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import ctypes
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import cache, lru_cache
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Self, TypeVar, cast
@@ -27,15 +27,38 @@ INT64_WORDS_PER_CACHE_LINE = 8
 #: Caches the views of one row class or element type by address, because creating one is slow.
 _cache_views = lru_cache(maxsize=1 << 17)
 _INT64_POINTER_TYPE = jit_types.get_pointer_type("i64")
-#: The ID of no record, as in an empty list or a failed lookup.
-NULL_ROW_INDEX = -1
+#: The ID of no record, as in an empty list or a failed lookup. It is valid for every type of ID.
+NULL_ROW_INDEX: Any = -1
 #: Anything that starts at the beginning of a memory: its array, its root record or its address.
 MemoryBlockReference = Any
 #: A view of consecutive integers in a memory, indexed from 0 and without a known end.
 IntView = Any
 
 _RowT = TypeVar("_RowT", bound="Row")
+IdT = TypeVar("IdT", bound=int)
 _ItemT = TypeVar("_ItemT")
+
+
+class DistinctInt(int):
+    """Base class of integer types that only mypy tells apart, such as the IDs of two tables.
+
+    Calling such a type is the same as calling `int`. Unlike with `NewType`, adding an offset keeps
+    the type.
+    """
+
+    def __new__(cls, number: float) -> Self:
+        """Return the number as a plain `int`."""
+        return cast(Self, int(number))
+
+    @classmethod
+    def range(cls, *bounds: int) -> Iterable[Self]:
+        """Return a `range` whose numbers have this type."""
+        return cast("Iterable[Self]", range(*bounds))
+
+    if TYPE_CHECKING:
+
+        def __add__(self, offset: int) -> Self:
+            """Return the sum."""
 
 
 class Row:
@@ -54,7 +77,7 @@ class Row:
         FIELDS: The offset in cells of each direct field, and its class if it is a nested struct.
         DTYPE: The equivalent NumPy structured type.
         VIEW: The equivalent ctypes structure.
-        ITEM_TYPE: For `Table[X]`, the X. For other structs, None.
+        ITEM_TYPE: For `Table[Id, X]`, the X. For other structs, None.
     """
 
     WIDTH: ClassVar[int]
@@ -130,29 +153,29 @@ def list_table_fields(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
 def _resolve_field_type(owner: type, annotation: Any) -> type[Row] | None:
     """Return the `Row` subclass that the type annotation of a struct field refers to.
 
-    Return None for a plain `int` field. `owner` is the class that declares the field.
+    Return None for an integer field. `owner` is the class that declares the field.
     """
     field_type = (
         eval(annotation, vars(sys.modules[owner.__module__]))
         if isinstance(annotation, str) and annotation != "int"
         else annotation
     )
-    return None if field_type in ("int", int) else field_type
+    return None if field_type in ("int", Any, IdT) or issubclass(field_type, int) else field_type
 
 
 class LinkedQueueHeadAndTail(Row, line=False):
     """The IDs of the first and last record of a linked list. `head` is -1 if the list is empty."""
 
-    head: int
-    tail: int
+    head: Any
+    tail: Any
 
 
-class Table(Row, Generic[_ItemT], line=False):
+class Table(Row, Generic[IdT, _ItemT], line=False):
     """The header that gives the position and size of a table of rows in a shared int64 array.
 
     Tables are declared as fields of the struct at the start of the array. If that struct, `run`,
-    declares `skbs: Table[Skb]`, then `run.skbs[index]` is an `Skb`. `Table[int]` holds single
-    integers, and `Table[Annotated[IntView, N]]` holds rows of N unnamed integers.
+    declares `skbs: Table[SkbId, Skb]`, then `run.skbs[skb_id]` is an `Skb`. With items of `int`,
+    a table holds single integers, and with `Annotated[IntView, N]` rows of N unnamed integers.
 
     Attributes:
         first: The array index at which the first row starts.
@@ -165,15 +188,16 @@ class Table(Row, Generic[_ItemT], line=False):
     first: int
     width: int
     rows: int
-    free: int
+    free: IdT
     left: int
 
     if TYPE_CHECKING:
 
-        def __getitem__(self, index: int) -> _ItemT:
+        def __getitem__(self, index: IdT) -> _ItemT:
             """Return the row with this index."""
 
-    def __class_getitem__(cls, item_type: Any) -> Any:
+    def __class_getitem__(cls, types: Any) -> Any:
+        item_type = int if types[1] is Any else types[1]
         return _make_table_class(getattr(item_type, "__metadata__", (item_type,))[0])
 
 
@@ -262,7 +286,7 @@ int32_view_at = _make_number_view_factory(ctypes.c_int32, "i", "i32")
 float64_view_at = _make_number_view_factory(ctypes.c_double, "d", "double")
 
 
-def view_table_rows_as_numpy(memory: Any, table: Table[Any], begin: int, end: int) -> Any:
+def view_table_rows_as_numpy(memory: Any, table: Table[Any, Any], begin: int, end: int) -> Any:
     """Return rows `begin` to `end` of a table as a writable NumPy view of shape (rows, width)."""
     width = table.width
     return memory[table.first + begin * width : table.first + end * width].reshape(-1, width)
@@ -360,14 +384,14 @@ def init_row(row: Any, **fields: int) -> None:
         cells[row.ROW.FIELDS[name][0]] = int(value)
 
 
-def mark_row_allocated(table: Table[Any], row_id: int) -> None:
+def mark_row_allocated(table: Table[IdT, Any], row_id: IdT) -> None:
     """Declare that a table's record is now in use, so that runtime checks allow access to it.
 
     This does nothing unless the code is compiled with runtime checks.
     """
 
 
-def mark_row_freed(table: Table[Any], row_id: int) -> None:
+def mark_row_freed(table: Table[IdT, Any], row_id: IdT) -> None:
     """Declare that a table's record is freed, so that runtime checks report any later use of it.
 
     This does nothing unless the code is compiled with runtime checks.

@@ -30,6 +30,7 @@ from typing import Any
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.branches import BranchEmitter
 from netsim.core.jit.intrinsics import INTRINSIC_EMITTER_BY_FUNCTION, emit_bit_length
+from netsim.core.jit.records import DistinctInt
 from netsim.core.jit.types import INT, VOID, CompileError, IrValue, JitType, make_constant
 
 #: The functions that a `for` loop can count with, and the LLVM metadata that each adds to the loop.
@@ -231,6 +232,8 @@ class FunctionEmitter(BranchEmitter):
             raise CompileError(f"{ast.unparse(node.func)} is not a module-level function") from None
         args = [self.emit_expression(item) for item in node.args]
         keywords = {str(item.arg): self.emit_expression(item.value) for item in node.keywords}
+        if isinstance(function, type) and issubclass(function, DistinctInt):
+            function = int
         if callable(function) and function in INTRINSIC_EMITTER_BY_FUNCTION:
             return self.emit_intrinsic(function, args, **keywords)
         callee = get_python_source_function(function)
@@ -402,7 +405,7 @@ class FunctionEmitter(BranchEmitter):
 
     def _emit_for(self, node: ast.For) -> None:
         hint = (
-            _LLVM_LOOP_METADATA_BY_RANGE_FUNCTION.get(ast.unparse(node.iter.func))
+            _LLVM_LOOP_METADATA_BY_RANGE_FUNCTION.get(ast.unparse(node.iter.func).split(".")[-1])
             if isinstance(node.iter, ast.Call)
             else None
         )

@@ -16,6 +16,7 @@ from netsim.simulation.dataplane.handlers.opcodes import MessageKind
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.dataplane.tables.ids import AttemptId, TransferId
 from netsim.simulation.dataplane.tables.in_flight import TcpTransfer
 
 #: A data plane handler. Its first argument is the simulation state.
@@ -82,7 +83,7 @@ class BulkConnectionOpener:
                 flow = BulkFlow(name, index, size_bytes + (index < remainder), load.start)
                 self.flows[name, index] = flow
 
-    def _find_flow(self, run: RunState, attempt_id: int) -> BulkFlow:
+    def _find_flow(self, run: RunState, attempt_id: AttemptId) -> BulkFlow:
         """Return the bulk flow that a connection attempt in the data plane belongs to."""
         attempt = run.attempts[attempt_id]
         index = run.requests[attempt.request_id].sequence_number
@@ -96,7 +97,7 @@ class BulkConnectionOpener:
         All other transfers, such as handshakes, are passed on to `start_transfer`.
         """
 
-        def start_or_record(run: RunState, transfer_id: int) -> None:
+        def start_or_record(run: RunState, transfer_id: TransferId) -> None:
             transfer = run.transfers[transfer_id]
             if transfer.kind == MessageKind.BULK:
                 self._copy_endpoints_and_routes_to_flow(run, transfer)
@@ -114,7 +115,7 @@ class BulkConnectionOpener:
         wrapper saves the time and the kind of that failure.
         """
 
-        def record_and_end(run: RunState, attempt_id: int, outcome: int) -> None:
+        def record_and_end(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
             if not run.attempts[attempt_id].is_finished:
                 flow = self._find_flow(run, attempt_id)
                 flow.failure_outcome, flow.handshake_end_ps = int(outcome), run.now_ps

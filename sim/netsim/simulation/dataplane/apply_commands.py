@@ -11,7 +11,7 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 from netsim.simulation.dataplane.handlers import changes as handlers
-from netsim.simulation.dataplane.handlers import cpu, lazy_units, message_queues, rate_changes
+from netsim.simulation.dataplane.handlers import cpu, message_queues, rate_changes
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key, hash_name
 from netsim.simulation.dataplane.link_state import (
@@ -21,6 +21,7 @@ from netsim.simulation.dataplane.link_state import (
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, VIP_UNASSIGNED, has_exited
+from netsim.simulation.dataplane.tables.ids import Ps
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
@@ -93,9 +94,9 @@ def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
     exited_task.exited_at_ps = memory.run.now_ps
     memory.call(cpu.kill_threads, memory.builder.node_ids[exited_task.node], server)
     memory.call(handlers.stop_workers, server)
-    if memory.run.udp_handler_address:
+    if memory.run.units.udp:
         memory.call_handler_until_done(handlers.drop_buffered_datagrams, server)
-    if memory.run.message_queue_handler_address:
+    if memory.run.units.queues:
         memory.call(message_queues.discard_broker_queues, server)
     for client in (*exited_task.call_clients, *exited_task.other_clients):
         memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
@@ -325,7 +326,10 @@ def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None
 def _update_link_rate(plane: DataPlane, resource: str) -> tables.LinkTransmitQueue:
     """Store a link's currently available bit rate in its table row, and return that row."""
     link = plane.memory.run.links[plane.memory.builder.link_ids[resource]]
-    link.rate_bps, link.byte_transmit_ps = plane.link_conditions.get_available_bps(resource) or 0, 0
+    link.rate_bps, link.byte_transmit_ps = (
+        plane.link_conditions.get_available_bps(resource) or 0,
+        Ps(0),
+    )
     return link
 
 
@@ -355,7 +359,7 @@ def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = 
         )
         link.loss_probability, link.fault_delay_ps = (
             round(state.loss * PROBABILITY_FIXED_POINT_SCALE),
-            state.delay_ps,
+            Ps(state.delay_ps),
         )
         link.has_partition_or_drop_rules = (
             is_switch_port and node in conditions.nodes and has_filter
@@ -372,6 +376,4 @@ def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = 
         + (run.path_mtu_cache_size > 0)
     )
     if run.link_fault_count:
-        run.link_fault_handler_address = memory.compile_lazy_handler_and_get_address(
-            lazy_units.run_transmit_with_link_faults
-        )
+        memory.load_unit("link_faults")

@@ -16,6 +16,7 @@ from netsim.simulation.dataplane.collect_services import collect_endpoint_record
 from netsim.simulation.dataplane.handlers.meters import update_utilization_counters_to_now
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL, build_request_rows
+from netsim.simulation.dataplane.tables.ids import QueueId, ResourceId
 
 #: Histograms that are scanned together. A larger batch is faster but needs more memory.
 HISTOGRAMS_PER_SCAN_BATCH = 512
@@ -49,7 +50,7 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
     records = {name: QueueRecord() for name in memory.topology.scenario.queues}
     duration = memory.run.duration_ps
     for (name, _), number in memory.builder.queue_ids.items():
-        row, record = memory.run.message_queues[number], records[name]
+        row, record = memory.run.message_queues[QueueId(number)], records[name]
         waits = []
         for sent_ps, _, _ in memory.list_queue_entries(row.messages.head):
             waits.append(max(0, duration - max(sent_ps, 0)))
@@ -62,7 +63,7 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
         record.depth_at_end_of_run += row.depth
         record.oldest_message_age_ps = max(record.oldest_message_age_ps, row.max_wait_ps)
     for name, record in records.items():
-        resource = memory.run.resources[memory.topology.resources.by_name[name].row_id]
+        resource = memory.run.resources[ResourceId(memory.topology.resources.by_name[name].row_id)]
         record.depth_mean += resource.busy_ps / duration
     return records
 

@@ -11,6 +11,7 @@ from netsim.results.records.run_record import EndpointRecord, TaskRecord
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables.ids import ConnectionId
 
 _THROTTLING_COUNTERS = ("active_period_count", "throttled_period_count", "throttled_ps")
 _HEALTH_CHECK_COUNTERS = ("finished_count", "timeout_count", "unhealthy_count")
@@ -72,7 +73,9 @@ def _find_last_uses_of_dead_connections_ps(memory: DataPlaneMemory) -> list[int]
         (conns["retransmit_at_ps"] >= memory.run.now_ps) & (conns["exceeded_mtu"] == 0)
     )
     run = memory.run
-    for conn in (run.connections[row] for row in np.flatnonzero(is_open & is_dead).tolist()):
+    for conn in (
+        run.connections[ConnectionId(row)] for row in np.flatnonzero(is_open & is_dead).tolist()
+    ):
         attempt = None if conn.attempt_id == NULL_ROW_INDEX else run.attempts[conn.attempt_id]
         if conn.stream_count or (
             attempt is not None

@@ -23,6 +23,7 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers.eevdf import compute_cpu_time_since_dispatch_ps
 from netsim.simulation.dataplane.handlers.run_queue import compute_core_load_score, get_core
+from netsim.simulation.dataplane.tables.ids import ResourceId
 
 CPU_CONTEXTS = (StageExecutionContext.THREAD, StageExecutionContext.SOFTIRQ)
 
@@ -116,7 +117,9 @@ class DataPlaneCounters:
         """Return the number of packet buffers that a node has dropped on receiving them."""
         rings = self._memory.topology.resources.rings_by_node[node]
         resources = self._memory.run.resources
-        return sum(resources[ring.resource.row_id].drop_count_after_warmup for ring in rings)
+        return sum(
+            resources[ResourceId(ring.resource.row_id)].drop_count_after_warmup for ring in rings
+        )
 
     def read_cpu(self, node: str) -> CpuCounters:
         """Return the counters of the node's cores, including the work that is in progress."""

@@ -37,6 +37,7 @@ from netsim.simulation.dataplane.link_state import LinkConditions
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.redelivery import Redelivery
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables.ids import ResourceId
 
 #: The range of the extra time that measured requests get to finish.
 MIN_REQUEST_DRAIN_TIME_PS, MAX_REQUEST_DRAIN_TIME_PS = 30 * PS_PER_S, 3600 * PS_PER_S
@@ -244,7 +245,7 @@ class DataPlane:
 
     def get_worker_counters(self, task: str) -> tuple[int, int]:
         """Return how many requests have reached a task's workers, and their busy time in ps."""
-        row = self.memory.run.resources[self.topology.servers[task].worker_pool.row_id]
+        row = self.memory.run.resources[ResourceId(self.topology.servers[task].worker_pool.row_id)]
         return row.arrival_count, row.busy_ps
 
     def count_active_requests(self, task: str) -> int:

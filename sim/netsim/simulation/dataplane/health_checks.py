@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.handlers import lazy_units
 from netsim.simulation.dataplane.handlers.health_checks import schedule_first_health_check
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables import NEVER, HealthCheckStep
@@ -22,8 +21,7 @@ def start_health_checks(memory: DataPlaneMemory, task: str, *, has_random_phase:
     The first check runs after one interval, or at a random time within that interval if
     `has_random_phase` is True.
     """
-    unit = lazy_units.dispatch_health_check_event
-    memory.run.health_check_handler_address = memory.compile_lazy_handler_and_get_address(unit)
+    memory.load_unit("health_checks")
     check_id = memory.builder.health_check_ids[task]
     memory.call_after_reserving_rows(schedule_first_health_check, check_id, int(has_random_phase))
 

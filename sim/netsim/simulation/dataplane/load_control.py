@@ -10,6 +10,7 @@ from netsim.simulation.dataplane.arrival_process import (
 from netsim.simulation.dataplane.handlers import arrivals
 from netsim.simulation.dataplane.handlers.requests import schedule_closed_loop_user_request
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables.ids import WorkloadId
 
 
 class LoadControl:
@@ -36,7 +37,7 @@ class LoadControl:
         if workload in self._rates and self._rates[workload].rates_per_s[-1] == rate_per_s:
             return  # Each step copies all steps since the previous arrival, so avoid needless ones.
         memory, workload_id = self.memory, self.workload_ids[workload]
-        row, rate = memory.run.workloads[workload_id], self.workloads[workload].rate
+        row, rate = memory.run.workloads[WorkloadId(workload_id)], self.workloads[workload].rate
         assert rate is not None
         old = self._rates.get(workload) or PiecewiseLinearRate.from_points(
             rate.points, row.start_ps
@@ -60,7 +61,10 @@ class LoadControl:
         request.
         """
         memory, workload_id = self.memory, self.workload_ids[workload]
-        row, next_index = memory.run.workloads[workload_id], self._next_user_index[workload]
+        row, next_index = (
+            memory.run.workloads[WorkloadId(workload_id)],
+            self._next_user_index[workload],
+        )
         row.first_active_user_index = max(row.first_active_user_index, next_index - users)
         self._next_user_index[workload] = row.first_active_user_index + users
         for user_index in range(next_index, self._next_user_index[workload]):

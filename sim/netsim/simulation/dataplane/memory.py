@@ -14,7 +14,6 @@ from netsim.core import watchdog
 from netsim.core.arrays import Int64Array, allocate_aligned_zeros, allocate_sparse_zeros
 from netsim.core.errors import StalledSimulationError
 from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner
-from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import (
     INT64_WORDS_PER_CACHE_LINE,
@@ -40,6 +39,7 @@ from netsim.simulation.dataplane.handlers import (
 )
 from netsim.simulation.dataplane.handlers.arrivals import schedule_request_arrival
 from netsim.simulation.dataplane.handlers.bulk import schedule_bulk_flow
+from netsim.simulation.dataplane.handlers.dispatch import UNITS
 from netsim.simulation.dataplane.handlers.opcodes import ExternalLbPolicy, LoopStatus
 from netsim.simulation.dataplane.handlers.requests import schedule_closed_loop_user_request
 from netsim.simulation.dataplane.random_streams import (
@@ -47,7 +47,6 @@ from netsim.simulation.dataplane.random_streams import (
     make_random_stream_key,
 )
 from netsim.simulation.dataplane.setup.builder import TableBuilder
-from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, pack_int64_row
 from netsim.simulation.dataplane.setup.topology import Topology
 
@@ -105,7 +104,6 @@ class DataPlaneMemory:
 
     Args:
         topology: The resources, servers and clients of the run.
-        streams: Constant-rate packet streams, for tests and benchmarks.
         interpreter: Runs the handlers as plain Python or with checks, instead of at full speed.
 
     Attributes:
@@ -119,12 +117,11 @@ class DataPlaneMemory:
     def __init__(
         self,
         topology: Topology,
-        streams: Sequence[PacketStream] = (),
         interpreter: Interpreter | BoundsCheckingRunner | None = None,
     ) -> None:
         self.topology = topology
         self.interpreter = interpreter
-        self.builder = builder = TableBuilder(topology, streams)
+        self.builder = builder = TableBuilder(topology)
         self.reserve_rows = builder.count_max_rows_per_event()
         first = max(1024, 4 * self.reserve_rows)
         self.row_capacity_by_table = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
@@ -194,12 +191,11 @@ class DataPlaneMemory:
             else:
                 self.flush_finished_requests()
 
-    def compile_lazy_handler_and_get_address(self, unit: LazilyCompiledFunction) -> int:
-        """Return the address of an event handler's machine code, compiling it first if needed.
-
-        Handlers that few scenarios use, such as those for UDP, are compiled only on demand.
-        """
-        return unit.address if self.interpreter is None else self.interpreter.address(unit)
+    def load_unit(self, name: str) -> None:
+        """Make the handlers of a unit, such as "udp", available. They are compiled if needed."""
+        unit = UNITS[name]
+        address = unit.address if self.interpreter is None else self.interpreter.address(unit)
+        setattr(self.run.units, name, address)
 
     def view_table(self, name: str, row_class: type[Row]) -> Any:
         """Return a whole table as a structured NumPy array, whose columns are its fields."""
@@ -213,9 +209,7 @@ class DataPlaneMemory:
         lb_algorithm = topology.model.outside.load_balancer.effective_algorithm
         send_window, receive_window = get_tcp_window_limits(load_default_kernel_settings())
         units = lazy_units.select_lazy_handlers_needed_at_start(scenario)
-        uses_prefetch = "prefetch_handler_address" in units and not isinstance(
-            self.interpreter, Interpreter
-        )
+        uses_prefetch = "prefetch" in units and not isinstance(self.interpreter, Interpreter)
         init_row(
             self.run,
             now_ps=-scenario.warmup_ps,
@@ -249,11 +243,9 @@ class DataPlaneMemory:
             dns_retry_ps=dns.retry_ps,
             max_dns_attempts=dns.tries,
             max_call_depth=compute_call_depth_limit(scenario),
-            **{
-                name: self.compile_lazy_handler_and_get_address(unit)
-                for name, unit in units.items()
-            },
         )
+        for unit in units:
+            self.load_unit(unit)
 
     def _get_builder_rows_by_table(self) -> dict[str, TableRowsOrInts]:
         """Return the rows that the `TableBuilder` has collected so far, by table name."""
@@ -275,7 +267,6 @@ class DataPlaneMemory:
             "dns_costs": builder.dns_costs.rows,
             "cpu_quotas": builder.cpu_quotas.rows,
             "workloads": builder.workloads.rows,
-            "packet_streams": builder.packet_streams.rows,
             "udp_sockets": builder.udp_sockets.rows,
             "session_groups": builder.session_groups.rows,
             "sessions": builder.sessions.rows,
@@ -430,7 +421,7 @@ class DataPlaneMemory:
 
     def deliver_queued_messages(self) -> None:
         """Deliver the waiting messages of all message queues after a consumer has started."""
-        has_more = self.run.message_queue_handler_address != 0
+        has_more = self.run.units.queues != 0
         while has_more:
             has_more = self.call_after_reserving_rows(
                 message_queues.deliver_pending_messages, MESSAGE_DELIVERY_BATCH_SIZE

@@ -22,6 +22,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers import changes, message_queues
 from netsim.simulation.dataplane.random_streams import DistributionKind, sample_distribution
 from netsim.simulation.dataplane.tables import NEVER, MessageQueue, RequestAttempt
+from netsim.simulation.dataplane.tables.ids import RequestId
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.engine import DataPlane
@@ -276,7 +277,7 @@ class Redelivery:
         running: list[UnackedMessage] = []
         sent: list[UnackedMessage] = []
         for attempt in attempts[is_open & (attempts["client_id"] == self._get_id(client))]:
-            request = self._memory.run.requests[int(attempt["request_id"])]
+            request = self._memory.run.requests[RequestId(attempt["request_id"])]
             has_started = attempt["worker_id"] != NULL_ROW_INDEX or attempt["next_call_index"]
             (running if has_started else sent).append(
                 (request.published_at_ps, request.sequence_number, request.delivered_at_ps)

@@ -20,9 +20,10 @@ from netsim.scenario.call_graph import (
     resolve_target_to_endpoint,
 )
 from netsim.simulation.dataplane.handlers.attempt import get_server_id
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables import AttemptKind
+from netsim.simulation.dataplane.tables.ids import AttemptId, RequestId
 
 _TRACER_CALLBACK_CTYPE = ctypes.CFUNCTYPE(ctypes.c_int64, ctypes.c_void_p, *[ctypes.c_int64] * 3)
 
@@ -53,12 +54,12 @@ class RequestTracer:
         self._publishers: dict[tuple[str, int], AttemptTrace] = {}  # By queue and time.
         self._task_names: dict[int, str] = {}
         self._handlers = {
-            Opcode.SEND_REQUEST: lambda *_: None,
-            Opcode.START_REQUEST_PROCESSING: self._on_worker_start,
-            Opcode.START_NEXT_DOWNSTREAM_CALLS: self._on_server_work_finished,
-            Opcode.DOWNSTREAM_CALLS_FINISHED: self._on_server_finished_request,
-            Opcode.RETRY_OR_FINISH_REQUEST: self._on_client_finished_attempt,
-            Opcode.START_ATTEMPT: self._on_downstream_call,
+            Event.use_connection.opcode: lambda *_: None,
+            Event.start_request_processing.opcode: self._on_worker_start,
+            Event.start_next_downstream_calls.opcode: self._on_server_work_finished,
+            Event.finish_downstream_calls.opcode: self._on_server_finished_request,
+            Event.finish_or_retry_request.opcode: self._on_client_finished_attempt,
+            Event.start_attempt.opcode: self._on_downstream_call,
         }
         memory.run.latency_breakdown_sampling_mask = (
             0  # Any request may need its latency breakdown.
@@ -68,7 +69,7 @@ class RequestTracer:
             ctypes.cast(self._callback, ctypes.c_void_p).value or 0
         )
 
-    def _observe(self, _memory: int, op: int, attempt_id: int, operand: int) -> int:
+    def _observe(self, _memory: int, op: int, attempt_id: AttemptId, operand: int) -> int:
         """Update an attempt's trace before the event loop runs the step `op`. Always return 0."""
         try:
             if (handler := self._handlers.get(op)) is not None:
@@ -76,8 +77,8 @@ class RequestTracer:
                 trace = self._attempts.get(attempt.entity_key)
                 # These steps run while the attempt's request row is certain to be valid.
                 if trace is None and (
-                    op == Opcode.RETRY_OR_FINISH_REQUEST
-                    or (op == Opcode.SEND_REQUEST and not attempt.is_finished)
+                    op == Event.finish_or_retry_request.opcode
+                    or (op == Event.use_connection.opcode and not attempt.is_finished)
                 ):
                     trace = self._start_trace_if_sampled(attempt)
                 if trace is not None:
@@ -127,7 +128,7 @@ class RequestTracer:
         return None if server is None else TraceLocation(server.task.endpoint, task, server.node)
 
     def _take_latency_since_last_phase(
-        self, attempt_id: int, worker_wait_ps: int = 0
+        self, attempt_id: AttemptId, worker_wait_ps: int = 0
     ) -> dict[str, int]:
         """Return the latency (ps) that a request attempt has gained since the last call, by cause.
 
@@ -142,7 +143,7 @@ class RequestTracer:
         columns = zip(LATENCY_COMPONENTS, current, previous, strict=True)
         return {name: now - before for name, now, before in columns if now > before}
 
-    def _on_worker_start(self, trace: AttemptTrace, attempt_id: int, _worker_id: int) -> None:
+    def _on_worker_start(self, trace: AttemptTrace, attempt_id: AttemptId, _worker_id: int) -> None:
         run, server_ids = self._memory.run, self._memory.builder.server_ids
         if len(self._task_names) != len(server_ids):
             self._task_names = {index: name for name, index in server_ids.items()}
@@ -151,15 +152,19 @@ class RequestTracer:
         wait_ps = run.now_ps - run.attempts[attempt_id].latency_recorded_until_ps
         trace.request_breakdown_ps = self._take_latency_since_last_phase(attempt_id, wait_ps)
 
-    def _on_server_work_finished(self, trace: AttemptTrace, attempt_id: int, _operand: int) -> None:
+    def _on_server_work_finished(
+        self, trace: AttemptTrace, attempt_id: AttemptId, _operand: int
+    ) -> None:
         if trace.work_breakdown_ps is None:
             trace.work_breakdown_ps = self._take_latency_since_last_phase(attempt_id)
 
-    def _on_downstream_call(self, trace: AttemptTrace, _attempt_id: int, request_id: int) -> None:
+    def _on_downstream_call(
+        self, trace: AttemptTrace, _attempt_id: AttemptId, request_id: RequestId
+    ) -> None:
         self._lists_by_request[self._memory.run.requests[request_id].entity_key] = trace.children
 
     def _on_server_finished_request(
-        self, trace: AttemptTrace, attempt_id: int, _operand: int
+        self, trace: AttemptTrace, attempt_id: AttemptId, _operand: int
     ) -> None:
         run = self._memory.run
         self._take_latency_since_last_phase(
@@ -172,7 +177,7 @@ class RequestTracer:
             self._publishers[trace.queue, run.now_ps] = trace
 
     def _on_client_finished_attempt(
-        self, trace: AttemptTrace, attempt_id: int, outcome: int
+        self, trace: AttemptTrace, attempt_id: AttemptId, outcome: int
     ) -> None:
         trace.end_ps, trace.outcome = self._memory.run.now_ps, REQUEST_OUTCOMES[outcome]
         if trace.server_end_ps is not None:

@@ -13,6 +13,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers import sessions
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables import NEVER, UNSET, ConnectionRow, QueueEntry
+from netsim.simulation.dataplane.tables.ids import SessionGroupId
 from netsim.simulation.dataplane.tables.sessions import SessionRow, SessionState
 
 if TYPE_CHECKING:
@@ -78,7 +79,10 @@ def collect_session_records(memory: DataPlaneMemory) -> dict[str, SessionRecord]
     """
     records = {}
     for group_id, name in enumerate(sorted(memory.topology.scenario.sessions)):
-        group, rows = memory.run.session_groups[group_id], memory.view_table("sessions", SessionRow)
+        group, rows = (
+            memory.run.session_groups[SessionGroupId(group_id)],
+            memory.view_table("sessions", SessionRow),
+        )
         rows = rows[rows["group_id"] == group_id]
         # A session that still waits for its first response has not been served since its start.
         down = rows[(rows["state"] != SessionState.OPEN) & (rows["attempt_count"] > 0)]

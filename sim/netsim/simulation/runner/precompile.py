@@ -9,6 +9,7 @@ import inspect
 import time
 from collections.abc import Callable
 from types import ModuleType
+from typing import Any
 
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.compiled import CompiledFunction, CompileJob, precompile_uncached_functions
@@ -33,7 +34,6 @@ from netsim.simulation.dataplane.handlers import (
     requests,
     route_cache,
     sessions,
-    skb,
 )
 from netsim.simulation.dataplane.request_stats import aggregate_requests
 from netsim.simulation.dataplane.tables import RunState
@@ -88,7 +88,6 @@ ENTRY_POINT_MODULES = (
     requests,
     route_cache,
     sessions,
-    skb,
     batches,
 )
 #: The argument types of entry points, by parameter name. All other parameters are integers.
@@ -128,7 +127,8 @@ def precompile_engine(
         The elapsed time in seconds.
     """
     start_s = time.perf_counter()
-    functions, units = list(ALWAYS_PRECOMPILED_FUNCTIONS), []
+    functions: list[Any] = list(ALWAYS_PRECOMPILED_FUNCTIONS)
+    units = []
     if everything:
         functions += _list_compiled_entry_points(*ENTRY_POINT_MODULES)
         units = list(lazy_units.ALL_LAZILY_COMPILED_HANDLERS)

@@ -187,7 +187,7 @@ def get_tagged_row_pointer(frame: Frame, root: int, header_offset: int, row: int
     checker = checker_at(frame.checker_address)
     if checker.violation:
         return checker.scratch_address
-    table: Table[Any] = table_at(root + 8 * header_offset)
+    table: Table[Any, Any] = table_at(root + 8 * header_offset)
     extent = extent_at(checker.extents_address, tag)
     extent.start_address, extent.row_bytes = root + 8 * table.first, 8 * table.width
     # A table that is only appended to has valid rows up to `free`, which can exceed `rows`.

@@ -2,9 +2,10 @@
 
 from netsim.core.jit.records import IntView, view_as_int64_array
 from netsim.simulation.dataplane.tables import INTS_PER_EVENT_HEAP_ENTRY, RunState
+from netsim.simulation.dataplane.tables.ids import EventId, Ps
 
 
-def heap_push(run: RunState, time_ps: int, tiebreak_order: int, event_id: int) -> None:
+def heap_push(run: RunState, time_ps: Ps, tiebreak_order: int, event_id: EventId) -> None:
     """Add an event to the min-heap of events, which is ordered by time, then `tiebreak_order`."""
     memory = view_as_int64_array(run)
     heap = run.event_heap.first

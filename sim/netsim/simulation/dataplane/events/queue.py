@@ -32,9 +32,11 @@ from netsim.simulation.dataplane.tables import (
     EVENT_NOT_QUEUED,
     NEVER,
     TIMING_WHEEL_BUCKET_COUNT,
+    Operation,
     QueuedEvent,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import EventId, Ps
 
 # An event that would be further down its bucket goes to the heap.
 MAX_EVENTS_SCANNED_PER_BUCKET_INSERT = 8
@@ -52,36 +54,20 @@ def make_event_tiebreak_order(phase: int, key: int) -> int:
 
 
 @always_inline
-def enqueue_event(
-    run: RunState,
-    time_ps: int,
-    tiebreak_order: int,
-    op: int,
-    operated_on_row_id: int,
-    first_operand: int,
-    second_operand: int,
-) -> None:
-    """Create an event that calls the handler for the `Opcode` `op` at `time_ps`, and queue it.
-
-    `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
-    meaning of any operand depends on the opcode. Of events with the same time, the one with the
-    lowest `tiebreak_order` runs first.
-    """
+def enqueue_event(run: RunState, time_ps: Ps, tiebreak_order: int, operation: Operation) -> None:
+    """Queue an operation for `time_ps`. At equal times, the lowest `tiebreak_order` runs first."""
     event_id = run.events.free
     event = run.events[event_id]
     run.events.free = event.next_id
     run.events.left -= 1
     run.spare_rows -= 1
-    event.opcode = op
-    event.operated_on_row_id = operated_on_row_id
-    event.first_operand = first_operand
-    event.second_operand = second_operand
+    event.opcode, event.subject_id, event.first_operand, event.second_operand = operation
     event.time_ps = time_ps
     event.tiebreak_order = tiebreak_order
     insert_event(run, event_id, event)
 
 
-def insert_event(run: RunState, event_id: int, event: QueuedEvent) -> None:
+def insert_event(run: RunState, event_id: EventId, event: QueuedEvent) -> None:
     """Add an already allocated event to the event queue.
 
     The event goes into the timing wheel if possible, and into the heap otherwise.
@@ -94,7 +80,7 @@ def insert_event(run: RunState, event_id: int, event: QueuedEvent) -> None:
 
 
 def try_insert_in_wheel(
-    run: RunState, event_id: int, event: QueuedEvent, time_ps: int, tiebreak_order: int
+    run: RunState, event_id: EventId, event: QueuedEvent, time_ps: Ps, tiebreak_order: int
 ) -> bool:
     """Try to insert an event into the timing wheel, and return whether that succeeded.
 
@@ -154,11 +140,11 @@ def advance_front_list(run: RunState) -> None:
     word = memory[word_cell]
     bits = word >> (slot & 63)
     if bits == 0:
-        run.front_list_end_ps = ((bucket | 63) + 1) * (1 << shift)
+        run.front_list_end_ps = Ps(((bucket | 63) + 1) * (1 << shift))
         return
     distance = find_lowest_set_bit(bits)
     run.front_event_id = memory[run.timing_wheel_buckets.first + slot + distance]
-    run.front_list_end_ps = (bucket + distance + 1) * (1 << shift)
+    run.front_list_end_ps = Ps((bucket + distance + 1) * (1 << shift))
     memory[word_cell] = word ^ np.int64(1 << ((slot + distance) & 63))
     run.occupied_wheel_bucket_count -= 1
 
@@ -177,7 +163,7 @@ def is_wheel_due(run: RunState) -> bool:
 
 
 @always_inline
-def peek_next_event(run: RunState) -> int:
+def peek_next_event(run: RunState) -> EventId:
     """Return the ID of the earliest event in the event queue, without removing the event.
 
     If no event is due before `run.advance_until_ps`, the result is any event or `NULL_ROW_INDEX`.
@@ -210,7 +196,7 @@ def peek_next_event(run: RunState) -> int:
 
 
 @always_inline
-def pop_event(run: RunState, event_id: int) -> QueuedEvent:
+def pop_event(run: RunState, event_id: EventId) -> QueuedEvent:
     """Remove the earliest event from the queue, and return it.
 
     `event_id` must come from `peek_next_event`. The returned record stays valid only until another
@@ -235,7 +221,7 @@ def pop_event(run: RunState, event_id: int) -> QueuedEvent:
     return event
 
 
-def move_heap_events_to_wheel(run: RunState, until_ps: int) -> None:
+def move_heap_events_to_wheel(run: RunState, until_ps: Ps) -> None:
     """Move the events that are due before `until_ps` from the heap to the wheel, while they fit."""
     memory, heap_cell = view_as_int64_array(run), run.event_heap.first
     while run.event_heap_size > 0 and memory[heap_cell] < until_ps:

@@ -18,6 +18,7 @@ from netsim.simulation.dataplane.tables import (
     QueuedEvent,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import EventId
 
 MAX_TIEBREAK_KEY = (1 << 63) - 1  # Sorts after every event.
 # The sections of `RunState.simultaneous_events_buffer`: sort orders and event IDs, unsorted and
@@ -55,7 +56,7 @@ def pad_tiebreak_keys_for_simd(run: RunState, first_cell: int, length: int) -> N
         memory[j] = MAX_TIEBREAK_KEY
 
 
-def collect_simultaneous_events(run: RunState, event_id: int) -> int:
+def collect_simultaneous_events(run: RunState, event_id: EventId) -> EventId:
     """Move the events that are due at the same time as `event_id` into a buffer, and sort them.
 
     The events are taken from the linked list that starts at `event_id`. Any that do not fit in the
@@ -110,7 +111,7 @@ def rank_sort_tied_events(run: RunState, buffer_cell: int, count: int) -> None:
 
 
 def try_insert_tied_event(
-    run: RunState, event_id: int, event: QueuedEvent, tiebreak_order: int
+    run: RunState, event_id: EventId, event: QueuedEvent, tiebreak_order: int
 ) -> bool:
     """Insert a new event among the already sorted events of the current picosecond.
 
@@ -137,7 +138,7 @@ def try_insert_tied_event(
     return True
 
 
-def peek_tied_event(run: RunState) -> int:
+def peek_tied_event(run: RunState) -> EventId:
     """Return the ID of the next event in the sorted buffer of simultaneous events.
 
     Return `NULL_ROW_INDEX` if the buffer is empty.
@@ -159,7 +160,7 @@ def pop_tied_event(run: RunState) -> None:
         run.simultaneous_events_time_ps = -NEVER
 
 
-def move_tied_events_to_linked_list(run: RunState, head_id: int) -> int:
+def move_tied_events_to_linked_list(run: RunState, head_id: EventId) -> EventId:
     """Empty the buffer of simultaneous events into the linked list that starts at `head_id`.
 
     Return the ID of the list's new first event.

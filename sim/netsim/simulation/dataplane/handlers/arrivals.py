@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from netsim.core.jit.compiled import call_at, entry_point
+from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.arrival_process import (
@@ -12,10 +12,12 @@ from netsim.simulation.dataplane.arrival_process import (
     RATE_PROFILE_SEGMENT_INDEX_OFFSET,
     invert_rate_integral,
 )
-from netsim.simulation.dataplane.handlers.opcodes import NotificationKind, Opcode
+from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.handlers.prefetch import PrefetchStep, prefetch_if_due_soon
-from netsim.simulation.dataplane.handlers.primitives import notify, schedule_event
+from netsim.simulation.dataplane.handlers.primitives import call_unit, notify, schedule_event
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import (
+    schedule_closed_loop_user_request,
     select_workload_client,
     start_request,
 )
@@ -26,9 +28,13 @@ from netsim.simulation.dataplane.keys import (
 )
 from netsim.simulation.dataplane.random_streams import sample_distribution
 from netsim.simulation.dataplane.tables import NEVER, RunState
+from netsim.simulation.dataplane.tables.ids import Ps, RequestId, WorkloadId
+
+#: How long a closed-loop user waits before trying again while its client is not running.
+CLIENT_DOWN_RETRY_PS = Ps(10**12)
 
 
-def count_request_if_after_warmup(run: RunState, request_id: int) -> None:
+def count_request_if_after_warmup(run: RunState, request_id: RequestId) -> None:
     """Include a request in the statistics if it starts during the measured period.
 
     The simulation then keeps running until that request has finished.
@@ -42,7 +48,7 @@ def count_request_if_after_warmup(run: RunState, request_id: int) -> None:
         run.workloads[request.workload_id].started_count += 1
 
 
-def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
+def draw_arrival_time_ps(run: RunState, workload_id: WorkloadId, index: int) -> Ps:
     """Draw the time at which a workload starts its request number `index`.
 
     Return `NEVER` if the workload ends before then.
@@ -79,7 +85,7 @@ def draw_arrival_time_ps(run: RunState, workload_id: int, index: int) -> int:
 
 
 @entry_point
-def schedule_request_arrival(run: RunState, workload_id: int, index: int) -> None:
+def schedule_request_arrival(run: RunState, workload_id: WorkloadId, index: int) -> None:
     """Schedule a workload's request number `index`, unless the workload has ended by then."""
     workload = run.workloads[workload_id]
     workload.next_arrival_index = index
@@ -93,15 +99,15 @@ def schedule_request_arrival(run: RunState, workload_id: int, index: int) -> Non
             max(time_ps, run.now_ps),
             SimultaneousEventPriority.ARRIVAL,
             key,
-            Opcode.REQUEST_ARRIVAL,
-            workload_id,
-            index,
-            workload.rate_profile_version,
+            Event.start_request_and_schedule_next(
+                workload_id, index, workload.rate_profile_version
+            ),
         )
 
 
+@event()
 def start_request_and_schedule_next(
-    run: RunState, workload_id: int, index: int, profile_version: int
+    run: RunState, workload_id: WorkloadId, index: int, profile_version: int
 ) -> None:
     """Start a workload's request number `index`, and schedule the request after it.
 
@@ -113,9 +119,7 @@ def start_request_and_schedule_next(
         return
     schedule_request_arrival(run, workload_id, index + 1)
     if workload.socket_list_offset >= 0:
-        request_id = call_at(
-            run.udp_handler_address, run, Opcode.REQUEST_ARRIVAL, workload_id, index
-        )
+        request_id = call_unit(run, Event.create_datagram(workload_id, index))
         if request_id != NULL_ROW_INDEX:
             count_request_if_after_warmup(run, request_id)
         return
@@ -126,18 +130,19 @@ def start_request_and_schedule_next(
 
 
 @entry_point
-def schedule_awaited_request(run: RunState, workload_id: int, index: int) -> None:
+def schedule_awaited_request(run: RunState, workload_id: WorkloadId, index: int) -> None:
     """Schedule one extra request of a workload for now, on behalf of a waiting SimPy process.
 
     The outcome is later reported under the number `index`.
     """
     workload = run.workloads[workload_id]
     key = derive_key(workload.entity_key, RandomKeyPurpose.AWAITED_REQUEST, index)
-    priority, op = SimultaneousEventPriority.ARRIVAL, Opcode.START_AWAITED_REQUEST
-    schedule_event(run, run.now_ps, priority, key, op, workload_id, index)
+    priority = SimultaneousEventPriority.ARRIVAL
+    schedule_event(run, run.now_ps, priority, key, Event.start_awaited_request(workload_id, index))
 
 
-def start_awaited_request(run: RunState, workload_id: int, index: int) -> None:
+@event()
+def start_awaited_request(run: RunState, workload_id: WorkloadId, index: int) -> None:
     """Start an extra request of a workload, whose outcome a SimPy process is waiting for.
 
     The outcome is reported under the number `index`. If the sender is not running, the request
@@ -152,3 +157,30 @@ def start_awaited_request(run: RunState, workload_id: int, index: int) -> None:
     request_id = start_request(run, client_id, key, workload_id, index)
     run.requests[request_id].is_awaited = 1
     count_request_if_after_warmup(run, request_id)
+
+
+@event()
+def start_closed_loop_user_request(
+    run: RunState, workload_id: WorkloadId, user_index: int, index: int
+) -> None:
+    """Start request number `index` of a simulated user, who sends one request at a time.
+
+    If the process that sends for the user is down, the user tries again a second later.
+    """
+    workload = run.workloads[workload_id]
+    if user_index < workload.first_active_user_index:
+        return
+    client_id = select_workload_client(run, workload, user_index)
+    if client_id == NULL_ROW_INDEX:
+        schedule_closed_loop_user_request(
+            run, workload_id, user_index, index + 1, CLIENT_DOWN_RETRY_PS
+        )
+    else:
+        key = derive_key(
+            derive_key(workload.entity_key, RandomKeyPurpose.USER, user_index),
+            RandomKeyPurpose.ARRIVAL,
+            index,
+        )
+        count_request_if_after_warmup(
+            run, start_request(run, client_id, key, workload_id, index, user_index)
+        )

@@ -21,6 +21,14 @@ from netsim.simulation.dataplane.tables import (
     ConnectionManager,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ClientId,
+    Ps,
+    RequestId,
+    ServerId,
+    ThreadId,
+)
 
 LENGTH_RANDOM_KEY = hash_name("length")
 
@@ -37,7 +45,7 @@ def draw_uniform(run: RunState, key: int, purpose_key: int, index: int = 0) -> f
 
 def draw_duration_ps(
     run: RunState, distribution: int, key: int, purpose_key: int, index: int = 0
-) -> int:
+) -> Ps:
     """Draw a reproducible random duration.
 
     `distribution` is the result of `TableBuilder.add_distribution`. `key` identifies the simulated
@@ -46,13 +54,13 @@ def draw_duration_ps(
     floats = float64_view_at(run.float_parameters_array_address + 8 * distribution)
     kind = int(floats[0])
     if kind == DistributionKind.CONSTANT:
-        return int(floats[1])
+        return Ps(floats[1])
     stream = derive_key(key ^ run.random_key ^ purpose_key, RandomKeyPurpose.DRAW, index)
     value = sample_distribution(kind, floats[1], floats[2], floats[3], floats[4], stream, 0)
-    return NEVER if value > MAX_DRAWN_DURATION_PS else max(0, int(np.rint(value)))
+    return NEVER if value > MAX_DRAWN_DURATION_PS else max(Ps(0), Ps(np.rint(value)))
 
 
-def draw_residual_duration_ps(run: RunState, distribution: int, key: int, purpose_key: int) -> int:
+def draw_residual_duration_ps(run: RunState, distribution: int, key: int, purpose_key: int) -> Ps:
     """Draw what is left of a duration that is in progress at a random instant.
 
     This is the equilibrium residual life (Cox, Renewal Theory, 1962): a uniform fraction of a
@@ -68,11 +76,11 @@ def draw_residual_duration_ps(run: RunState, distribution: int, key: int, purpos
     elif kind == DistributionKind.UNIFORM:
         length = math.sqrt(low * low + (length - low) * (high + low))
     value = length * draw_uniform(run, key, purpose_key)
-    return NEVER if value > MAX_DRAWN_DURATION_PS else int(value)
+    return NEVER if value > MAX_DRAWN_DURATION_PS else Ps(value)
 
 
 def compute_backoff_ps(
-    first_ps: int, multiplier: float, exponent: int, jitter_factor: float, max_ps: int
+    first_ps: Ps, multiplier: float, exponent: int, jitter_factor: float, max_ps: Ps
 ) -> float:
     """Return `first_ps * multiplier ** exponent * jitter_factor`, but at most `max_ps`.
 
@@ -85,7 +93,9 @@ def compute_backoff_ps(
     return min(wait_ps * jitter_factor, float(max_ps))
 
 
-def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> int:
+def create_attempt(
+    run: RunState, request_id: RequestId, client_id: ClientId, key: int
+) -> AttemptId:
     """Create the record of one try of a request (the first or a retry), and return its ID.
 
     `client_id` is the connection pool that sends it, and `key` seeds its random draws.
@@ -116,24 +126,24 @@ def create_attempt(run: RunState, request_id: int, client_id: int, key: int) -> 
     return attempt_id
 
 
-def create_internal_attempt(run: RunState, client_id: int, key: int, kind: int) -> int:
+def create_internal_attempt(run: RunState, client_id: ClientId, key: int, kind: int) -> AttemptId:
     """Create an attempt without a request, such as a keepalive probe, and return its ID."""
     attempt_id = create_attempt(run, NULL_ROW_INDEX, client_id, key)
     run.attempts[attempt_id].kind, run.attempts[attempt_id].is_finished = kind, 1
     return attempt_id
 
 
-def get_connection_manager(run: RunState, client_id: int) -> ConnectionManager:
+def get_connection_manager(run: RunState, client_id: ClientId) -> ConnectionManager:
     """Return a client's keepalive and reconnect settings, and its gRPC-style channel's state."""
     return run.connection_managers[run.clients[client_id].connection_manager_id]
 
 
-def get_sending_client(run: RunState, attempt_id: int) -> ClientRow:
+def get_sending_client(run: RunState, attempt_id: AttemptId) -> ClientRow:
     """Return the connection pool and settings with which a request attempt is sent."""
     return run.clients[run.attempts[attempt_id].client_id]
 
 
-def get_client_thread_id(run: RunState, attempt_id: int) -> int:
+def get_client_thread_id(run: RunState, attempt_id: AttemptId) -> ThreadId:
     """Return the ID of the client thread that sends a request and reads its response.
 
     If a server worker is blocked on this request alone, its own thread does the work. Otherwise it
@@ -148,7 +158,7 @@ def get_client_thread_id(run: RunState, attempt_id: int) -> int:
     )
 
 
-def get_blocked_caller_thread_id(run: RunState, attempt_id: int) -> int:
+def get_blocked_caller_thread_id(run: RunState, attempt_id: AttemptId) -> ThreadId:
     """Return the ID of the server thread that made this downstream call and is waiting for it.
 
     Return `NULL_ROW_INDEX` if no thread is waiting, or if the call is one of several parallel
@@ -168,7 +178,7 @@ def get_blocked_caller_thread_id(run: RunState, attempt_id: int) -> int:
     return NULL_ROW_INDEX if worker_id == NULL_ROW_INDEX else run.workers[worker_id].thread_id
 
 
-def get_server_id(run: RunState, attempt_id: int) -> int:
+def get_server_id(run: RunState, attempt_id: AttemptId) -> ServerId:
     """Return the ID of the task that serves a request attempt.
 
     The result is `NULL_ROW_INDEX` if the server is an external host.
@@ -179,7 +189,7 @@ def get_server_id(run: RunState, attempt_id: int) -> int:
     return run.connections[attempt.connection_id].server_id
 
 
-def has_server_exited(run: RunState, attempt_id: int) -> bool:
+def has_server_exited(run: RunState, attempt_id: AttemptId) -> bool:
     """Return whether the server process has exited since a request attempt reached it."""
     attempt = run.attempts[attempt_id]
     process_epoch = run.servers[get_server_id(run, attempt_id)].process_epoch
@@ -188,6 +198,6 @@ def has_server_exited(run: RunState, attempt_id: int) -> bool:
     return run.connections[attempt.connection_id].server_process_epoch != process_epoch
 
 
-def is_connection_open(run: RunState, attempt_id: int) -> bool:
+def is_connection_open(run: RunState, attempt_id: AttemptId) -> bool:
     """Return whether the connection over which a request attempt is sent is still open."""
     return run.connections[run.attempts[attempt_id].connection_id].is_closed == 0

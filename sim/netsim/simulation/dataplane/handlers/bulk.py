@@ -5,6 +5,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
+from netsim.simulation.dataplane.handlers.arrivals import count_request_if_after_warmup
 from netsim.simulation.dataplane.handlers.attempt import (
     get_client_thread_id,
     get_server_id,
@@ -21,7 +22,8 @@ from netsim.simulation.dataplane.handlers.messages import (
     create_and_start_message_transfer,
     try_deliver_segment,
 )
-from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.opcodes import MessageKind, PacketKind
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import (
     create_bulk_or_datagram_attempt,
     free_request,
@@ -44,10 +46,20 @@ from netsim.simulation.dataplane.keys import (
     derive_key,
 )
 from netsim.simulation.dataplane.tables import UNREAD_SKB_SIZE_BIT_WIDTH, AttemptKind, RunState
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    Ps,
+    SkbId,
+    StageId,
+    TransferId,
+    WorkloadId,
+)
 
 
 @entry_point
-def schedule_bulk_flow(run: RunState, workload_id: int, flow_index: int, time_ps: int) -> None:
+def schedule_bulk_flow(
+    run: RunState, workload_id: WorkloadId, flow_index: int, time_ps: Ps
+) -> None:
     """Schedule the start of one of the parallel TCP streams of an iperf-like workload."""
     key = derive_key(run.workloads[workload_id].entity_key, RandomKeyPurpose.FLOW, flow_index)
     primitives.schedule_event(
@@ -55,22 +67,17 @@ def schedule_bulk_flow(run: RunState, workload_id: int, flow_index: int, time_ps
         time_ps,
         SimultaneousEventPriority.ARRIVAL,
         key,
-        Opcode.START_BULK_FLOW,
-        workload_id,
-        flow_index,
+        Event.start_bulk_flow(workload_id, flow_index),
     )
 
 
-def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
-    """Start one of the parallel TCP streams of an iperf-like workload.
-
-    Return the ID of the request that tracks the stream, or `NULL_ROW_INDEX` if its sender is not
-    running.
-    """
+@event(unit="bulk")
+def start_bulk_flow(run: RunState, workload_id: WorkloadId, flow_index: int) -> None:
+    """Start one TCP flow of a bulk workload, unless its sender is not running."""
     workload = run.workloads[workload_id]
     client_id = select_workload_client(run, workload, flow_index)
     if client_id == NULL_ROW_INDEX:
-        return NULL_ROW_INDEX
+        return
     key = derive_key(workload.entity_key, RandomKeyPurpose.FLOW, flow_index)
     attempt_id = create_bulk_or_datagram_attempt(
         run, client_id, key, workload_id, flow_index, AttemptKind.BULK
@@ -82,19 +89,22 @@ def start_bulk_flow(run: RunState, workload_id: int, flow_index: int) -> int:
     )
     primitives.push_operation(
         run,
-        Opcode.SEND_OR_CONNECT_ON_POOL_SLOT,
-        attempt_id,
-        create_connection_pool_slot(run, client_id, flow_index + 1),
+        Event.send_or_connect_on_pool_slot(
+            attempt_id, create_connection_pool_slot(run, client_id, flow_index + 1)
+        ),
     )
-    return attempt.request_id
+    count_request_if_after_warmup(run, attempt.request_id)
+    # The run does not wait for bulk flows to finish.
+    run.unfinished_request_count -= run.requests[attempt.request_id].is_measured
 
 
-def is_bulk_flow(run: RunState, attempt_id: int) -> bool:
+def is_bulk_flow(run: RunState, attempt_id: AttemptId) -> bool:
     """Return whether a request attempt represents a bulk TCP transfer, not a normal request."""
     return run.attempts[attempt_id].kind == AttemptKind.BULK
 
 
-def send_bulk_data(run: RunState, attempt_id: int) -> None:
+@event(unit="bulk")
+def send_bulk_data(run: RunState, attempt_id: AttemptId) -> None:
     """Start to send a bulk transfer's data once its TCP connection is open.
 
     The receiving task accepts the connection and gets a thread that reads the data.
@@ -115,13 +125,14 @@ def send_bulk_data(run: RunState, attempt_id: int) -> None:
         transfer.reader_thread_id = create_non_worker_thread(run, server_id)
 
 
-def is_bulk_flow_data_skb(run: RunState, skb_id: int) -> bool:
+def is_bulk_flow_data_skb(run: RunState, skb_id: SkbId) -> bool:
     """Return whether an skb carries data of a bulk flow."""
     skb = run.skbs[skb_id]
     return skb.kind == PacketKind.DATA and run.transfers[skb.owner_id].kind == MessageKind.BULK
 
 
-def receive_bulk_skb(run: RunState, skb_id: int) -> None:
+@event(unit="bulk")
+def receive_bulk_skb(run: RunState, skb_id: SkbId) -> None:
     """Deliver an skb of a bulk flow to the receiving socket, and wake the reader."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id
@@ -153,7 +164,7 @@ def receive_bulk_skb(run: RunState, skb_id: int) -> None:
     free_skb(run, skb_id)
 
 
-def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
+def start_skb_read(run: RunState, transfer_id: TransferId, *, is_awake: bool) -> None:
     """Start the CPU work with which a bulk TCP receiver reads its oldest unread packet buffer.
 
     `is_awake` is True if the receiving thread has just read another buffer, so that it may continue
@@ -175,14 +186,15 @@ def start_skb_read(run: RunState, transfer_id: int, *, is_awake: bool) -> None:
         continues_syscall=continues_syscall,
     )
     if skb_count_after_gro > 1 and not is_awake:
-        for stage_id in range(
+        for stage_id in StageId.range(
             route.first_receive_stage_id, route.first_receive_stage_id + route.receive_stage_count
         ):
             cost_ps += (skb_count_after_gro - 1) * run.stages[stage_id].fixed_ps
-    start_cpu_work(run, transfer.reader_thread_id, cost_ps, Opcode.SKB_READ_DONE, transfer_id)
+    start_cpu_work(run, transfer.reader_thread_id, cost_ps, Event.finish_skb_read(transfer_id))
 
 
-def finish_skb_read(run: RunState, transfer_id: int) -> None:
+@event(unit="bulk")
+def finish_skb_read(run: RunState, transfer_id: TransferId) -> None:
     """Acknowledge the skb that a bulk flow's receiver has just read, and start to read the next."""
     unread = run.transfers[transfer_id].unread_skbs
     size_and_count, transmission_id, sent_at_ps = primitives.pop_linked_queue_front(run, unread)
@@ -198,7 +210,7 @@ def finish_skb_read(run: RunState, transfer_id: int) -> None:
 
 
 def acknowledge_bulk_data(
-    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
+    run: RunState, transfer_id: TransferId, size_bytes: int, transmission_id: int, sent_at_ps: Ps
 ) -> None:
     """Acknowledge a segment of a bulk TCP transfer that the receiving application has read.
 
@@ -218,7 +230,8 @@ def acknowledge_bulk_data(
             finish_bulk_flow(run, attempt_id, RequestOutcome.COMPLETED)
 
 
-def finish_bulk_flow(run: RunState, attempt_id: int, outcome: int) -> None:
+@event(unit="bulk")
+def finish_bulk_flow(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Record how a bulk TCP transfer ended (a `RequestOutcome`), and close its connection."""
     attempt = run.attempts[attempt_id]
     if attempt.is_finished:

@@ -7,12 +7,13 @@ computing learns of the disconnect only when its runtime interrupts it, as in Go
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import get_server_id
 from netsim.simulation.dataplane.tables import CpuThread, RunState
+from netsim.simulation.dataplane.tables.ids import AttemptId, Ps
 
 #: Go preempts a goroutine after this much wall time: forcePreemptNS in runtime/proc.go, 10 ms.
-PREEMPTION_INTERVAL_PS = 10 * 10**9
+PREEMPTION_INTERVAL_PS = Ps(10 * 10**9)
 
 
-def cancel_if_client_left(run: RunState, attempt_id: int) -> bool:
+def cancel_if_client_left(run: RunState, attempt_id: AttemptId) -> bool:
     """Cancel a request at its server if its client has stopped waiting, and return whether it did.
 
     This applies only to servers with `work.cancel_on_disconnect`. The request is marked as reset.
@@ -24,7 +25,7 @@ def cancel_if_client_left(run: RunState, attempt_id: int) -> bool:
     return False
 
 
-def check_disconnect_and_limit_run_ps(run: RunState, thread: CpuThread) -> int:
+def check_disconnect_and_limit_run_ps(run: RunState, thread: CpuThread) -> Ps:
     """Return how long a server thread may run before it checks whether its client has disconnected.
 
     The result is at most 10 ms. If the thread's work started at least 10 ms ago and the client has
@@ -34,11 +35,11 @@ def check_disconnect_and_limit_run_ps(run: RunState, thread: CpuThread) -> int:
         run, thread.completion_object_id
     ):
         thread.work_ps -= thread.remaining_ps - 1
-        thread.remaining_ps = 1
+        thread.remaining_ps = Ps(1)
     return min(thread.remaining_ps, PREEMPTION_INTERVAL_PS)
 
 
-def shorten_wait_to_client_timeout_ps(run: RunState, attempt_id: int, wait_ps: int) -> int:
+def shorten_wait_to_client_timeout_ps(run: RunState, attempt_id: AttemptId, wait_ps: Ps) -> Ps:
     """Return the I/O wait `wait_ps` of a request, shortened to end when its client times out.
 
     This is for servers that cancel a request when the client disconnects. A shortened wait marks
@@ -46,7 +47,7 @@ def shorten_wait_to_client_timeout_ps(run: RunState, attempt_id: int, wait_ps: i
     """
     attempt = run.attempts[attempt_id]
     if cancel_if_client_left(run, attempt_id):
-        return 0
+        return Ps(0)
     if attempt.has_deadline and attempt.deadline_ps - run.now_ps < wait_ps:
         attempt.downstream_calls_outcome = RequestOutcome.TIMEOUT
         return attempt.deadline_ps - run.now_ps + 1

@@ -4,7 +4,7 @@
 requests returns False when memory runs short, and is then called again.
 """
 
-from netsim.core.jit.compiled import accesses_free_rows, call_at, entry_point
+from netsim.core.jit.compiled import accesses_free_rows, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.boot import is_established_through_node
 from netsim.network.linux.conntrack.layout import conntrack_state_at
@@ -28,10 +28,10 @@ from netsim.simulation.dataplane.handlers.nic_rx import dequeue_processed_skbs
 from netsim.simulation.dataplane.handlers.nic_tx import dequeue_transmitted_skbs
 from netsim.simulation.dataplane.handlers.opcodes import (
     DisconnectFlag,
-    Opcode,
     ServerRequestPhase,
     ServerSocketState,
 )
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.handlers.requests import (
     add_retry_time_to_latency,
     cancel_timeout,
@@ -47,29 +47,41 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ClientId,
+    ConnectionId,
+    EventId,
+    LinkId,
+    NodeId,
+    Ps,
+    RingId,
+    ServerId,
+    SocketId,
+)
 
 
 @entry_point
-def start_background_cpu_load_thread(run: RunState, server_id: int) -> None:
+def start_background_cpu_load_thread(run: RunState, server_id: ServerId) -> None:
     """Start a CPU-bound thread that runs until its task exits or the measured period ends."""
     thread_id = create_non_worker_thread(run, server_id)
     start_cpu_work(
-        run, thread_id, run.duration_ps - run.now_ps, Opcode.BACKGROUND_WORK_DONE, thread_id
+        run, thread_id, run.duration_ps - run.now_ps, Event.finish_background_work(thread_id)
     )
 
 
 @entry_point
-def start_dockerd_work(run: RunState, node_id: int, key: int, cost_ps: int) -> None:
+def start_dockerd_work(run: RunState, node_id: NodeId, key: int, cost_ps: Ps) -> None:
     """Start a dockerd thread that uses `cost_ps` of CPU time on a node.
 
     `key` identifies the thread, so that simultaneous events have a reproducible order.
     """
     thread_id = create_thread(run, key, node_id)
-    start_cpu_work(run, thread_id, cost_ps, Opcode.DOCKERD_WORK_DONE, thread_id)
+    start_cpu_work(run, thread_id, cost_ps, Event.finish_dockerd_work(thread_id))
 
 
 @entry_point
-def stop_workers(run: RunState, server_id: int) -> None:
+def stop_workers(run: RunState, server_id: ServerId) -> None:
     """Drop the requests that an exited task was serving or had queued, and stop its workers."""
     server, now_ps = run.servers[server_id], run.now_ps
     worker_id = server.newest_worker_id
@@ -87,13 +99,13 @@ def stop_workers(run: RunState, server_id: int) -> None:
     while server.waiting_attempts.head != NULL_ROW_INDEX:
         _, row_id, op = primitives.pop_linked_queue_front(run, server.waiting_attempts)
         primitives.count_drop_at_resource(run, server.resource_counters_id)
-        if op == Opcode.START_REQUEST_PROCESSING:
+        if op == Event.start_request_processing.opcode:
             leave_accept_queue(run, run.connections[run.attempts[row_id].connection_id])
         primitives.release_operation_attempt_or_transfer(run, op, row_id)
 
 
 @entry_point
-def restart_workers(run: RunState, server_id: int) -> None:
+def restart_workers(run: RunState, server_id: ServerId) -> None:
     """Mark a restarted task as running, and make all its worker threads available again."""
     server = run.servers[server_id]
     server.process_epoch += 1
@@ -109,7 +121,7 @@ def restart_workers(run: RunState, server_id: int) -> None:
 
 @entry_point
 @accesses_free_rows
-def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
+def stop_client(run: RunState, client_id: ClientId, reserve_rows: int, max_finished: int) -> bool:
     """Close the connection pool of a process that has exited, and fail its requests with a reset.
 
     Return False if the work is unfinished because the simulator needs more memory: a table has
@@ -120,7 +132,7 @@ def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: 
     if not has_exited(client.process_epoch):
         client.process_epoch += 1
     if client.connection_manager_id != NULL_ROW_INDEX:
-        call_at(run.connection_manager_handler_address, run, Opcode.STOP_CHANNEL, client_id, 0)
+        primitives.call_unit(run, Event.stop_channel(client_id))
     slot_id = client.first_idle_pool_slot_id
     while slot_id != NULL_ROW_INDEX:
         slot = run.pool_slots[slot_id]
@@ -129,7 +141,7 @@ def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: 
         slot_id = slot.next_free_id
     if not close_udp_sockets(run, client_id, reserve_rows, max_finished):
         return False
-    for attempt_id in range(run.attempts.rows):
+    for attempt_id in AttemptId.range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
         if (
             attempt.reference_count > 0
@@ -146,7 +158,7 @@ def stop_client(run: RunState, client_id: int, reserve_rows: int, max_finished: 
     return True
 
 
-def fail_attempt_without_retry(run: RunState, attempt_id: int) -> None:
+def fail_attempt_without_retry(run: RunState, attempt_id: AttemptId) -> None:
     """Fail a request with a reset and no retry, because its sender or receiver has exited."""
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
@@ -163,14 +175,16 @@ def fail_attempt_without_retry(run: RunState, attempt_id: int) -> None:
     primitives.release_attempt(run, attempt_id)
 
 
-def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_finished: int) -> bool:
+def close_udp_sockets(
+    run: RunState, client_id: ClientId, reserve_rows: int, max_finished: int
+) -> bool:
     """Close the UDP sockets of a sender that has exited, and drop their unsent datagrams.
 
     Return False if the work is unfinished because the simulator needs more memory: a table has
     fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
     full. The caller must then make room and call again.
     """
-    for socket_id in range(run.udp_sockets.rows):
+    for socket_id in SocketId.range(run.udp_sockets.rows):
         socket = run.udp_sockets[socket_id]
         if socket.client_id != client_id or socket.slot_id == NULL_ROW_INDEX:
             continue
@@ -191,7 +205,7 @@ def close_udp_sockets(run: RunState, client_id: int, reserve_rows: int, max_fini
 @entry_point
 @accesses_free_rows
 def drop_buffered_datagrams(
-    run: RunState, server_id: int, reserve_rows: int, max_finished: int
+    run: RunState, server_id: ServerId, reserve_rows: int, max_finished: int
 ) -> bool:
     """Drop the datagrams that an exited task had buffered or was processing.
 
@@ -199,7 +213,7 @@ def drop_buffered_datagrams(
     fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
     full. The caller must then make room and call again.
     """
-    for attempt_id in range(run.attempts.rows):
+    for attempt_id in AttemptId.range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
         if (
             attempt.reference_count <= 0
@@ -217,7 +231,11 @@ def drop_buffered_datagrams(
 @entry_point
 @accesses_free_rows
 def break_server_connections(
-    run: RunState, server_id: int, server_socket_state: int, reserve_rows: int, max_finished: int
+    run: RunState,
+    server_id: ServerId,
+    server_socket_state: int,
+    reserve_rows: int,
+    max_finished: int,
 ) -> bool:
     """Break all open connections to a task that has exited or become unreachable.
 
@@ -228,7 +246,7 @@ def break_server_connections(
     fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
     full. The caller must then make room and call again.
     """
-    for conn_id in range(run.connections.rows):
+    for conn_id in ConnectionId.range(run.connections.rows):
         conn = run.connections[conn_id]
         if conn.reference_count <= 0 or conn.is_closed or conn.server_id != server_id:
             continue
@@ -251,7 +269,7 @@ def break_server_connections(
 @entry_point
 @accesses_free_rows
 def close_connections_to_old_primary(
-    run: RunState, client_id: int, fails_requests: int, reserve_rows: int, max_finished: int
+    run: RunState, client_id: ClientId, fails_requests: int, reserve_rows: int, max_finished: int
 ) -> bool:
     """Close a client's connections to the former primary of a replica set after a failover.
 
@@ -262,15 +280,14 @@ def close_connections_to_old_primary(
     fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
     full. The caller must then make room and call again.
     """
-    for conn_id in range(run.connections.rows):
+    for conn_id in ConnectionId.range(run.connections.rows):
         conn = run.connections[conn_id]
         if conn.reference_count <= 0 or conn.is_closed or conn.client_id != client_id:
             continue
         if are_tables_nearly_full(run, reserve_rows, max_finished):
             return False
         if conn.is_shared:
-            op = Opcode.RESET_SHARED_CONNECTION
-            call_at(run.connection_manager_handler_address, run, op, conn_id, 0)
+            primitives.call_unit(run, Event.fail_connection(conn_id, RequestOutcome.RESET))
         elif conn.attempt_id == NULL_ROW_INDEX:
             close_connection(run, conn_id)
         elif fails_requests or run.attempts[conn.attempt_id].is_connecting:
@@ -280,9 +297,7 @@ def close_connections_to_old_primary(
                 run.now_ps + 1,
                 SimultaneousEventPriority.TIMEOUT,
                 derive_key(conn.entity_key, RandomKeyPurpose.RESET, 0),
-                Opcode.END_ATTEMPT,
-                conn.attempt_id,
-                RequestOutcome.RESET,
+                Event.handle_attempt_end(conn.attempt_id, RequestOutcome.RESET),
             )
     return True
 
@@ -294,7 +309,7 @@ def break_connections_on_network_disconnect(run: RunState) -> None:
 
     They get no more replies. If only a published port has moved, the node replies with RST.
     """
-    for conn_id in range(run.connections.rows):
+    for conn_id in ConnectionId.range(run.connections.rows):
         conn = run.connections[conn_id]
         if conn.reference_count <= 0 or conn.is_closed:
             continue
@@ -325,7 +340,7 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
     The node has lost their conntrack entries, so it answers their next packet with an RST. If the
     client sends that packet, it sees the reset. If the server sends it, the client keeps waiting.
     """
-    for conn_id in range(run.connections.rows):
+    for conn_id in ConnectionId.range(run.connections.rows):
         conn = run.connections[conn_id]
         if (
             conn.reference_count <= 0
@@ -345,24 +360,24 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
 
 
 @entry_point
-def power_off_node(run: RunState, node_id: int) -> None:
+def power_off_node(run: RunState, node_id: NodeId) -> None:
     """Mark a node as down, and drop the packets that it is processing or has received.
 
     Packets that are queued at the node's links are dropped separately, by `drop_link_backlog`.
     """
-    for event_id in range(run.events.rows):
+    for event_id in EventId.range(run.events.rows):
         event = run.events[event_id]
         if event.location == EVENT_NOT_QUEUED:
             continue
         if event.opcode in (
-            Opcode.LINK_ARRIVAL,
-            Opcode.RX_RING_ARRIVAL,
-            Opcode.SKB_DELIVERED,
-        ) and is_skb_inside_node(run, event.operated_on_row_id, node_id):
-            event.opcode = Opcode.SKB_LOST
+            Event.handle_link_arrival.opcode,
+            Event.handle_rx_ring_arrival.opcode,
+            Event.deliver_skb.opcode,
+        ) and is_skb_inside_node(run, event.subject_id, node_id):
+            event.opcode = Event.lose_skb.opcode
     node = run.nodes[node_id]
     node.is_down = 1
-    for ring_id in range(node.first_ring_id, node.first_ring_id + node.ring_count):
+    for ring_id in RingId.range(node.first_ring_id, node.first_ring_id + node.ring_count):
         ring = run.rings[ring_id]
         dequeue_processed_skbs(run, ring)
         while ring.waiting_skbs.head != NULL_ROW_INDEX:
@@ -372,7 +387,7 @@ def power_off_node(run: RunState, node_id: int) -> None:
 
 
 @entry_point
-def drop_link_backlog(run: RunState, link_id: int) -> None:
+def drop_link_backlog(run: RunState, link_id: LinkId) -> None:
     """Drop all skbs that are queued at a link whose node has lost power."""
     link = run.links[link_id]
     dequeue_transmitted_skbs(run, link_id)

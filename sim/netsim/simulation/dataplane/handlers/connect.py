@@ -1,6 +1,5 @@
 """Reuses or opens the connection for an attempt, and chooses its ingress node and routes."""
 
-from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.congestion.steps import init_congestion_state
 from netsim.network.linux.conntrack import steps
@@ -20,13 +19,15 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_cpu_wait_to_latency,
     add_elapsed_time_to_latency,
 )
-from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ExternalLbPolicy, Opcode
+from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ExternalLbPolicy
 from netsim.simulation.dataplane.handlers.primitives import (
     allocate_row,
+    call_unit,
     is_traffic_blocked,
     push_operation,
     schedule_event,
 )
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import (
     end_attempt,
     fail_attempt_that_cannot_connect,
@@ -49,6 +50,12 @@ from netsim.simulation.dataplane.tables import (
     AttemptKind,
     ClientRow,
     RunState,
+)
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ConnectionId,
+    ConnectionRoutesId,
+    SlotId,
 )
 
 
@@ -131,7 +138,8 @@ def pick_node_index_by_lb_policy(run: RunState, count: int, machine_index: int) 
     return int(uniform(run.external_lb_random_key, index) * count)
 
 
-def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -> None:
+@event()
+def send_or_connect_on_pool_slot(run: RunState, attempt_id: AttemptId, slot_id: SlotId) -> None:
     """Send a request over the pooled connection assigned to it, or start to open a new one.
 
     `slot_id` is the request's place in the connection pool, which may hold no connection yet.
@@ -141,16 +149,10 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
     attempt.slot_id, slot.taken_at_ps = slot_id, now_ps
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     if (
-        run.connection_manager_handler_address
+        run.units.channels
         and client.connection_manager_id != NULL_ROW_INDEX
         and attempt.kind == AttemptKind.REQUEST
-        and call_at(
-            run.connection_manager_handler_address,
-            run,
-            Opcode.SEND_OR_CONNECT_ON_POOL_SLOT,
-            attempt_id,
-            0,
-        )
+        and call_unit(run, Event.intercept_request(attempt_id))
     ):
         return
     conn_id = slot.connection_id
@@ -168,7 +170,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
         conn.attempt_id = attempt_id
         conn.reference_count += 1
         if try_forward_on_open_connection(run, attempt_id):
-            push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+            push_operation(run, Event.use_connection(attempt_id))
         return
     attempt.is_connecting = 1
     if attempt.kind != AttemptKind.REQUEST:
@@ -181,7 +183,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: int, slot_id: int) -
         start_dns_lookup(run, attempt_id)
 
 
-def try_forward_on_open_connection(run: RunState, attempt_id: int) -> bool:
+def try_forward_on_open_connection(run: RunState, attempt_id: AttemptId) -> bool:
     """Pass a request on an established connection through conntrack and IPVS.
 
     Return False if IPVS no longer forwards the connection. The client then receives an RST one
@@ -198,14 +200,13 @@ def try_forward_on_open_connection(run: RunState, attempt_id: int) -> bool:
         run.now_ps + max(1, conn.handshake_rtt_ps),
         SimultaneousEventPriority.TIMEOUT,
         derive_key(attempt.entity_key, RandomKeyPurpose.RESET, 0),
-        Opcode.CONNECTION_FAILED,
-        attempt_id,
-        RequestOutcome.RESET,
+        Event.handle_connection_failure(attempt_id, RequestOutcome.RESET),
     )
     return False
 
 
-def handle_dns_answer(run: RunState, attempt_id: int) -> None:
+@event()
+def handle_dns_answer(run: RunState, attempt_id: AttemptId) -> None:
     """Connect to the address that DNS returned, or fail the attempt if there is none."""
     add_cpu_wait_to_latency(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
@@ -242,7 +243,7 @@ def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int
     return is_traffic_blocked(run, node_id, node_id, TrafficKind.IPVS)
 
 
-def open_connection(run: RunState, attempt_id: int) -> None:
+def open_connection(run: RunState, attempt_id: AttemptId) -> None:
     """Start to open a connection for a request, or fail it if no backend or port is left."""
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
@@ -293,17 +294,17 @@ def open_connection(run: RunState, attempt_id: int) -> None:
     )
     attempt.syn_sent_at_ps = run.now_ps
     if attempt.kind != AttemptKind.DATAGRAM:
-        push_operation(run, Opcode.SEND_SYN, attempt_id)
+        push_operation(run, Event.start_syn_send_cpu_work(attempt_id, 0))
 
 
 def create_connection(
     run: RunState,
-    attempt_id: int,
+    attempt_id: AttemptId,
     ingress_node_index: int,
     backend_index: int,
-    connection_routes_id: int,
+    connection_routes_id: ConnectionRoutesId,
     flow_id: int,
-) -> int:
+) -> ConnectionId:
     """Create the state of a new connection for a request attempt, and return its ID.
 
     The two indexes are positions in the client's lists of ingress nodes and of backends. `flow_id`
@@ -343,7 +344,9 @@ def create_connection(
     return conn_id
 
 
-def reselect_ingress_node(run: RunState, attempt_id: int, conn_id: int, client: ClientRow) -> None:
+def reselect_ingress_node(
+    run: RunState, attempt_id: AttemptId, conn_id: ConnectionId, client: ClientRow
+) -> None:
     """Send a retransmitted SYN to another ingress node if the first one is no longer used."""
     conn, ingress_node_count = run.connections[conn_id], client.ingress_node_count
     if ingress_node_count == 0 or is_node_in_external_lb_rotation(
@@ -380,7 +383,7 @@ def allocate_source_port_and_flow(
     client: ClientRow,
     ingress_node_index: int,
     machine_index: int,
-    connection_routes_id: int,
+    connection_routes_id: ConnectionRoutesId,
 ) -> int:
     """Reserve an ephemeral source port for a new connection.
 

@@ -11,7 +11,8 @@ from netsim.simulation.dataplane.handlers.attempt import (
 )
 from netsim.simulation.dataplane.handlers.connect import try_forward_on_open_connection
 from netsim.simulation.dataplane.handlers.messages import create_and_start_message_transfer
-from netsim.simulation.dataplane.handlers.opcodes import MessageKind, Opcode
+from netsim.simulation.dataplane.handlers.opcodes import MessageKind
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import cancel_timeout, start_timeout
 from netsim.simulation.dataplane.handlers.subchannels import (
     CHANNEL_RANDOM_KEY,
@@ -24,6 +25,7 @@ from netsim.simulation.dataplane.handlers.tcp_connection import (
 )
 from netsim.simulation.dataplane.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import NEVER, AttemptKind, ConnectionManager, RunState
+from netsim.simulation.dataplane.tables.ids import AttemptId, ConnectionId, Ps
 
 PING_BYTES = 17  # An HTTP/2 PING frame (RFC 9113, 6.7).
 #: A gRPC server varies each connection's maximum age by this fraction (gRFC A9).
@@ -32,7 +34,7 @@ MAX_CONNECTION_AGE_JITTER_FRACTION = 0.1
 MAX_KEEPALIVE_TIME_AFTER_RUN_PS = 60 * 10**12
 
 
-def start_connection_timers(run: RunState, conn_id: int) -> None:
+def start_connection_timers(run: RunState, conn_id: ConnectionId) -> None:
     """Set the maximum age and the first keepalive probe of a connection that has just opened."""
     conn = run.connections[conn_id]
     manager = get_connection_manager(run, conn.client_id)
@@ -44,11 +46,13 @@ def start_connection_timers(run: RunState, conn_id: int) -> None:
     if manager.keepalive_interval_ps != NEVER:
         # A connection from the warm-up stands for an old one, whose pings have a random phase.
         is_old = run.now_ps < 0 and not manager.is_tcp_keepalive
-        wait_ps = int(manager.keepalive_interval_ps * (sample if is_old else 1.0))
+        wait_ps = Ps(manager.keepalive_interval_ps * (sample if is_old else 1.0))
         schedule_ping(run, manager, conn_id, wait_ps)
 
 
-def schedule_ping(run: RunState, manager: ConnectionManager, conn_id: int, wait_ps: int) -> None:
+def schedule_ping(
+    run: RunState, manager: ConnectionManager, conn_id: ConnectionId, wait_ps: Ps
+) -> None:
     """Schedule a connection's next keepalive probe to be sent after `wait_ps`.
 
     The probe is tracked as a `RequestAttempt` of the kind `PING`.
@@ -59,11 +63,12 @@ def schedule_ping(run: RunState, manager: ConnectionManager, conn_id: int, wait_
     attempt_id = create_internal_attempt(run, manager.client_id, key, AttemptKind.PING)
     run.attempts[attempt_id].connection_id = conn_id
     run.connections[conn_id].reference_count += 1
-    schedule_channel_event(run, manager, wait_ps, Opcode.SEND_PING, attempt_id)
+    schedule_channel_event(run, manager, wait_ps, Event.send_ping(attempt_id))
     primitives.release_attempt(run, attempt_id)
 
 
-def send_ping(run: RunState, attempt_id: int) -> None:
+@event(unit="channels")
+def send_ping(run: RunState, attempt_id: AttemptId) -> None:
     """Send a keepalive probe on a connection, and start the timeout for its reply.
 
     A TCP keepalive probe is postponed instead if the connection has been idle for less than the
@@ -80,11 +85,12 @@ def send_ping(run: RunState, attempt_id: int) -> None:
         schedule_ping(run, manager, attempt.connection_id, wait_ps)
         return
     timeout_ps = manager.keepalive_timeout_ps
-    schedule_channel_event(run, manager, timeout_ps, Opcode.PING_TIMEOUT, attempt_id)
+    schedule_channel_event(run, manager, timeout_ps, Event.handle_ping_timeout(attempt_id))
     transmit_ping_or_defer(run, attempt_id)
 
 
-def transmit_ping_or_defer(run: RunState, attempt_id: int) -> None:
+@event(unit="channels")
+def transmit_ping_or_defer(run: RunState, attempt_id: AttemptId) -> None:
     """Put a keepalive probe on the wire, or hold it while TCP waits to retransmit earlier data."""
     attempt = run.attempts[attempt_id]
     conn = run.connections[attempt.connection_id]
@@ -93,14 +99,15 @@ def transmit_ping_or_defer(run: RunState, attempt_id: int) -> None:
     if is_waiting_for_tcp_retransmit(run, conn):
         manager = get_connection_manager(run, attempt.client_id)
         wait_ps = conn.retransmit_at_ps + 2 * conn.handshake_rtt_ps - run.now_ps
-        schedule_channel_event(run, manager, wait_ps, Opcode.WRITE_PING, attempt_id)
+        schedule_channel_event(run, manager, wait_ps, Event.transmit_ping_or_defer(attempt_id))
     elif try_forward_on_open_connection(run, attempt_id):
         create_and_start_message_transfer(
             run, attempt_id, PING_BYTES, RandomKeyPurpose.REQUEST, MessageKind.PING
         )
 
 
-def handle_arrived_ping(run: RunState, attempt_id: int, kind: int) -> None:
+@event(unit="channels")
+def handle_arrived_ping(run: RunState, attempt_id: AttemptId, kind: int) -> None:
     """Handle the arrival of a keepalive probe at the server, or of its reply at the client.
 
     For the `kind` `MessageKind.PING`, the server replies without using a worker thread. For
@@ -117,7 +124,7 @@ def handle_arrived_ping(run: RunState, attempt_id: int, kind: int) -> None:
     schedule_ping(run, manager, attempt.connection_id, manager.keepalive_interval_ps)
 
 
-def suspend_timeout(run: RunState, attempt_id: int) -> None:
+def suspend_timeout(run: RunState, attempt_id: AttemptId) -> None:
     """Cancel a request's timeout while the request waits for a connection.
 
     This applies only to clients with `timeout_from: send`, whose timeout excludes that wait.
@@ -131,13 +138,13 @@ def suspend_timeout(run: RunState, attempt_id: int) -> None:
         cancel_timeout(run, get_sending_client(run, attempt_id).timeout_queue_id, attempt_id)
 
 
-def restart_suspended_timeout(run: RunState, attempt_id: int) -> None:
+def restart_suspended_timeout(run: RunState, attempt_id: AttemptId) -> None:
     """Start a request's timeout anew if it was canceled while the request waited to connect."""
     if run.attempts[attempt_id].deadline_ps == NEVER:
         start_timeout(run, get_sending_client(run, attempt_id), attempt_id)
 
 
-def check_pooled_connection(run: RunState, attempt_id: int) -> bool:
+def check_pooled_connection(run: RunState, attempt_id: AttemptId) -> bool:
     """Check a pooled connection before a request uses it, and return False if the request fails.
 
     The connection is closed, so that a new one is opened, if it is too old, has been idle for too
@@ -159,7 +166,9 @@ def check_pooled_connection(run: RunState, attempt_id: int) -> bool:
         ):
             close_gracefully(run, conn_id)
         elif conn.is_closed and pool.detects_close_on_use:
-            primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.RESET)
+            primitives.push_operation(
+                run, Event.handle_attempt_end(attempt_id, RequestOutcome.RESET)
+            )
             return False
     if conn_id == NULL_ROW_INDEX or run.connections[conn_id].is_closed:
         suspend_timeout(run, attempt_id)

@@ -1,4 +1,4 @@
-"""Dispatches the events of clients that manage long-lived connections.
+"""The events of clients that manage long-lived connections.
 
 `subchannels` keeps a channel connected, and `streams` sends its requests. `connection_checks` has
 the keepalive probes and age limits, which pools use too. This code is compiled only for scenarios
@@ -8,95 +8,86 @@ that need it; see `lazy_units`.
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import connection_checks, streams, subchannels
 from netsim.simulation.dataplane.handlers.attempt import get_connection_manager
-from netsim.simulation.dataplane.handlers.opcodes import FIRST_REQUEST_ATTEMPT_OPCODE, Opcode
 from netsim.simulation.dataplane.handlers.primitives import push_operation
-from netsim.simulation.dataplane.tables import AttemptKind, RunState, has_exited
+from netsim.simulation.dataplane.handlers.registry import Event, event
+from netsim.simulation.dataplane.tables import RunState, has_exited
+from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, Ps
 
 
-def dispatch_operation(run: RunState, op: int, row_id: int, operand: int) -> int:
-    """Call the handler for an event of a gRPC-style channel, a keepalive or a connection pool.
+@event(unit="channels")
+def intercept_request(run: RunState, attempt_id: AttemptId) -> bool:
+    """Queue a request on its channel, or check the connection that its pool has chosen.
 
-    `op` is the `Opcode`, whose definition explains `row_id` and `operand`. Return 1 if `op` is
-    `SEND_OR_CONNECT_ON_POOL_SLOT` and the request has been queued or has failed, so that the caller
-    must not send it. Otherwise return 0.
+    Return True if the request has been queued or has failed, so that the caller must not send it.
     """
-    if op == Opcode.SEND_OR_CONNECT_ON_POOL_SLOT:
-        manager = get_connection_manager(run, run.attempts[row_id].client_id)
-        if manager.is_channel:
-            streams.enqueue_request(run, manager, row_id)
-            return 1
-        return 0 if connection_checks.check_pooled_connection(run, row_id) else 1
-    if op == Opcode.RESET_SHARED_CONNECTION:
-        streams.fail_connection(run, row_id, RequestOutcome.RESET)
-    elif op < FIRST_REQUEST_ATTEMPT_OPCODE:
-        dispatch_channel_event(run, op, row_id)
-    elif op >= Opcode.SEND_PING:
-        dispatch_ping_step(run, op, row_id, operand)
-    else:
-        dispatch_attempt_step(run, op, row_id, operand)
-    return 0
+    manager = get_connection_manager(run, run.attempts[attempt_id].client_id)
+    if manager.is_channel:
+        streams.enqueue_request(run, manager, attempt_id)
+        return True
+    return not connection_checks.check_pooled_connection(run, attempt_id)
 
 
-def dispatch_channel_event(run: RunState, op: int, client_id: int) -> None:
-    """Run a gRPC-style channel's DNS lookup, send its queued requests or stop it.
-
-    `op` is the `Opcode` that says which, and `client_id` is the client that owns the channel.
-    """
+@event(unit="channels")
+def refresh_channel_addresses(run: RunState, client_id: ClientId) -> None:
+    """Run a channel's scheduled DNS lookup."""
     channel = get_connection_manager(run, client_id)
-    if op == Opcode.STOP_CHANNEL:
-        streams.stop_channel(run, channel)
-        return
-    if op == Opcode.CHANNEL_LOOKUP:
-        channel.is_dns_lookup_scheduled = 0
-        if not has_exited(run.clients[client_id].process_epoch):
-            subchannels.run_channel_dns_lookup(run, channel)
+    channel.is_dns_lookup_scheduled = 0
+    if not has_exited(run.clients[client_id].process_epoch):
+        subchannels.run_channel_dns_lookup(run, channel)
     streams.send_next_queued_request(run, channel)
 
 
-def dispatch_attempt_step(run: RunState, op: int, attempt_id: int, operand: int) -> None:
-    """Call the handler for one step of a multiplexed request or of opening a managed connection.
-
-    `op` is the step's `Opcode`, whose definition explains `operand`.
-    """
-    attempt = run.attempts[attempt_id]
-    if op == Opcode.END_STREAM:
-        streams.end_stream(run, attempt_id, has_response=operand != 0)
-    elif op == Opcode.WRITE_STREAM:
-        streams.write_request(run, attempt_id)
-    elif op == Opcode.FAIL_STREAM:
-        streams.fail_next_stream(run, run.connections[attempt.connection_id], operand)
-        push_operation(run, Opcode.END_ATTEMPT, attempt_id, operand)
-    elif op == Opcode.CONNECTION_OPENED:
-        connection_checks.start_connection_timers(run, attempt.connection_id)
-        connection_checks.restart_suspended_timeout(run, attempt_id)
-    elif op == Opcode.CONNECTION_FAILED:
-        if attempt.kind == AttemptKind.BULK:
-            push_operation(run, Opcode.END_ATTEMPT, attempt_id, operand)
-        else:
-            streams.fail_connection(run, attempt.connection_id, operand)
-    else:
-        if op == Opcode.SEND_REQUEST:
-            subchannels.handle_connect_success(run, attempt_id)
-        elif op == Opcode.END_ATTEMPT:
-            subchannels.handle_connect_failure(run, attempt_id, operand)
-        else:
-            subchannels.start_connect(run, attempt_id, is_first=op == Opcode.CONNECT_SUBCHANNEL)
-        channel = get_connection_manager(run, attempt.client_id)
-        subchannels.schedule_channel_event(
-            run, channel, 0, Opcode.SERVE_CHANNEL_QUEUE, attempt.client_id
-        )
+@event(unit="channels")
+def serve_channel_queue(run: RunState, client_id: ClientId) -> None:
+    """Send or fail the first request that waits for a channel, if that is possible now."""
+    streams.send_next_queued_request(run, get_connection_manager(run, client_id))
 
 
-def dispatch_ping_step(run: RunState, op: int, attempt_id: int, operand: int) -> None:
-    """Send a keepalive probe, or handle its arrival or timeout, as the `Opcode` `op` says.
+@event(unit="channels")
+def fail_stream(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
+    """Fail one request on a broken connection, and arrange for the next to fail."""
+    streams.fail_next_stream(run, run.connections[run.attempts[attempt_id].connection_id], outcome)
+    push_operation(run, Event.handle_attempt_end(attempt_id, outcome))
 
-    For an arrival, `operand` is the `MessageKind`: the probe or its reply.
-    """
-    if op == Opcode.SEND_PING:
-        connection_checks.send_ping(run, attempt_id)
-    elif op == Opcode.WRITE_PING:
-        connection_checks.transmit_ping_or_defer(run, attempt_id)
-    elif op == Opcode.PING_ARRIVED:
-        connection_checks.handle_arrived_ping(run, attempt_id, kind=operand)
-    elif not run.attempts[attempt_id].is_ping_answered:
+
+@event(unit="channels")
+def handle_connection_opened(run: RunState, attempt_id: AttemptId) -> None:
+    """Start the timers that run from the end of the TCP handshake."""
+    connection_checks.start_connection_timers(run, run.attempts[attempt_id].connection_id)
+    connection_checks.restart_suspended_timeout(run, attempt_id)
+
+
+@event(unit="channels")
+def connect_subchannel(run: RunState, attempt_id: AttemptId, is_first: int) -> None:
+    """Start to open a subchannel's first connection, or a replacement."""
+    subchannels.start_connect(run, attempt_id, is_first)
+    schedule_queue_service(run, attempt_id)
+
+
+@event(unit="channels")
+def finish_subchannel_connect(run: RunState, attempt_id: AttemptId) -> None:
+    """Put a subchannel's new connection to use."""
+    subchannels.handle_connect_success(run, attempt_id)
+    schedule_queue_service(run, attempt_id)
+
+
+@event(unit="channels")
+def fail_subchannel_connect(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
+    """Handle a subchannel's failure to connect."""
+    subchannels.handle_connect_failure(run, attempt_id, outcome)
+    schedule_queue_service(run, attempt_id)
+
+
+def schedule_queue_service(run: RunState, attempt_id: AttemptId) -> None:
+    """Let the waiting requests react to the progress of an attempt to connect."""
+    channel = get_connection_manager(run, run.attempts[attempt_id].client_id)
+    subchannels.schedule_channel_event(
+        run, channel, Ps(0), Event.serve_channel_queue(channel.client_id)
+    )
+
+
+@event(unit="channels")
+def handle_ping_timeout(run: RunState, attempt_id: AttemptId) -> None:
+    """Fail a connection if its keepalive probe has not been answered."""
+    if not run.attempts[attempt_id].is_ping_answered:
         streams.fail_connection(run, run.attempts[attempt_id].connection_id, RequestOutcome.TIMEOUT)

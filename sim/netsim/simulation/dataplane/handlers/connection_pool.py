@@ -3,7 +3,6 @@
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.simulation.dataplane.handlers.cpu import create_thread
 from netsim.simulation.dataplane.handlers.opcodes import (
-    Opcode,
     ServerRequestPhase,
     ServerSocketState,
 )
@@ -16,6 +15,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     release_attempt,
     release_connection,
 )
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_connection,
     close_gracefully,
@@ -29,9 +29,10 @@ from netsim.simulation.dataplane.tables import (
     RequestAttempt,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, ServerId, SlotId, ThreadId
 
 
-def acquire_connection_pool_slot(run: RunState, client_id: int, attempt_id: int) -> None:
+def acquire_connection_pool_slot(run: RunState, client_id: ClientId, attempt_id: AttemptId) -> None:
     """Reserve a place in the connection pool `client_id` for one try of a request.
 
     If the pool is full and all its connections are busy, the attempt waits in a queue.
@@ -61,10 +62,10 @@ def acquire_connection_pool_slot(run: RunState, client_id: int, attempt_id: int)
     else:
         client.connection_pool_size += 1
         slot_id = create_connection_pool_slot(run, client_id, client.connection_pool_size)
-    push_operation(run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id)
+    push_operation(run, Event.send_or_connect_on_pool_slot(attempt_id, slot_id))
 
 
-def create_client_thread(run: RunState, client_id: int) -> int:
+def create_client_thread(run: RunState, client_id: ClientId) -> ThreadId:
     """Create a thread that will use one of a client's pooled connections, and return its ID.
 
     Return `NULL_ROW_INDEX` for an external client, whose threads are not simulated.
@@ -83,7 +84,7 @@ def create_client_thread(run: RunState, client_id: int) -> int:
     )
 
 
-def create_non_worker_thread(run: RunState, server_id: int) -> int:
+def create_non_worker_thread(run: RunState, server_id: ServerId) -> ThreadId:
     """Create a thread of a task outside its worker pool, such as for TLS, and return its ID."""
     server = run.servers[server_id]
     server.non_worker_thread_count += 1
@@ -93,7 +94,7 @@ def create_non_worker_thread(run: RunState, server_id: int) -> int:
     return create_thread(run, key, server.node_id, server.quota_id, server_id)
 
 
-def create_connection_pool_slot(run: RunState, client_id: int, number: int) -> int:
+def create_connection_pool_slot(run: RunState, client_id: ClientId, number: int) -> SlotId:
     """Create an empty place for one connection in a client's pool, and return its ID.
 
     `number` counts the places of the pool from 1. Each place gets its own client thread.
@@ -109,7 +110,9 @@ def create_connection_pool_slot(run: RunState, client_id: int, number: int) -> i
     return slot_id
 
 
-def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response: bool) -> None:
+def return_attempt_slot_to_pool(
+    run: RunState, attempt_id: AttemptId, *, has_response: bool
+) -> None:
     """Give back the place in the connection pool that a finished request attempt was using.
 
     The connection stays open only if a complete response has arrived (`has_response`). Otherwise
@@ -138,9 +141,9 @@ def return_attempt_slot_to_pool(run: RunState, attempt_id: int, *, has_response:
         record_connection_error(run, attempt)
         close_and_retire_pool_slot(run, attempt)
         slot_id = create_connection_pool_slot(run, attempt.client_id, slot.number)
-    push_operation(run, Opcode.RELEASE_POOL_SLOT, attempt.client_id, slot_id, keep_alive)
+    push_operation(run, Event.hand_over_or_free_pool_slot(attempt.client_id, slot_id, keep_alive))
     if is_stream:
-        push_operation(run, Opcode.END_STREAM, attempt_id, has_response)
+        push_operation(run, Event.end_stream(attempt_id, has_response))
 
 
 def record_connection_error(run: RunState, attempt: RequestAttempt) -> None:
@@ -184,8 +187,9 @@ def close_pooled_connection(run: RunState, slot: ConnectionPoolSlot) -> None:
     slot.connection_id = NULL_ROW_INDEX
 
 
+@event()
 def hand_over_or_free_pool_slot(
-    run: RunState, client_id: int, slot_id: int, *, keep_alive: bool
+    run: RunState, client_id: ClientId, slot_id: SlotId, keep_alive: int
 ) -> None:
     """Pass a slot of a client's connection pool to the next waiting request.
 
@@ -215,14 +219,14 @@ def hand_over_or_free_pool_slot(
         if not run.attempts[attempt_id].is_finished:
             # The operation takes over the queue's reference to the attempt.
             push_operation_without_retaining(
-                run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id, 0
+                run, Event.send_or_connect_on_pool_slot(attempt_id, slot_id)
             )
             return
         release_attempt(run, attempt_id)
     free_pool_slot(run, client_id, slot_id)
 
 
-def free_pool_slot(run: RunState, client_id: int, slot_id: int) -> None:
+def free_pool_slot(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
     """Mark a place (slot) in a client's connection pool as available for a later request.
 
     Its connection stays open, unless the pool opens connections on demand and already has its

@@ -26,7 +26,7 @@ from netsim.simulation.dataplane.handlers import (
 )
 from netsim.simulation.dataplane.handlers.attempt import get_blocked_caller_thread_id
 from netsim.simulation.dataplane.handlers.cancellation import check_disconnect_and_limit_run_ps
-from netsim.simulation.dataplane.handlers.opcodes import FIRST_REQUEST_ATTEMPT_OPCODE, Opcode
+from netsim.simulation.dataplane.handlers.registry import HOLDS_ATTEMPT, Event, event
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -36,14 +36,24 @@ from netsim.simulation.dataplane.tables import (
     NEVER,
     UNSET,
     CpuCore,
+    Operation,
     RunState,
     has_exited,
+)
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    CoreId,
+    NodeId,
+    Ps,
+    QuotaId,
+    ServerId,
+    ThreadId,
 )
 
 MAX_SOFTIRQ_TIME_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME in kernel/softirq.c: 2 ms.
 
 
-def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int) -> int:
+def add_softirq_work(run: RunState, node_id: NodeId, core_index: int, cost_ps: Ps) -> Ps:
     """Queue softirq work on a CPU core, and return the time at which that work will start.
 
     A thread that is running on the core is delayed by `cost_ps`.
@@ -60,7 +70,7 @@ def add_softirq_work(run: RunState, node_id: int, core_index: int, cost_ps: int)
     return start_ps
 
 
-def compute_slowed_duration_ps(cost_ps: int, slowdown_ppm: int) -> int:
+def compute_slowed_duration_ps(cost_ps: Ps, slowdown_ppm: int) -> Ps:
     """Return how long `cost_ps` of work takes on a core that has lost part of its speed.
 
     `slowdown_ppm` is the lost part in parts per million: 500,000 doubles the duration.
@@ -69,7 +79,7 @@ def compute_slowed_duration_ps(cost_ps: int, slowdown_ppm: int) -> int:
     return cost_ps // speed_ppm * MILLION + cost_ps % speed_ppm * MILLION // speed_ppm
 
 
-def count_busy_cores(run: RunState, node_id: int) -> int:
+def count_busy_cores(run: RunState, node_id: NodeId) -> int:
     """Count the cores of a node that are running a thread or softirq."""
     count = 0
     for core_index in range(run.nodes[node_id].core_count):
@@ -79,7 +89,7 @@ def count_busy_cores(run: RunState, node_id: int) -> int:
 
 
 @always_inline
-def compute_duration_with_steal_and_smt_ps(run: RunState, node_id: int, cost_ps: int) -> int:
+def compute_duration_with_steal_and_smt_ps(run: RunState, node_id: NodeId, cost_ps: Ps) -> Ps:
     """Return how long `cost_ps` of CPU work takes on a node, given CPU steal and SMT slowdown."""
     node = run.nodes[node_id]
     if node.speed_with_busy_sibling_ppm > 0:
@@ -101,10 +111,10 @@ def compute_duration_with_steal_and_smt_ps(run: RunState, node_id: int, cost_ps:
 def create_thread(
     run: RunState,
     key: int,
-    node_id: int,
-    quota_id: int = NULL_ROW_INDEX,
-    server_id: int = NULL_ROW_INDEX,
-) -> int:
+    node_id: NodeId,
+    quota_id: QuotaId = NULL_ROW_INDEX,
+    server_id: ServerId = NULL_ROW_INDEX,
+) -> ThreadId:
     """Create an idle simulated thread on a node, and return its ID.
 
     `server_id` is the task that it belongs to and `quota_id` is that task's CPU limit, if there are
@@ -123,29 +133,37 @@ def create_thread(
     return thread_id
 
 
-def start_cpu_work(
-    run: RunState, thread_id: int, cost_ps: int, op: int, operated_on_row_id: int, operand: int = 0
-) -> None:
-    """Let a thread compete for a core until it has used `cost_ps` of CPU time.
+def start_cpu_work(run: RunState, thread_id: ThreadId, cost_ps: Ps, done: Operation) -> None:
+    """Give a thread `cost_ps` of CPU work, and run the operation `done` when it has finished.
 
-    Afterward the event loop calls the handler of the opcode `op` with `operated_on_row_id` (such as
-    a request's ID) and `operand`. Work that costs nothing skips the scheduler.
+    The third argument of `done` is replaced by the time that the thread has waited for a core.
     """
     if cost_ps == 0:
-        primitives.push_operation(run, op, operated_on_row_id, operand)
+        primitives.push_operation(run, done)
         return
-    primitives.retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
+    primitives.retain_operation_attempt_or_transfer(run, done[0], done[1])
     thread = run.threads[thread_id]
     thread.remaining_ps = cost_ps
     thread.work_started_ps = run.now_ps
-    thread.completion_opcode = op
-    thread.completion_object_id = operated_on_row_id
-    thread.completion_operand = operand
+    thread.completion_opcode, thread.completion_object_id, thread.completion_operand, _ = done
     if not thread_limit.applies_to(run, thread) or thread_limit.admit_or_enqueue(run, thread_id):
         wake_thread(run, thread_id)
 
 
-def start_waiting_threads(run: RunState, server_id: int) -> None:
+@event()
+def finish_background_work(run: RunState, thread_id: ThreadId) -> None:
+    """End a task's background thread. While it runs, this event marks it as such a thread."""
+    primitives.free_row(run, run.threads, thread_id)
+
+
+@event()
+def finish_dockerd_work(run: RunState, thread_id: ThreadId) -> None:
+    """End a thread of dockerd. While it runs, this event marks it as such a thread."""
+    primitives.free_row(run, run.threads, thread_id)
+
+
+@event()
+def start_waiting_threads(run: RunState, server_id: ServerId) -> None:
     """Wake the threads that wait for a task's limit on concurrent CPU work (`work.threads`).
 
     Threads start in queue order until the limit is reached again. If the task has exited, the work
@@ -165,7 +183,7 @@ def start_waiting_threads(run: RunState, server_id: int) -> None:
 
 
 @always_inline
-def wake_thread(run: RunState, thread_id: int) -> None:
+def wake_thread(run: RunState, thread_id: ThreadId) -> None:
     """Hand a thread with new work to the scheduler of its node."""
     thread = run.threads[thread_id]
     thread.work_ps = compute_duration_with_steal_and_smt_ps(
@@ -179,7 +197,7 @@ def wake_thread(run: RunState, thread_id: int) -> None:
         eevdf.decay_negative_lag(
             previous_core, thread, eevdf.compute_cpu_time_since_dispatch_ps(run, previous_core)
         )
-    if thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE:
+    if thread.completion_opcode == Event.finish_background_work.opcode:
         wake_thread_on_core(
             run, thread_id, run_queue.choose_core_for_background_thread(run, thread.node_id)
         )
@@ -190,7 +208,7 @@ def wake_thread(run: RunState, thread_id: int) -> None:
 
 
 @always_inline
-def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
+def wake_thread_on_core(run: RunState, thread_id: ThreadId, core_index: int) -> None:
     """Make a sleeping thread runnable, and add it to the run queue of one core of its node."""
     thread = run.threads[thread_id]
     thread.core_index = core_index
@@ -200,7 +218,7 @@ def wake_thread_on_core(run: RunState, thread_id: int, core_index: int) -> None:
 
 
 @always_inline
-def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
+def try_keep_thread_on_core(run: RunState, thread_id: ThreadId) -> bool:
     """Let a thread keep its core if it gets new work at the instant that its last work ends.
 
     Returns:
@@ -224,7 +242,8 @@ def try_keep_thread_on_core(run: RunState, thread_id: int) -> bool:
     return True
 
 
-def unthrottle_task(run: RunState, server_id: int) -> None:
+@event()
+def unthrottle_task(run: RunState, server_id: ServerId) -> None:
     """Let the threads that a task's CPU limit has throttled run again in a new quota period.
 
     The threads keep their order. If a thread's core already has at least the average number of
@@ -245,7 +264,7 @@ def unthrottle_task(run: RunState, server_id: int) -> None:
             discard_cpu_work(run, thread_id)
         elif (
             core.runnable_thread_count < threads_per_core
-            or thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE
+            or thread.completion_opcode == Event.finish_background_work.opcode
         ):
             enqueue_thread(run, core_id, thread_id)
         else:
@@ -254,24 +273,24 @@ def unthrottle_task(run: RunState, server_id: int) -> None:
     start_waiting_threads(run, server_id)
 
 
-def discard_cpu_work(run: RunState, thread_id: int) -> None:
+def discard_cpu_work(run: RunState, thread_id: ThreadId) -> None:
     """Discard a killed thread's unfinished CPU work, and release the request it was serving."""
     thread = run.threads[thread_id]
-    thread.remaining_ps = 0
+    thread.remaining_ps = Ps(0)
     if thread_limit.applies_to(run, thread):
         thread_limit.drop(run, thread)
-    op, operated_on_row_id = thread.completion_opcode, thread.completion_object_id
+    op, subject_id = thread.completion_opcode, thread.completion_object_id
     if op in (
-        Opcode.SERVER_TLS_DONE,
-        Opcode.DNS_ANSWER_DONE,
-        Opcode.BACKGROUND_WORK_DONE,
-        Opcode.DOCKERD_WORK_DONE,
+        Event.send_server_hello.opcode,
+        Event.schedule_dns_answer_arrival.opcode,
+        Event.finish_background_work.opcode,
+        Event.finish_dockerd_work.opcode,
     ):
         primitives.free_row(run, run.threads, thread_id)
-    primitives.release_operation_attempt_or_transfer(run, op, operated_on_row_id)
+    primitives.release_operation_attempt_or_transfer(run, op, subject_id)
 
 
-def remove_killed_thread_from_core(run: RunState, core_id: int, thread_id: int) -> None:
+def remove_killed_thread_from_core(run: RunState, core_id: CoreId, thread_id: ThreadId) -> None:
     """Remove a killed thread from a core's scheduler and discard its work."""
     core = run.cores[core_id]
     eevdf.remove_thread_from_mean_vruntime(core, run.threads[thread_id])
@@ -280,7 +299,7 @@ def remove_killed_thread_from_core(run: RunState, core_id: int, thread_id: int) 
 
 
 def is_thread_of_killed_task_or_node(
-    run: RunState, thread_id: int, node_id: int, server_id: int
+    run: RunState, thread_id: ThreadId, node_id: NodeId, server_id: ServerId
 ) -> int:
     """Return whether a thread belongs to the task `server_id`, which is being killed.
 
@@ -294,7 +313,7 @@ def is_thread_of_killed_task_or_node(
 
 
 @entry_point
-def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
+def kill_threads(run: RunState, node_id: NodeId, server_id: ServerId) -> None:
     """Kill the threads of the task `server_id`, and discard their unfinished work.
 
     If `server_id` is `NULL_ROW_INDEX`, the node has lost power. All its threads are then killed,
@@ -338,7 +357,7 @@ def kill_threads(run: RunState, node_id: int, server_id: int) -> None:
         start_waiting_threads(run, server_id)
 
 
-def enqueue_thread(run: RunState, core_id: int, thread_id: int) -> None:
+def enqueue_thread(run: RunState, core_id: CoreId, thread_id: ThreadId) -> None:
     """Add a waking thread to a core's run queue, and let it preempt if EEVDF allows it."""
     core, thread = run.cores[core_id], run.threads[thread_id]
     ran_ps = eevdf.compute_cpu_time_since_dispatch_ps(run, core)
@@ -357,7 +376,7 @@ def enqueue_thread(run: RunState, core_id: int, thread_id: int) -> None:
         stop_running_thread_at_slice_end(run, core_id, ran_ps)
 
 
-def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) -> bool:
+def should_preempt(run: RunState, core: CpuCore, thread_id: ThreadId, ran_ps: Ps) -> bool:
     """Return whether a waking thread takes the core from the running thread at once.
 
     `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
@@ -375,7 +394,7 @@ def should_preempt(run: RunState, core: CpuCore, thread_id: int, ran_ps: int) ->
     return eevdf.pick_next_thread(run, core, ran_ps) == thread_id
 
 
-def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
+def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: Ps) -> None:
     """Interrupt a core's running thread after `ran_ps` of CPU time, and put it in the run queue."""
     thread_id, now_ps = core.running_thread_id, run.now_ps
     primitives.record_busy_time(run, core.resource_counters_id, now_ps - ran_ps, now_ps)
@@ -389,7 +408,7 @@ def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: int) -> None:
     core.scheduling_decision_count += 1
 
 
-def schedule_running_thread_stop(run: RunState, core_id: int) -> None:
+def schedule_running_thread_stop(run: RunState, core_id: CoreId) -> None:
     """Schedule the event at which the thread that is running on a core must stop."""
     core = run.cores[core_id]
     key = derive_key(core.entity_key, RandomKeyPurpose.CORE, core.scheduling_decision_count)
@@ -398,13 +417,11 @@ def schedule_running_thread_stop(run: RunState, core_id: int) -> None:
         core.running_thread_stop_at_ps,
         SimultaneousEventPriority.FINISH,
         key,
-        Opcode.RUNNING_THREAD_STOP,
-        core_id,
-        core.scheduling_decision_count,
+        Event.handle_running_thread_stop(core_id, core.scheduling_decision_count),
     )
 
 
-def stop_running_thread_at_slice_end(run: RunState, core_id: int, ran_ps: int) -> None:
+def stop_running_thread_at_slice_end(run: RunState, core_id: CoreId, ran_ps: Ps) -> None:
     """Make a core's running thread stop when its time slice ends, because another now waits.
 
     `ran_ps` is the CPU time that the running thread has used since it got the core.
@@ -424,7 +441,7 @@ def stop_running_thread_at_slice_end(run: RunState, core_id: int, ran_ps: int) -
 
 
 @always_inline
-def run_next_thread(run: RunState, core_id: int) -> None:
+def run_next_thread(run: RunState, core_id: CoreId) -> None:
     """Let the scheduler pick a waiting thread and run it on a core, or leave the core idle."""
     core = run.cores[core_id]
     core.running_thread_id = NULL_ROW_INDEX
@@ -432,7 +449,7 @@ def run_next_thread(run: RunState, core_id: int) -> None:
         run_thread(run, core_id, eevdf.dequeue_next_thread(run, core))
 
 
-def run_thread(run: RunState, core_id: int, thread_id: int) -> None:
+def run_thread(run: RunState, core_id: CoreId, thread_id: ThreadId) -> None:
     """Give a core to a runnable thread that is not in its run queue.
 
     If the thread's task has used up its CPU limit, the thread is throttled until the next quota
@@ -445,7 +462,7 @@ def run_thread(run: RunState, core_id: int, thread_id: int) -> None:
         eevdf.rebase_vruntimes(core, thread)
         allotted_ps = thread.remaining_ps
         if (
-            thread.completion_opcode == Opcode.APP_WORK_DONE
+            thread.completion_opcode == Event.start_app_non_cpu_wait.opcode
             and run.servers[thread.server_id].cancels_on_disconnect
         ):
             allotted_ps = check_disconnect_and_limit_run_ps(run, thread)
@@ -468,7 +485,7 @@ def run_thread(run: RunState, core_id: int, thread_id: int) -> None:
     schedule_running_thread_stop(run, core_id)
 
 
-def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
+def try_migrate_starved_thread(run: RunState, core_id: CoreId) -> bool:
     """Migrate a thread that softirq has starved to an idle core, and return whether it moved.
 
     After MAX_SOFTIRQ_TIME, Linux hands softirq work to ksoftirqd (kernel/softirq.c). That is an
@@ -481,7 +498,7 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
         core.softirq_until_ps > now_ps
         and now_ps - thread.work_started_ps - thread.work_ps >= MAX_SOFTIRQ_TIME_PS
     )
-    if not is_starved or thread.completion_opcode == Opcode.BACKGROUND_WORK_DONE:
+    if not is_starved or thread.completion_opcode == Event.finish_background_work.opcode:
         return False
     core_index = run_queue.choose_core(run, thread.node_id, NULL_ROW_INDEX)
     if (
@@ -495,7 +512,7 @@ def try_migrate_starved_thread(run: RunState, core_id: int) -> bool:
     return True
 
 
-def pull_thread_if_idle(run: RunState, core: CpuCore, node_id: int, core_index: int) -> None:
+def pull_thread_if_idle(run: RunState, core: CpuCore, node_id: NodeId, core_index: int) -> None:
     """Let a core that has run out of threads take one that waits for another core of the node.
 
     This is `sched_balance_newidle` in kernel/sched/fair.c, without the cost of a migration.
@@ -511,7 +528,7 @@ def pull_thread_if_idle(run: RunState, core: CpuCore, node_id: int, core_index: 
             migrate_waiting_thread(run, thread_id, core_index)  # Its CPU limit may throttle it.
 
 
-def migrate_waiting_thread(run: RunState, thread_id: int, core_index: int) -> None:
+def migrate_waiting_thread(run: RunState, thread_id: ThreadId, core_index: int) -> None:
     """Move a thread from its core's run queue to another core of its node."""
     thread = run.threads[thread_id]
     core = run_queue.get_core(run, thread.node_id, thread.core_index)
@@ -522,7 +539,10 @@ def migrate_waiting_thread(run: RunState, thread_id: int, core_index: int) -> No
     wake_thread_on_core(run, thread_id, core_index)
 
 
-def handle_running_thread_stop(run: RunState, core_id: int, scheduling_decision_count: int) -> None:
+@event()
+def handle_running_thread_stop(
+    run: RunState, core_id: CoreId, scheduling_decision_count: int
+) -> None:
     """Stop a core's running thread because its work is done or its time slice is used up.
 
     If the work is done, the handler that was waiting for it runs next. Otherwise the thread returns
@@ -571,22 +591,21 @@ def handle_running_thread_stop(run: RunState, core_id: int, scheduling_decision_
     run.handled_resource_event_count += 1
     if thread_limit.applies_to(run, thread):
         thread_limit.release(run, thread)
-    if thread.completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE:
+    if thread.completion_opcode & HOLDS_ATTEMPT:
         end_attempt_with_deferred_outcome(run, thread.completion_object_id, thread_id)
-    elif thread.completion_opcode == Opcode.SKB_WRITE_DONE:
+    elif thread.completion_opcode == Event.handle_skb_written.opcode:
         end_attempt_with_deferred_outcome(
             run, run.transfers[thread.completion_object_id].attempt_id, thread_id
         )
     primitives.push_operation_without_retaining(
         run,
-        thread.completion_opcode,
-        thread.completion_object_id,
-        thread.completion_operand,
-        wait_ps,
+        (thread.completion_opcode, thread.completion_object_id, thread.completion_operand, wait_ps),
     )
 
 
-def end_attempt_with_deferred_outcome(run: RunState, attempt_id: int, thread_id: int) -> None:
+def end_attempt_with_deferred_outcome(
+    run: RunState, attempt_id: AttemptId, thread_id: ThreadId
+) -> None:
     """End a downstream call that failed or finished while its calling thread was still busy.
 
     A thread notices such a result only when its current CPU work is done, which is when this runs.
@@ -597,5 +616,7 @@ def end_attempt_with_deferred_outcome(run: RunState, attempt_id: int, thread_id:
         attempt.deferred_outcome != UNSET
         and get_blocked_caller_thread_id(run, attempt_id) == thread_id
     ):
-        primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.deferred_outcome)
+        primitives.push_operation(
+            run, Event.handle_attempt_end(attempt_id, attempt.deferred_outcome)
+        )
         attempt.deferred_outcome = UNSET

@@ -3,28 +3,29 @@
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS, CPU_QUOTA_SLICE_PS
 from netsim.simulation.dataplane.handlers import eevdf, primitives, run_queue
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
 from netsim.simulation.dataplane.tables import CpuCore, CpuQuota, CpuThread, RunState
+from netsim.simulation.dataplane.tables.ids import Ps, ThreadId
 
 THROTTLED_CORE_MASK_BITS = 62  # Cores that are this far apart share a bit in a mask.
 
 
-def take_cpu_quota_ps(run: RunState, quota: CpuQuota, wanted_ps: int) -> int:
+def take_cpu_quota_ps(run: RunState, quota: CpuQuota, wanted_ps: Ps) -> Ps:
     """Take up to `wanted_ps` of CPU time from a task's quota, and return the amount."""
     period_index = run.now_ps // CPU_QUOTA_PERIOD_PS
     if period_index != quota.period_index:
         start_quota_period(run, quota, period_index)
-    taken_ps = max(0, min(wanted_ps, quota.remaining_ps, CPU_QUOTA_SLICE_PS))
+    taken_ps = Ps(max(0, min(wanted_ps, quota.remaining_ps, CPU_QUOTA_SLICE_PS)))
     quota.remaining_ps -= taken_ps
     return taken_ps
 
 
-def throttle_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
+def throttle_thread(run: RunState, core: CpuCore, thread_id: ThreadId) -> None:
     """Suspend a thread until the next quota period because its task has used up its CPU limit.
 
     The thread joins the task's queue of throttled threads, which `cpu.unthrottle_task` resumes in
@@ -35,21 +36,20 @@ def throttle_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
     quota = run.cpu_quotas[thread.quota_id]
     record_throttling(run, quota, thread.core_index)
     eevdf.remove_thread_from_mean_vruntime(core, thread)
-    thread.lag_ps = 0
+    thread.lag_ps = Ps(0)
     run_queue.append_thread(run, quota.throttled_threads, thread_id)
     quota.throttled_thread_count += 1
     if quota.throttled_thread_count == 1:
         primitives.schedule_event(
             run,
-            (quota.period_index + 1) * CPU_QUOTA_PERIOD_PS,
+            Ps((quota.period_index + 1) * CPU_QUOTA_PERIOD_PS),
             SimultaneousEventPriority.FINISH,
             derive_key(thread.entity_key, RandomKeyPurpose.THROTTLE, thread.core_index),
-            Opcode.UNTHROTTLE_TASK,
-            thread.server_id,
+            Event.unthrottle_task(thread.server_id),
         )
 
 
-def refund_unused_cpu_quota(run: RunState, thread: CpuThread, unused_ps: int) -> None:
+def refund_unused_cpu_quota(run: RunState, thread: CpuThread, unused_ps: Ps) -> None:
     """Return unused CPU time to the quota of a thread's task."""
     if thread.quota_id != NULL_ROW_INDEX:
         run.cpu_quotas[thread.quota_id].remaining_ps += unused_ps

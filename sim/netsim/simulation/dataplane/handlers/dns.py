@@ -1,6 +1,5 @@
 """Simulates the DNS lookup before a connection: on the client, in dockerd and upstream."""
 
-from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import (
@@ -19,8 +18,8 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_cpu_time_to_latency,
     add_cpu_wait_to_latency,
 )
-from netsim.simulation.dataplane.handlers.opcodes import Opcode, RequestDecision
-from netsim.simulation.dataplane.handlers.primitives import free_row, schedule_after
+from netsim.simulation.dataplane.handlers.primitives import call_unit, free_row, schedule_after
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -35,6 +34,7 @@ from netsim.simulation.dataplane.tables import (
     DnsCostRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, ThreadId
 
 DNS_RECORD_CHOICE_RANDOM_KEY = hash_name("dns")
 DNS_QUERY_LOSS_RANDOM_KEY = hash_name("dns race")
@@ -59,7 +59,7 @@ def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
     )
 
 
-def start_dns_lookup(run: RunState, attempt_id: int) -> None:
+def start_dns_lookup(run: RunState, attempt_id: AttemptId) -> None:
     """Start the CPU work with which a client thread sends the DNS query for a request.
 
     If the answer has too many records for UDP, the work includes repeating the query over TCP.
@@ -77,11 +77,14 @@ def start_dns_lookup(run: RunState, attempt_id: int) -> None:
         run, attempt_id, LatencyComponent.DNS_TCP, dns_cost.tcp_fallback_cpu_ps * needs_tcp
     )
     start_cpu_work(
-        run, get_client_thread_id(run, attempt_id), cost_ps, Opcode.DNS_QUERY_DONE, attempt_id
+        run,
+        get_client_thread_id(run, attempt_id),
+        cost_ps,
+        Event.start_dns_server_cpu_work(attempt_id),
     )
 
 
-def draw_lost_dns_queries(run: RunState, attempt_id: int) -> int:
+def draw_lost_dns_queries(run: RunState, attempt_id: AttemptId) -> int:
     """Draw how many queries of a DNS lookup are lost to a race condition before one succeeds.
 
     A result of `run.max_dns_attempts` means that every query was lost, so the lookup fails.
@@ -100,7 +103,8 @@ def draw_lost_dns_queries(run: RunState, attempt_id: int) -> int:
     return lost_count
 
 
-def start_dns_server_cpu_work(run: RunState, attempt_id: int) -> None:
+@event()
+def start_dns_server_cpu_work(run: RunState, attempt_id: AttemptId) -> None:
     """Start the CPU work with which dockerd's embedded DNS server answers a request's lookup."""
     add_cpu_wait_to_latency(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
@@ -113,10 +117,13 @@ def start_dns_server_cpu_work(run: RunState, attempt_id: int) -> None:
         1 + (count > dns_cost.max_udp_records)
     )
     add_cpu_time_to_latency(run, attempt_id, LatencyComponent.DNS_ANSWER, cost_ps)
-    start_cpu_work(run, thread_id, cost_ps, Opcode.DNS_ANSWER_DONE, attempt_id, thread_id)
+    start_cpu_work(
+        run, thread_id, cost_ps, Event.schedule_dns_answer_arrival(attempt_id, thread_id)
+    )
 
 
-def schedule_dns_answer_arrival(run: RunState, attempt_id: int, thread_id: int) -> None:
+@event()
+def schedule_dns_answer_arrival(run: RunState, attempt_id: AttemptId, thread_id: ThreadId) -> None:
     """Schedule the arrival of a DNS answer at the client, once dockerd has done its CPU work.
 
     The delay consists of thread wakeups, the wait for an upstream DNS server, and retries of lost
@@ -147,14 +154,13 @@ def schedule_dns_answer_arrival(run: RunState, attempt_id: int, thread_id: int) 
         wait_ps,
         SimultaneousEventPriority.FINISH,
         derive_key(run.attempts[attempt_id].entity_key, RandomKeyPurpose.DNS_LOOKUP, 0),
-        Opcode.DNS_RESOLVED,
-        attempt_id,
+        Event.handle_dns_answer(attempt_id),
     )
 
 
 def reserve_upstream_dns_query_slot(
-    run: RunState, attempt_id: int, dns_cost: DnsCostRow, upstream_ps: int
-) -> int:
+    run: RunState, attempt_id: AttemptId, dns_cost: DnsCostRow, upstream_ps: Ps
+) -> Ps:
     """Return how long a DNS query waits (ps) until dockerd may forward it to an upstream server.
 
     dockerd limits the forwarded queries in flight for each container, and refuses one that has
@@ -163,7 +169,7 @@ def reserve_upstream_dns_query_slot(
     """
     server = run.servers[get_sending_client(run, attempt_id).server_id]
     if server.connection_and_dns_limits_id == NULL_ROW_INDEX:
-        return 0
+        return Ps(0)
     limits = run.task_limits[server.connection_and_dns_limits_id]
     queries_ahead = max(0, limits.forwarded_dns_query_count + 1 - dns_cost.max_forwarded_queries)
     wait_ps = queries_ahead * upstream_ps // dns_cost.max_forwarded_queries
@@ -194,7 +200,7 @@ def pick_service_with_shared_name(run: RunState, client: ClientRow, key: int) ->
     client.client_row_id_after_next_dns_lookup = chosen_id
 
 
-def pick_dns_address(run: RunState, attempt_id: int) -> bool:
+def pick_dns_address(run: RunState, attempt_id: AttemptId) -> bool:
     """Choose the address from a DNS answer that the client will connect to, and cache it.
 
     Return False if the answer contains no addresses.
@@ -210,13 +216,7 @@ def pick_dns_address(run: RunState, attempt_id: int) -> bool:
         index = int(draw_uniform(run, attempt.entity_key, DNS_RECORD_CHOICE_RANDOM_KEY) * count)
         if network_row.dns_address_list_id != NULL_ROW_INDEX:
             if client.backend_policy_id != NULL_ROW_INDEX:
-                index = call_at(
-                    run.request_decision_handler_address,
-                    run,
-                    RequestDecision.SELECT_NEAREST_ADDRESS,
-                    attempt_id,
-                    index,
-                )
+                index = call_unit(run, Event.select_nearest_address(attempt_id, index))
             index = find_backend_of_nth_dns_record(
                 conntrack_state_at(run.conntrack_tables_address),
                 network_row.dns_address_list_id,

@@ -10,12 +10,13 @@ The parameter `ran_ps` is the CPU time of the running thread that its vruntime d
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.tables import CpuCore, CpuThread, RunState
+from netsim.simulation.dataplane.tables.ids import Ps, ThreadId
 
 #: The largest lag, in time slices (`entity_lag` in fair.c).
 MAX_LAG_IN_TIME_SLICES = 2
 
 
-def compute_deadline_ps(thread: CpuThread, vruntime_ps: int) -> int:
+def compute_deadline_ps(thread: CpuThread, vruntime_ps: Ps) -> Ps:
     """Return the virtual runtime at which a thread's time slice ends, its EEVDF deadline.
 
     If `vruntime_ps` has reached the old deadline, the deadline advances by whole time slices.
@@ -29,7 +30,7 @@ def compute_deadline_ps(thread: CpuThread, vruntime_ps: int) -> int:
     )
 
 
-def compute_mean_vruntime_ps(core: CpuCore, ran_ps: int) -> int:
+def compute_mean_vruntime_ps(core: CpuCore, ran_ps: Ps) -> Ps:
     """Return the mean virtual runtime (CPU time received) of the runnable threads on a core.
 
     `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
@@ -38,7 +39,7 @@ def compute_mean_vruntime_ps(core: CpuCore, ran_ps: int) -> int:
     return core.base_vruntime_ps + (core.vruntime_sum_ps + ran_ps) // core.runnable_thread_count
 
 
-def is_eligible(core: CpuCore, vruntime_ps: int, ran_ps: int) -> bool:
+def is_eligible(core: CpuCore, vruntime_ps: Ps, ran_ps: Ps) -> bool:
     """Return whether the EEVDF scheduler may run a thread with this virtual runtime.
 
     A thread may run if its virtual runtime is at most the mean of the core's runnable threads.
@@ -65,7 +66,7 @@ def remove_thread_from_mean_vruntime(core: CpuCore, thread: CpuThread) -> None:
         core.base_vruntime_ps = thread.vruntime_ps + MAX_LAG_IN_TIME_SLICES * thread.time_slice_ps
 
 
-def set_waking_thread_vruntime_and_deadline(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
+def set_waking_thread_vruntime_and_deadline(core: CpuCore, thread: CpuThread, ran_ps: Ps) -> None:
     """Set the virtual runtime and deadline of a thread that wakes up on a core.
 
     The thread keeps its lag, which is how far it was behind the other threads when it went to
@@ -92,12 +93,12 @@ def put_to_sleep(core: CpuCore, thread: CpuThread) -> None:
     """
     max_lag_ps = MAX_LAG_IN_TIME_SLICES * thread.time_slice_ps
     thread.lag_ps = min(
-        max_lag_ps, max(-max_lag_ps, compute_mean_vruntime_ps(core, 0) - thread.vruntime_ps)
+        max_lag_ps, max(-max_lag_ps, compute_mean_vruntime_ps(core, Ps(0)) - thread.vruntime_ps)
     )
     remove_thread_from_mean_vruntime(core, thread)
 
 
-def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
+def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: Ps) -> None:
     """Reduce the penalty of a sleeping thread that had used more than its fair share of a core.
 
     The penalty (negative lag) shrinks as the core's other threads catch up in CPU time.
@@ -112,11 +113,11 @@ def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: int) -> None:
             else 0
         )
         thread.lag_ps = min(
-            0, catch_up_ps * core.runnable_thread_count // (core.runnable_thread_count + 1)
+            Ps(0), catch_up_ps * core.runnable_thread_count // (core.runnable_thread_count + 1)
         )
 
 
-def pick_next_thread(run: RunState, core: CpuCore, ran_ps: int) -> int:
+def pick_next_thread(run: RunState, core: CpuCore, ran_ps: Ps) -> ThreadId:
     """Return the ID of the waiting thread that the EEVDF scheduler runs next on a core.
 
     Of the threads that have not had more than their fair share of CPU time, it is the one with the
@@ -132,10 +133,10 @@ def pick_next_thread(run: RunState, core: CpuCore, ran_ps: int) -> int:
     return NULL_ROW_INDEX
 
 
-def compute_cpu_time_since_dispatch_ps(run: RunState, core: CpuCore) -> int:
+def compute_cpu_time_since_dispatch_ps(run: RunState, core: CpuCore) -> Ps:
     """Return the CPU time that the running thread has used since it last got the core."""
     if core.running_thread_id == NULL_ROW_INDEX:
-        return 0
+        return Ps(0)
     now_ps = run.now_ps
     return core.running_thread_allotted_cpu_ps - min(
         core.running_thread_allotted_cpu_ps,
@@ -151,17 +152,17 @@ def charge_cpu_time_to_vruntime(core: CpuCore, thread: CpuThread) -> None:
     core.vruntime_sum_ps += core.running_thread_allotted_cpu_ps
 
 
-def enqueue_after_equal_deadlines(run: RunState, core: CpuCore, thread_id: int) -> None:
+def enqueue_after_equal_deadlines(run: RunState, core: CpuCore, thread_id: ThreadId) -> None:
     """Add a thread to the run queue, after other threads with the same deadline."""
     insert_by_deadline(run, core, thread_id, run.threads[thread_id].deadline_ps + 1)
 
 
-def enqueue_before_equal_deadlines(run: RunState, core: CpuCore, thread_id: int) -> None:
+def enqueue_before_equal_deadlines(run: RunState, core: CpuCore, thread_id: ThreadId) -> None:
     """Add a thread to the run queue, before other threads with the same deadline."""
     insert_by_deadline(run, core, thread_id, run.threads[thread_id].deadline_ps)
 
 
-def insert_by_deadline(run: RunState, core: CpuCore, thread_id: int, deadline_ps: int) -> None:
+def insert_by_deadline(run: RunState, core: CpuCore, thread_id: ThreadId, deadline_ps: Ps) -> None:
     """Add a thread to the run queue after all threads whose deadline is before `deadline_ps`.
 
     The tail is checked first: a new thread usually belongs there, and thousands may be waiting.
@@ -185,7 +186,7 @@ def insert_by_deadline(run: RunState, core: CpuCore, thread_id: int, deadline_ps
     run.nodes[run.threads[thread_id].node_id].may_have_waiting_threads = 1
 
 
-def dequeue_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
+def dequeue_thread(run: RunState, core: CpuCore, thread_id: ThreadId) -> None:
     """Remove a thread from a core's run queue because it is about to run."""
     previous_id, current_id = NULL_ROW_INDEX, core.first_waiting_thread_id
     while current_id != thread_id:
@@ -200,9 +201,9 @@ def dequeue_thread(run: RunState, core: CpuCore, thread_id: int) -> None:
     core.waiting_thread_count -= 1
 
 
-def dequeue_next_thread(run: RunState, core: CpuCore) -> int:
+def dequeue_next_thread(run: RunState, core: CpuCore) -> ThreadId:
     """Remove the thread that runs next from the nonempty run queue of a core. Return its ID."""
-    thread_id = pick_next_thread(run, core, 0)
+    thread_id = pick_next_thread(run, core, Ps(0))
     dequeue_thread(run, core, thread_id)
     return thread_id
 

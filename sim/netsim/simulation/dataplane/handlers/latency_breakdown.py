@@ -12,9 +12,10 @@ from netsim.simulation.dataplane.handlers.skb import (
     sum_stage_costs,
 )
 from netsim.simulation.dataplane.tables import RequestAttempt, RequestRow, RouteRow, RunState
+from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, RouteId, StageId
 
 
-def add_elapsed_time_to_latency(run: RunState, attempt_id: int, component: int) -> None:
+def add_elapsed_time_to_latency(run: RunState, attempt_id: AttemptId, component: int) -> None:
     """Record what a request attempt has been waiting for since its latency was last updated.
 
     The time up to now is added to `component`, a `LatencyComponent` such as the wait for a worker.
@@ -29,7 +30,7 @@ def add_elapsed_time_to_latency(run: RunState, attempt_id: int, component: int) 
 
 
 def merge_into_attempt_latency(
-    run: RunState, attempt_id: int, source: IntView, rest_component: int
+    run: RunState, attempt_id: AttemptId, source: IntView, rest_component: int
 ) -> None:
     """Add the latency of a packet or downstream call, split by cause, to a request attempt.
 
@@ -55,7 +56,7 @@ def merge_latency_breakdown(
     that `source` does not explain is added to the cause `rest_component`.
     """
     if not owner.skips_latency_breakdown:
-        total_ps = 0
+        total_ps = Ps(0)
         for component in vector_range(COMPONENT_COUNT):
             time_ps = source[component]
             breakdown[component] += time_ps
@@ -64,7 +65,7 @@ def merge_latency_breakdown(
     owner.latency_recorded_until_ps = run.now_ps
 
 
-def add_cpu_wait_to_latency(run: RunState, attempt_id: int) -> None:
+def add_cpu_wait_to_latency(run: RunState, attempt_id: AttemptId) -> None:
     """Record how long a request's thread waited for a core, after its CPU work has finished.
 
     The wait is the elapsed time minus the CPU time, and becomes part of the request's latency.
@@ -74,11 +75,13 @@ def add_cpu_wait_to_latency(run: RunState, attempt_id: int) -> None:
         run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
             now_ps - attempt.latency_recorded_until_ps - attempt.pending_cpu_work_ps
         )
-    attempt.pending_cpu_work_ps = 0
+    attempt.pending_cpu_work_ps = Ps(0)
     attempt.latency_recorded_until_ps = now_ps
 
 
-def add_cpu_time_to_latency(run: RunState, attempt_id: int, component: int, time_ps: int) -> int:
+def add_cpu_time_to_latency(
+    run: RunState, attempt_id: AttemptId, component: int, time_ps: Ps
+) -> Ps:
     """Record in advance that `time_ps` of a request's latency is spent on `component`.
 
     `component` is a `LatencyComponent`, such as TLS. Return `time_ps`, so that callers can sum it.
@@ -92,19 +95,19 @@ def add_cpu_time_to_latency(run: RunState, attempt_id: int, component: int, time
 
 def compute_and_record_stage_costs_ps(
     run: RunState,
-    attempt_id: int,
+    attempt_id: AttemptId,
     route: RouteRow,
-    first_stage_id: int,
+    first_stage_id: StageId,
     stage_count: int,
     size_bytes: int,
-) -> int:
+) -> Ps:
     """Return the CPU time that a thread needs to send or receive one packet buffer (skb).
 
     The work consists of `stage_count` kernel processing steps from `first_stage_id` on. The time of
     each step is also recorded as part of the request's latency.
     """
-    packets, total_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
-    for stage_id in range(first_stage_id, first_stage_id + stage_count):
+    packets, total_ps = max(1, -(-size_bytes // route.mss_bytes)), Ps(0)
+    for stage_id in StageId.range(first_stage_id, first_stage_id + stage_count):
         total_ps += add_cpu_time_to_latency(
             run,
             attempt_id,
@@ -116,8 +119,8 @@ def compute_and_record_stage_costs_ps(
 
 @always_inline
 def compute_and_record_message_cpu_ps(
-    run: RunState, attempt_id: int, route_id: int, size_bytes: int, *, is_sender: bool
-) -> int:
+    run: RunState, attempt_id: AttemptId, route_id: RouteId, size_bytes: int, *, is_sender: bool
+) -> Ps:
     """Return the CPU time that a thread needs to send or receive a message over a packet route.
 
     The time of each kernel processing step is also recorded as part of the request's latency.
@@ -137,20 +140,20 @@ def compute_and_record_message_cpu_ps(
 
 def compute_and_record_cpu_by_stage_ps(
     run: RunState,
-    attempt_id: int,
-    first_stage_id: int,
+    attempt_id: AttemptId,
+    first_stage_id: StageId,
     stage_count: int,
     size_bytes: int,
     mss_bytes: int,
-) -> int:
+) -> Ps:
     """Return the CPU time of consecutive stages for a whole message, and record that of each."""
     skb_bytes = run.max_skb_bytes
     full_skb_count, last_skb_bytes = size_bytes // skb_bytes, size_bytes % skb_bytes
     full_skb_packets = max(1, -(-skb_bytes // mss_bytes)) if full_skb_count else 0
     last_skb_packets = 1 if last_skb_bytes <= mss_bytes else (last_skb_bytes - 1) // mss_bytes + 1
-    total_ps = 0
-    for stage_id in range(first_stage_id, first_stage_id + stage_count):
-        time_ps = 0
+    total_ps = Ps(0)
+    for stage_id in StageId.range(first_stage_id, first_stage_id + stage_count):
+        time_ps = Ps(0)
         if full_skb_count:
             time_ps += full_skb_count * compute_stage_processing_time_ps(
                 run, stage_id, skb_bytes, full_skb_packets

@@ -11,13 +11,14 @@ from netsim.simulation.dataplane.handlers.nic_tx import (
     select_link_id,
     transmit_skb_over_link,
 )
-from netsim.simulation.dataplane.handlers.opcodes import DropCause, Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     count_arrival_at_resource,
     count_drop_at_resource,
     is_traffic_blocked,
     schedule_event,
 )
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.skb import free_skb, get_hop, get_next_hop
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
@@ -26,17 +27,18 @@ from netsim.simulation.dataplane.keys import (
     hash_name,
 )
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
-from netsim.simulation.dataplane.tables import VIP_UNASSIGNED, RunState
+from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, VIP_UNASSIGNED, RunState
+from netsim.simulation.dataplane.tables.ids import HopId, LinkId, NodeId, SkbId
 
 REORDER_RANDOM_KEY = hash_name("late")
 
 
-def get_next_link_id(run: RunState, skb_id: int) -> int:
+def get_next_link_id(run: RunState, skb_id: SkbId) -> LinkId:
     """Return the ID of the link that an skb is about to enter."""
     return select_link_id(run, skb_id, get_next_hop(run, run.skbs[skb_id]))
 
 
-def find_origin_node(run: RunState, skb_id: int) -> int:
+def find_origin_node(run: RunState, skb_id: SkbId) -> NodeId:
     """Return the ID of the node whose NIC a packet buffer (skb) has last left.
 
     The result is `NULL_ROW_INDEX` if it did not come from a node.
@@ -53,7 +55,7 @@ def find_origin_node(run: RunState, skb_id: int) -> int:
     return NULL_ROW_INDEX
 
 
-def is_entering_node_without_floating_vip(run: RunState, skb_id: int) -> bool:
+def is_entering_node_without_floating_vip(run: RunState, skb_id: SkbId) -> bool:
     """Return whether an external client's packet is about to enter the wrong node.
 
     This happens after a failover has moved the swarm's floating (VRRP) address to another node.
@@ -69,7 +71,7 @@ def is_entering_node_without_floating_vip(run: RunState, skb_id: int) -> bool:
     ].node_id != run.floating_vip_node_id and is_external_skb_entering_first_node(run, skb_id)
 
 
-def is_external_skb_entering_first_node(run: RunState, skb_id: int) -> bool:
+def is_external_skb_entering_first_node(run: RunState, skb_id: SkbId) -> bool:
     """Return whether an skb comes from an external client and is entering its first node."""
     skb, link = run.skbs[skb_id], run.links[get_next_link_id(run, skb_id)]
     if not link.is_switch_port or link.node_id == NULL_ROW_INDEX:
@@ -86,7 +88,7 @@ def is_external_skb_entering_first_node(run: RunState, skb_id: int) -> bool:
     return True
 
 
-def reset_or_drop_skb_after_vip_move(run: RunState, skb_id: int) -> int:
+def reset_or_drop_skb_after_vip_move(run: RunState, skb_id: SkbId) -> int:
     """Discard a packet for a node that has lost the swarm's floating (VRRP) address.
 
     If another node has the address, it does not know the connection, and its RST reaches the client
@@ -104,15 +106,13 @@ def reset_or_drop_skb_after_vip_move(run: RunState, skb_id: int) -> int:
         time_ps,
         SimultaneousEventPriority.TIMEOUT,
         key,
-        Opcode.CONNECTION_FAILED,
-        transfer.attempt_id,
-        RequestOutcome.RESET,
+        Event.handle_connection_failure(transfer.attempt_id, RequestOutcome.RESET),
     )
     free_skb(run, skb_id)
     return DropCause.NONE
 
 
-def can_cross_link(run: RunState, skb_id: int) -> bool:
+def can_cross_link(run: RunState, skb_id: SkbId) -> bool:
     """Return whether an skb's next link is up, and no partition or drop rule stops the skb."""
     link = run.links[get_next_link_id(run, skb_id)]
     origin = find_origin_node(run, skb_id) if link.has_partition_or_drop_rules else NULL_ROW_INDEX
@@ -126,11 +126,16 @@ def can_cross_link(run: RunState, skb_id: int) -> bool:
     return own_side < 0 or origin_side < 0 or own_side == origin_side
 
 
-def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
+@event(unit="link_faults")
+def transmit_with_faults(run: RunState, skb_id: SkbId, hop_id: HopId) -> int:
     """Send a packet buffer (skb) over a link that may be down, partitioned or lossy.
 
     Return the `DropCause`, which is `NONE` if at least one of its packets is forwarded.
     """
+    if run.floating_vip_node_id != NO_FLOATING_VIP and is_entering_node_without_floating_vip(
+        run, skb_id
+    ):
+        return reset_or_drop_skb_after_vip_move(run, skb_id)
     link_id = get_next_link_id(run, skb_id)
     if not can_cross_link(run, skb_id):
         run.handled_resource_event_count += 1
@@ -152,7 +157,7 @@ def transmit_with_faults(run: RunState, skb_id: int, hop_id: int) -> int:
     return transmit_skb_over_link(run, skb_id, hop_id, loss_probability)
 
 
-def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: int, node_id: int) -> None:
+def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: NodeId) -> None:
     """Randomly decide whether a late duplicate of a packet arrives, and if so reset the connection.
 
     Before Linux 6.1 (commit 6e250dcbff1d), conntrack marks a packet that arrives long after its
@@ -191,14 +196,12 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: int, node_id: in
                 time_ps,
                 SimultaneousEventPriority.TIMEOUT,
                 reset_key,
-                Opcode.CONNECTION_FAILED,
-                transfer.attempt_id,
-                RequestOutcome.RESET,
+                Event.handle_connection_failure(transfer.attempt_id, RequestOutcome.RESET),
             )
             return
 
 
-def is_skb_inside_node(run: RunState, skb_id: int, node_id: int) -> bool:
+def is_skb_inside_node(run: RunState, skb_id: SkbId, node_id: NodeId) -> bool:
     """Return whether a packet buffer (skb) in transit is currently inside a node or its NIC.
 
     An skb belongs to the node of its next hop. If it has no next hop or is about to enter a switch

@@ -7,17 +7,19 @@ smaller MSS, so the segments are held at the entry node for that round trip inst
 
 from netsim.core.jit.records import view_as_int64_array
 from netsim.network.traffic import TrafficKind
-from netsim.simulation.dataplane.handlers.opcodes import DropCause, Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import is_traffic_blocked, schedule_event
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
 from netsim.simulation.dataplane.random_streams import uniform
 from netsim.simulation.dataplane.tables import TCP, RunState
+from netsim.simulation.dataplane.tables.ids import HopId, NodeId, SkbId
 
 #: The result of `discover_path_mtu` for an skb that can be sent now. It is not a `DropCause`.
 SKB_FITS_PATH_MTU = -1
 
 
-def discover_path_mtu(run: RunState, skb_id: int, hop_id: int, node_id: int) -> int:
+def discover_path_mtu(run: RunState, skb_id: SkbId, hop_id: HopId, node_id: NodeId) -> int:
     """Simulate path MTU discovery for an external client's data at the ingress node `node_id`.
 
     If the data is too large for the node's overlay tunnel and the client has not cached the path
@@ -56,8 +58,6 @@ def discover_path_mtu(run: RunState, skb_id: int, hop_id: int, node_id: int) -> 
         resent_at_ps,
         SimultaneousEventPriority.ARRIVAL,
         derive_key(skb.entity_key, RandomKeyPurpose.HOP, skb.next_hop_index),
-        Opcode.LINK_ARRIVAL,
-        skb_id,
-        hop_id,
+        Event.handle_link_arrival(skb_id, hop_id),
     )
     return DropCause.NONE

@@ -11,7 +11,7 @@ from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import start_request
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
@@ -21,9 +21,18 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ClientId,
+    Ps,
+    QueueId,
+    RequestId,
+    ServerId,
+)
 
 
-def publish_message(run: RunState, attempt_id: int, queue_id: int) -> bool:
+@event(unit="queues")
+def publish_message(run: RunState, attempt_id: AttemptId, queue_id: QueueId) -> bool:
     """Add the message that a broker has just received to a queue, and deliver to free consumers.
 
     `attempt_id` is the publisher's request. If the queue is full, its overflow policy either blocks
@@ -71,7 +80,7 @@ def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
     primitives.count_drop_at_resource(run, queue.resource_counters_id)
 
 
-def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
+def try_unblock_publisher_or_deliver(run: RunState, queue_id: QueueId) -> bool:
     """Accept a message from a blocked publisher, or else deliver one message to a consumer.
 
     Return False if the queue can do neither.
@@ -80,7 +89,7 @@ def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
     if queue.blocked_publishers.head != NULL_ROW_INDEX and queue.depth < queue.max_depth:
         attempt_id, _, _ = primitives.pop_linked_queue_front(run, queue.blocked_publishers)
         append_message(run, queue)
-        primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
+        primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
         primitives.release_attempt(run, attempt_id)
         return True
     client_id = pick_free_consumer(run, queue) if queue.depth else NULL_ROW_INDEX
@@ -90,7 +99,7 @@ def try_unblock_publisher_or_deliver(run: RunState, queue_id: int) -> bool:
     return True
 
 
-def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
+def pick_free_consumer(run: RunState, queue: MessageQueue) -> ClientId:
     """Choose a message queue's next consumer that can take a message, in round-robin order.
 
     Return the ID of the broker's connection pool to that consumer, or `NULL_ROW_INDEX` if no
@@ -113,7 +122,7 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> int:
     return NULL_ROW_INDEX
 
 
-def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
+def deliver_message(run: RunState, queue_id: QueueId, client_id: ClientId) -> None:
     """Give the oldest message of a queue to a consumer.
 
     The consumer processes it at once if it has a free worker, and otherwise keeps it in its
@@ -137,11 +146,11 @@ def deliver_message(run: RunState, queue_id: int, client_id: int) -> None:
 
 def start_job(
     run: RunState,
-    client_id: int,
-    published_at_ps: int,
+    client_id: ClientId,
+    published_at_ps: Ps,
     message_number: int,
     redelivery_count: int,
-    delivered_at_ps: int,
+    delivered_at_ps: Ps,
 ) -> None:
     """Send a queue message to a free worker of a consumer, and record how long it has waited.
 
@@ -161,13 +170,14 @@ def start_job(
         RandomKeyPurpose.MESSAGE,
         redelivery_count,
     )
-    request = run.requests[start_request(run, client_id, key, -1, message_number)]
+    request = run.requests[start_request(run, client_id, key, NULL_ROW_INDEX, message_number)]
     request.published_at_ps, request.redelivery_count = published_at_ps, redelivery_count
     request.consumer_process_epoch = run.servers[client.consumer_server_id].process_epoch
     request.delivered_at_ps = delivered_at_ps
 
 
-def finish_message_delivery(run: RunState, request_id: int, outcome: int) -> None:
+@event(unit="queues")
+def finish_message_delivery(run: RunState, request_id: RequestId, outcome: int) -> None:
     """Record the outcome of delivering a queued message, and deliver further messages.
 
     If the consumer exited before it acknowledged the message, the message returns to the queue.
@@ -201,7 +211,7 @@ def finish_message_delivery(run: RunState, request_id: int, outcome: int) -> Non
 def requeue_message(
     run: RunState,
     queue: MessageQueue,
-    published_at_ps: int,
+    published_at_ps: Ps,
     message_number: int,
     redelivery_count: int,
 ) -> None:
@@ -220,22 +230,22 @@ def requeue_message(
 
 @entry_point
 def requeue_unacked_message(
-    run: RunState, queue_id: int, published_at_ps: int, message_number: int
+    run: RunState, queue_id: QueueId, published_at_ps: Ps, message_number: int
 ) -> None:
     """Put a consumer's unacknowledged message at the front of its queue for redelivery."""
     requeue_message(run, run.message_queues[queue_id], published_at_ps, message_number, 1)
 
 
 @entry_point
-def clear_prefetched_messages(run: RunState, client_id: int) -> None:
+def clear_prefetched_messages(run: RunState, client_id: ClientId) -> None:
     """Empty the list of messages that a consumer has prefetched."""
     primitives.clear_queue(run, run.clients[client_id].prefetched_messages)
 
 
 @entry_point
-def discard_broker_queues(run: RunState, server_id: int) -> None:
+def discard_broker_queues(run: RunState, server_id: ServerId) -> None:
     """Discard the messages and blocked publishers of a broker that has exited."""
-    for queue_id in range(run.message_queues.rows):
+    for queue_id in QueueId.range(run.message_queues.rows):
         queue = run.message_queues[queue_id]
         if queue.server_id != server_id:
             continue
@@ -254,7 +264,7 @@ def deliver_pending_messages(run: RunState, max_messages: int) -> int:
     Return 1 if any queue reached that limit, so that the caller should call again, and 0 otherwise.
     """
     has_more = 0
-    for queue_id in range(run.message_queues.rows):
+    for queue_id in QueueId.range(run.message_queues.rows):
         count = 0
         while count < max_messages and try_unblock_publisher_or_deliver(run, queue_id):
             count += 1

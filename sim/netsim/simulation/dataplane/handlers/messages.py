@@ -1,6 +1,6 @@
 """Handles skbs that arrive or are dropped, and continues a request once a message is complete."""
 
-from netsim.core.jit.compiled import call_at, prefetch
+from netsim.core.jit.compiled import prefetch
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.steps import send_request_on_connection
@@ -28,12 +28,17 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     SERVER_FIN,
     DropCause,
     MessageKind,
-    Opcode,
     PacketKind,
     ServerRequestPhase,
     ServerSocketState,
 )
-from netsim.simulation.dataplane.handlers.primitives import push_operation, release_transfer
+from netsim.simulation.dataplane.handlers.primitives import (
+    call_unit,
+    free_row,
+    push_operation,
+    release_transfer,
+)
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.skb import (
     create_skb,
     forward_skb,
@@ -56,15 +61,34 @@ from netsim.simulation.dataplane.handlers.tcp_loss import (
     handle_lost_ack,
     record_lost_segment,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import acknowledge_segment, create_transfer
+from netsim.simulation.dataplane.handlers.tcp_send import (
+    acknowledge_segment,
+    create_transfer,
+    finish_skb_write,
+)
 from netsim.simulation.dataplane.handlers.tsq import uncharge_dropped_skb_from_tsq
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
-from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY_AND_TSQ, TCP, RunState, Skb
+from netsim.simulation.dataplane.tables import (
+    SKB_TRACKS_LATENCY_AND_TSQ,
+    TCP,
+    AttemptKind,
+    RunState,
+    Skb,
+)
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ConnectionId,
+    NodeId,
+    Ps,
+    SkbId,
+    ThreadId,
+    TransferId,
+)
 
 
 def create_and_start_message_transfer(
-    run: RunState, attempt_id: int, size_bytes: int, tag: int, kind: int
-) -> int:
+    run: RunState, attempt_id: AttemptId, size_bytes: int, tag: int, kind: int
+) -> TransferId:
     """Start to send a message over a request's TCP connection, and return the transfer's ID.
 
     `kind` is a `MessageKind`, such as a request or a response. `tag` is a `RandomKeyPurpose`,
@@ -72,11 +96,12 @@ def create_and_start_message_transfer(
     """
     key = derive_key(run.attempts[attempt_id].entity_key, tag, 0)
     transfer_id = create_transfer(run, attempt_id, size_bytes, key, kind)
-    push_operation(run, Opcode.START_TRANSFER, transfer_id)
+    push_operation(run, Event.start_transfer(transfer_id))
     return transfer_id
 
 
-def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
+@event()
+def send_client_hello(run: RunState, attempt_id: AttemptId, thread_id: ThreadId) -> None:
     """Send the ClientHello that starts a TLS handshake.
 
     `thread_id` is the client thread that prepared the message. It is `NULL_ROW_INDEX` for an
@@ -94,7 +119,41 @@ def send_client_hello(run: RunState, attempt_id: int, thread_id: int) -> None:
         )
 
 
-def finish_response_write(run: RunState, attempt_id: int, size_bytes: int) -> None:
+@event()
+def send_server_hello(run: RunState, attempt_id: AttemptId, thread_id: ThreadId) -> None:
+    """Answer a TLS ClientHello, once a thread of the server has done its part of the handshake."""
+    add_cpu_wait_to_latency(run, attempt_id)
+    free_row(run, run.threads, thread_id)
+    create_and_start_message_transfer(
+        run,
+        attempt_id,
+        TCP.tls_answer_bytes,
+        RandomKeyPurpose.SERVER_HELLO,
+        MessageKind.SERVER_HELLO,
+    )
+
+
+@event()
+def finish_tls_handshake(run: RunState, attempt_id: AttemptId) -> None:
+    """Send the request, once the client has done its part of the TLS handshake."""
+    add_cpu_wait_to_latency(run, attempt_id)
+    if is_connection_open(run, attempt_id):
+        push_operation(run, Event.use_connection(attempt_id))
+
+
+@event()
+def finish_request_write(run: RunState, attempt_id: AttemptId) -> None:
+    """Hand a request to TCP, once the client's thread has written it."""
+    add_cpu_wait_to_latency(run, attempt_id)
+    if is_connection_open(run, attempt_id):
+        size_bytes = run.attempts[attempt_id].request_bytes
+        create_and_start_message_transfer(
+            run, attempt_id, size_bytes, RandomKeyPurpose.REQUEST, MessageKind.REQUEST
+        )
+
+
+@event()
+def finish_response_write(run: RunState, attempt_id: AttemptId, size_bytes: int) -> None:
     """Send a response that a worker has written to the socket, and release the worker."""
     add_cpu_wait_to_latency(run, attempt_id)
     run.connections[
@@ -106,17 +165,15 @@ def finish_response_write(run: RunState, attempt_id: int, size_bytes: int) -> No
     push_release_worker_operation(run, attempt_id)
 
 
-def push_release_worker_operation(run: RunState, attempt_id: int) -> None:
+def push_release_worker_operation(run: RunState, attempt_id: AttemptId) -> None:
     """Free the server's worker thread that handles a request, once the current handler returns."""
     push_operation(
         run,
-        Opcode.RELEASE_WORKER,
-        get_server_id(run, attempt_id),
-        run.attempts[attempt_id].worker_id,
+        Event.release_worker(get_server_id(run, attempt_id), run.attempts[attempt_id].worker_id),
     )
 
 
-def release_worker_blocked_on_write(run: RunState, transfer_id: int) -> None:
+def release_worker_blocked_on_write(run: RunState, transfer_id: TransferId) -> None:
     """Release the worker that was blocked while writing a large response, if there is one."""
     transfer = run.transfers[transfer_id]
     if not transfer.blocks_server_worker:
@@ -129,7 +186,32 @@ def release_worker_blocked_on_write(run: RunState, transfer_id: int) -> None:
     release_transfer(run, transfer_id)
 
 
-def send_request(run: RunState, attempt_id: int) -> None:
+@event()
+def handle_skb_written(run: RunState, transfer_id: TransferId, size_bytes: int) -> None:
+    """Send an skb that a thread has written, or free its worker if the connection has closed."""
+    if not finish_skb_write(run, transfer_id, size_bytes):
+        release_worker_blocked_on_write(run, transfer_id)
+
+
+@event()
+def abort_transfer(run: RunState, transfer_id: TransferId) -> None:
+    """Free the worker that waits to write more of a response to a closed connection."""
+    if not run.transfers[transfer_id].is_writing:
+        release_worker_blocked_on_write(run, transfer_id)
+
+
+@event()
+def use_connection(run: RunState, attempt_id: AttemptId) -> None:
+    """Go on with an attempt whose connection is ready, according to its kind."""
+    if run.attempts[attempt_id].kind < AttemptKind.BULK:
+        send_request(run, attempt_id)
+    elif run.attempts[attempt_id].kind == AttemptKind.BULK:
+        call_unit(run, Event.send_bulk_data(attempt_id))
+    else:
+        call_unit(run, Event.finish_subchannel_connect(attempt_id))
+
+
+def send_request(run: RunState, attempt_id: AttemptId) -> None:
     """Start to write a request to the client's socket.
 
     A request that is larger than the send buffer is written piece by piece, as the TCP window
@@ -153,12 +235,12 @@ def send_request(run: RunState, attempt_id: int) -> None:
         attempt.request_bytes,
         is_sender=True,
     )
-    start_cpu_work(run, thread_id, cost_ps, Opcode.REQUEST_WRITE_DONE, attempt_id)
+    start_cpu_work(run, thread_id, cost_ps, Event.finish_request_write(attempt_id))
 
 
 def compute_and_record_tls_cpu_ps(
-    run: RunState, attempt_id: int, node_id: int, size_bytes: int
-) -> int:
+    run: RunState, attempt_id: AttemptId, node_id: NodeId, size_bytes: int
+) -> Ps:
     """Return the CPU time for TLS encryption, and add it to the attempt's latency breakdown."""
     node = run.nodes[node_id]
     return add_cpu_time_to_latency(
@@ -169,7 +251,7 @@ def compute_and_record_tls_cpu_ps(
     )
 
 
-def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> None:
+def handle_complete_message(run: RunState, transfer_id: TransferId, skb_id: SkbId) -> None:
     """Take the next step of a request once all bytes of one of its messages have arrived.
 
     For example, a complete request goes to a worker, and a complete response is read by the client.
@@ -195,7 +277,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
     if kind == MessageKind.REQUEST:
         if conn.server_id != NULL_ROW_INDEX:
             conn.server_request_phase = ServerRequestPhase.PROCESSING
-            push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
+            push_operation(run, Event.receive_request(attempt_id))
         else:
             create_and_start_message_transfer(
                 run,
@@ -212,7 +294,7 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             )
         thread_id = get_client_thread_id(run, attempt_id)
         if thread_id == NULL_ROW_INDEX:
-            push_operation(run, Opcode.END_ATTEMPT, attempt_id, attempt.response_outcome, 1)
+            push_operation(run, Event.handle_attempt_end(attempt_id, attempt.response_outcome, 1))
             return
         size_bytes = (
             attempt.response_bytes if attempt.response_outcome == RequestOutcome.COMPLETED else 0
@@ -228,9 +310,9 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             cost_ps += compute_and_record_tls_cpu_ps(
                 run, attempt_id, client.node_id, attempt.request_bytes + size_bytes
             )
-        start_cpu_work(run, thread_id, cost_ps, Opcode.RESPONSE_READ_DONE, attempt_id)
+        start_cpu_work(run, thread_id, cost_ps, Event.finish_response_read(attempt_id))
     elif kind >= MessageKind.PING:
-        push_operation(run, Opcode.PING_ARRIVED, attempt_id, kind)
+        push_operation(run, Event.handle_arrived_ping(attempt_id, kind))
     elif kind == MessageKind.CLIENT_HELLO:
         server_id = conn.server_id
         if server_id == NULL_ROW_INDEX:
@@ -247,11 +329,11 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             run, attempt_id, LatencyComponent.TLS_HANDSHAKE, run.nodes[node_id].tls_handshake_cpu_ps
         )
         thread_id = create_non_worker_thread(run, server_id)
-        start_cpu_work(run, thread_id, cost_ps, Opcode.SERVER_TLS_DONE, attempt_id, thread_id)
+        start_cpu_work(run, thread_id, cost_ps, Event.send_server_hello(attempt_id, thread_id))
     else:
         thread_id = get_client_thread_id(run, attempt_id)
         if thread_id == NULL_ROW_INDEX:
-            push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+            push_operation(run, Event.use_connection(attempt_id))
             return
         cost_ps = add_cpu_time_to_latency(
             run,
@@ -268,17 +350,17 @@ def handle_complete_message(run: RunState, transfer_id: int, skb_id: int) -> Non
             route.receive_stage_count,
             TCP.tls_answer_bytes,
         )
-        start_cpu_work(run, thread_id, cost_ps, Opcode.CLIENT_TLS_DONE, attempt_id)
+        start_cpu_work(run, thread_id, cost_ps, Event.finish_tls_handshake(attempt_id))
 
 
-def update_conntrack_on_server_reset(run: RunState, conn_id: int) -> None:
+def update_conntrack_on_server_reset(run: RunState, conn_id: ConnectionId) -> None:
     """Update conntrack and IPVS for an RST from the server."""
     flow_id = run.connections[conn_id].flow_id
     if flow_id >= 0 and not run.connections[conn_id].is_closed:
         reset_connection(conntrack_state_at(run.conntrack_tables_address), flow_id, run.now_ps)
 
 
-def send_reset(run: RunState, conn_id: int, key: int) -> None:
+def send_reset(run: RunState, conn_id: ConnectionId, key: int) -> None:
     """Send an RST from the server's kernel to the client.
 
     `key` identifies the packet, for random loss and for ordering simultaneous events.
@@ -289,19 +371,17 @@ def send_reset(run: RunState, conn_id: int, key: int) -> None:
     forward_skb(run, skb_id, run.now_ps)
 
 
-def handle_reset(run: RunState, conn_id: int) -> None:
+def handle_reset(run: RunState, conn_id: ConnectionId) -> None:
     """Close a connection whose client has received an RST, and fail the attempt that uses it."""
     conn = run.connections[conn_id]
     if conn.is_closed:
         return
     if conn.is_shared:
-        call_at(
-            run.connection_manager_handler_address, run, Opcode.RESET_SHARED_CONNECTION, conn_id, 0
-        )
+        call_unit(run, Event.fail_connection(conn_id, RequestOutcome.RESET))
         return
     close_connection(run, conn_id)
     if conn.attempt_id != NULL_ROW_INDEX:
-        push_operation(run, Opcode.END_ATTEMPT, conn.attempt_id, RequestOutcome.RESET)
+        push_operation(run, Event.handle_attempt_end(conn.attempt_id, RequestOutcome.RESET))
 
 
 def try_deliver_segment(run: RunState, skb: Skb) -> bool:
@@ -330,14 +410,14 @@ def try_deliver_segment(run: RunState, skb: Skb) -> bool:
     return False
 
 
-def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
+def handle_dropped_skb(run: RunState, skb_id: SkbId, cause: int) -> None:
     """React to a dropped packet, for example by scheduling a retransmission, and free it."""
     skb = run.skbs[skb_id]
     kind = skb.kind
     owner_id = skb.owner_id
     transmission_id = skb.transmission_id
     if kind == PacketKind.SYN and cause == DropCause.NO_BACKEND:
-        push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.NO_BACKEND)
+        push_operation(run, Event.handle_attempt_end(owner_id, RequestOutcome.NO_BACKEND))
     elif kind in (PacketKind.SYN, PacketKind.SYN_RESET):
         schedule_syn_retry(run, owner_id, retry_count=transmission_id)
     elif kind == PacketKind.SYN_ACK:
@@ -350,16 +430,14 @@ def handle_dropped_skb(run: RunState, skb_id: int, cause: int) -> None:
         if skb.accounting == SKB_TRACKS_LATENCY_AND_TSQ:
             uncharge_dropped_skb_from_tsq(run, skb_id)
         record_lost_segment(run, owner_id, skb.data_or_acked_bytes, transmission_id, skb.sent_at_ps)
-    elif kind == PacketKind.STREAM:
-        run.packet_streams[owner_id].lost_count += 1
     elif kind == PacketKind.ACK:
         handle_lost_ack(run, skb)
     elif kind == PacketKind.UDP:
-        call_at(run.udp_handler_address, run, Opcode.SKB_LOST, skb_id, cause)
+        call_unit(run, Event.fail_dropped_datagram(skb_id, cause))
     free_skb(run, skb_id)
 
 
-def handle_arrived_skb(run: RunState, skb_id: int) -> None:
+def handle_arrived_skb(run: RunState, skb_id: SkbId) -> None:
     """Handle a packet that has reached its destination, such as a SYN, data or an ACK.
 
     Its packet buffer (skb) is freed afterward.
@@ -386,8 +464,6 @@ def handle_arrived_skb(run: RunState, skb_id: int) -> None:
             run.now_ps - skb.sent_at_ps,
             was_retransmitted=again,
         )
-    elif kind == PacketKind.STREAM:
-        run.packet_streams[owner_id].arrived_count += 1
     elif kind == PacketKind.SYN:
         handle_syn(run, owner_id, transmission_id, skb_id)
     elif kind == PacketKind.SYN_ACK:
@@ -398,7 +474,7 @@ def handle_arrived_skb(run: RunState, skb_id: int) -> None:
         if transmission_id == CLIENT_FIN:
             send_fin(run, owner_id, SERVER_FIN)
     elif kind == PacketKind.UDP:
-        call_at(run.udp_handler_address, run, Opcode.SKB_DELIVERED, skb_id, 0)
+        call_unit(run, Event.receive_datagram(skb_id))
     elif is_connection_open(run, owner_id):
-        push_operation(run, Opcode.END_ATTEMPT, owner_id, RequestOutcome.REFUSED)
+        push_operation(run, Event.handle_attempt_end(owner_id, RequestOutcome.REFUSED))
     free_skb(run, skb_id)

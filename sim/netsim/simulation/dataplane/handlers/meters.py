@@ -11,17 +11,18 @@ from netsim.simulation.dataplane.handlers.nic_tx import (
     is_buffer_full,
     is_tx_ring_full,
 )
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
     flush_busy_time_to_time_series,
     flush_wait_histograms,
     record_busy_time,
 )
+from netsim.simulation.dataplane.handlers.registry import NO_OP, Event
 from netsim.simulation.dataplane.handlers.run_queue import (
     compute_core_load_score,
     count_core_threads_by_work_kind,
 )
 from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.dataplane.tables.ids import CoreId, LinkId, RingId, ServerId
 
 
 @entry_point
@@ -31,7 +32,7 @@ def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array
     Each row of `samples` receives one link's queueing delay in picoseconds, 1 if the packet would
     be dropped, and the bytes sent so far.
     """
-    for link_id in range(run.links.rows):
+    for link_id in LinkId.range(run.links.rows):
         link = run.links[link_id]
         dequeue_transmitted_skbs(run, link_id)
         samples[link_id, 0] = max(0, compute_sparse_flow_start_ps(run, link) - run.now_ps)
@@ -48,36 +49,36 @@ def write_core_usage_samples(run: RunState, samples: Int64Array) -> None:
     The columns are the total busy time, the parts of it used by tasks' background threads and by
     dockerd (all in picoseconds), and the number of other runnable threads.
     """
-    for core_id in range(run.cores.rows):
+    for core_id in CoreId.range(run.cores.rows):
         core = run.cores[core_id]
         resource = run.resources[core.resource_counters_id]
         ran_ps = compute_cpu_time_since_dispatch_ps(run, core)
         completion_opcode = (
             run.threads[core.running_thread_id].completion_opcode
             if core.running_thread_id != NULL_ROW_INDEX
-            else Opcode.NO_OP
+            else NO_OP
         )
         samples[core_id, 0] = resource.busy_ps + min(ran_ps, max(0, run.now_ps))
         samples[core_id, 1] = resource.background_cpu_ps + (
-            ran_ps if completion_opcode == Opcode.BACKGROUND_WORK_DONE else 0
+            ran_ps if completion_opcode == Event.finish_background_work.opcode else 0
         )
         samples[core_id, 2] = resource.dockerd_cpu_ps + (
-            ran_ps if completion_opcode == Opcode.DOCKERD_WORK_DONE else 0
+            ran_ps if completion_opcode == Event.finish_dockerd_work.opcode else 0
         )
         special_count = count_core_threads_by_work_kind(
-            run, core, Opcode.BACKGROUND_WORK_DONE
-        ) + count_core_threads_by_work_kind(run, core, Opcode.DOCKERD_WORK_DONE)
+            run, core, Event.finish_background_work.opcode
+        ) + count_core_threads_by_work_kind(run, core, Event.finish_dockerd_work.opcode)
         samples[core_id, 3] = compute_core_load_score(run, core) // 2 - special_count
 
 
 @entry_point
 def update_utilization_counters_to_now(run: RunState) -> None:
     """Bring the counters of all links, rings, cores and workers up to the current time."""
-    for link_id in range(run.links.rows):
+    for link_id in LinkId.range(run.links.rows):
         dequeue_transmitted_skbs(run, link_id)
-    for ring_id in range(run.rings.rows):
+    for ring_id in RingId.range(run.rings.rows):
         dequeue_processed_skbs(run, run.rings[ring_id])
-    for core_id in range(run.cores.rows):
+    for core_id in CoreId.range(run.cores.rows):
         core = run.cores[core_id]
         record_busy_time(
             run,
@@ -85,7 +86,7 @@ def update_utilization_counters_to_now(run: RunState) -> None:
             run.now_ps - compute_cpu_time_since_dispatch_ps(run, core),
             run.now_ps,
         )
-    for server_id in range(run.servers.rows):
+    for server_id in ServerId.range(run.servers.rows):
         server = run.servers[server_id]
         worker_id = server.newest_worker_id
         while worker_id != NULL_ROW_INDEX:

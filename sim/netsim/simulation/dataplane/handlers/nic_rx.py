@@ -40,11 +40,12 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     Skb,
 )
+from netsim.simulation.dataplane.tables.ids import NodeId, Ps, RingId, SkbId
 
 NAPI_BUDGET_PACKETS = load_napi_poll_budget()
 
 
-def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> int:
+def count_other_softirq_cores(run: RunState, node_id: NodeId, core_index: int) -> int:
     """Count the cores of a node, apart from `core_index`, that are processing packets now."""
     node, count = run.nodes[node_id], 0
     first = node.first_ring_id
@@ -55,7 +56,7 @@ def count_other_softirq_cores(run: RunState, node_id: int, core_index: int) -> i
     )
     if rings > node.rx_queue_count:  # With RPS, every core has a backlog.
         first += node.rx_queue_count
-    for ring_id in range(first, first + min(rings, node.core_count)):
+    for ring_id in RingId.range(first, first + min(rings, node.core_count)):
         other_index = run.rings[ring_id].core_index
         count += (
             other_index != core_index
@@ -76,7 +77,7 @@ def dequeue_processed_skbs(run: RunState, ring: ReceiveRing) -> None:
         resource.served_count += 1
 
 
-def select_rfs_core(run: RunState, skb: Skb, node_id: int, core_index: int) -> int:
+def select_rfs_core(run: RunState, skb: Skb, node_id: NodeId, core_index: int) -> int:
     """Return the index of the core on which Receive Flow Steering (RFS) processes an skb.
 
     For a bulk flow, this is the core of the thread that reads or writes the flow on this node. For
@@ -93,8 +94,8 @@ def select_rfs_core(run: RunState, skb: Skb, node_id: int, core_index: int) -> i
 
 
 def raise_interrupt_and_get_cost_ps(
-    run: RunState, ring: ReceiveRing, node_id: int, core_index: int, interrupt_ps: int
-) -> int:
+    run: RunState, ring: ReceiveRing, node_id: NodeId, core_index: int, interrupt_ps: Ps
+) -> Ps:
     """Raise the interrupt for a received packet if one is due, and return its CPU time.
 
     The result is `interrupt_ps`, or 0 if NAPI is already polling on that core or interrupt
@@ -105,7 +106,7 @@ def raise_interrupt_and_get_cost_ps(
         get_core(run, node_id, core_index).softirq_until_ps > now_ps
         or now_ps < ring.last_interrupt_ps + ring.interrupt_moderation_ps
     ):
-        return 0
+        return Ps(0)
     ring.last_interrupt_ps = now_ps
     return interrupt_ps
 
@@ -132,7 +133,7 @@ def count_flows_in_next_poll(run: RunState, ring: ReceiveRing, flow_hash: int) -
 
 def compute_unmerged_gro_extra_cost_ps(
     run: RunState, skb: Skb, hop: HopRow, ring: ReceiveRing, core: CpuCore
-) -> int:
+) -> Ps:
     """Return the extra CPU time to receive a packet buffer whose packets are not merged into one.
 
     Generic receive offload (GRO) merges consecutive packets of a flow, but packets of other flows
@@ -165,7 +166,7 @@ def compute_unmerged_gro_extra_cost_ps(
     return (skb.skb_count_after_gro - 1) * per_skb_ps
 
 
-def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
+def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
     """Receive an skb on a node: queue its softirq processing, then send it on to its next hop.
 
     Return False if the skb is dropped because the receive ring is full or its packets exceed the
@@ -200,7 +201,7 @@ def receive_skb(run: RunState, skb_id: int, hop: HopRow) -> bool:
         packets if payload_bytes else 1
     )  # Each packet without payload is a separate skb.
     cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, merged_packets)
-    extra_ps, core_index = 1 if cost_ps == 0 else 0, ring.core_index
+    extra_ps, core_index = Ps(1 if cost_ps == 0 else 0), ring.core_index
     if node.uses_rfs:
         core_index = select_rfs_core(run, skb, node_id, core_index)
     extra_ps += compute_unmerged_gro_extra_cost_ps(

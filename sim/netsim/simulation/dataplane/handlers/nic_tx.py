@@ -36,12 +36,13 @@ from netsim.simulation.dataplane.setup.route import (
     MIN_FRAME_BYTES,
 )
 from netsim.simulation.dataplane.tables import HopRow, LinkTransmitQueue, RunState, Skb
+from netsim.simulation.dataplane.tables.ids import HopId, LinkId, Ps, SkbId
 
 #: The skbs that a NIC holds, which no other flow can overtake.
 NIC_RING_SKBS = get_nic_ring_backlog_skbs()
 
 
-def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
+def select_link_id(run: RunState, skb_id: SkbId, hop: HopRow) -> LinkId:
     """Return the ID of the link that a packet takes at one hop of its route.
 
     If the hop has parallel links, as a bond has, the packet's flow hash chooses among them.
@@ -56,7 +57,7 @@ def select_link_id(run: RunState, skb_id: int, hop: HopRow) -> int:
 
 
 @always_inline
-def dequeue_transmitted_skbs(run: RunState, link_id: int) -> None:
+def dequeue_transmitted_skbs(run: RunState, link_id: LinkId) -> None:
     """Remove already transmitted packets from a link's queue, which frees their buffer space."""
     link, now_ps = run.links[link_id], run.now_ps
     if link.newest_skb_packet_count == 0:
@@ -118,7 +119,7 @@ def is_tx_ring_full(link: LinkTransmitQueue, packets: int) -> bool:
     )
 
 
-def spend_burst_credit(link: LinkTransmitQueue, start_ps: int, wire_bytes: int) -> int:
+def spend_burst_credit(link: LinkTransmitQueue, start_ps: Ps, wire_bytes: int) -> Ps:
     """Charge `wire_bytes` to the token bucket of a link with burstable bandwidth.
 
     Return how many picoseconds the packet must wait until the bucket holds enough credit.
@@ -138,23 +139,23 @@ def spend_burst_credit(link: LinkTransmitQueue, start_ps: int, wire_bytes: int) 
     if wait_ps > 0 and link.credit_exhausted_at_ps == tables.NEVER:
         link.credit_exhausted_at_ps = start_ps
     link.burst_credit_microbytes = credit
-    link.burst_credit_updated_at_ps = updated_at_ps
-    return wait_ps
+    link.burst_credit_updated_at_ps = Ps(updated_at_ps)
+    return Ps(wait_ps)
 
 
-def compute_transmit_ps(link: LinkTransmitQueue, wire_bytes: int) -> int:
+def compute_transmit_ps(link: LinkTransmitQueue, wire_bytes: int) -> Ps:
     """Return how long a link takes to send `wire_bytes` at its bit rate, and at least 1 ps.
 
     The whole picoseconds per byte are kept in the link. Only the rest needs a division, and its
     operands are small enough for a fast one.
     """
     if link.rate_bps <= 0:
-        return 1
+        return Ps(1)
     if link.byte_transmit_ps == 0:
-        link.byte_transmit_ps = BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps
+        link.byte_transmit_ps = Ps(BYTE_TRANSMIT_TIME_AT_1_BPS_PS // link.rate_bps)
     rest = BYTE_TRANSMIT_TIME_AT_1_BPS_PS - link.byte_transmit_ps * link.rate_bps
     rest_ps = wire_bytes * rest // link.rate_bps if rest else 0
-    return max(1, wire_bytes * link.byte_transmit_ps + rest_ps)
+    return Ps(max(1, wire_bytes * link.byte_transmit_ps + rest_ps))
 
 
 def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
@@ -209,7 +210,7 @@ def shrink_skb_by_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
 
 
 def record_flows_sharing_link_in_skb(
-    run: RunState, skb: Skb, link: LinkTransmitQueue, until_ps: int, first_packet_ps: int
+    run: RunState, skb: Skb, link: LinkTransmitQueue, until_ps: Ps, first_packet_ps: Ps
 ) -> None:
     """Store in a packet buffer (skb) how many flows are being sent over its link with it.
 
@@ -226,7 +227,7 @@ def record_flows_sharing_link_in_skb(
     )
 
 
-def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
+def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> Ps:
     """Return when a link would send an skb whose flow has nothing else queued there.
 
     fq_codel sends such an skb before the backlog of other flows.
@@ -244,7 +245,7 @@ def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> int:
 
 
 def send_sparse_flow_skb_ahead_of_backlog(
-    run: RunState, link: LinkTransmitQueue, start_ps: int, transmit_ps: int
+    run: RunState, link: LinkTransmitQueue, start_ps: Ps, transmit_ps: Ps
 ) -> None:
     """Reserve link time for a packet buffer that skips the queue because its flow has none queued.
 
@@ -261,7 +262,9 @@ def send_sparse_flow_skb_ahead_of_backlog(
     run.resources[resource_counters_id].served_count += 1
 
 
-def transmit_skb_over_link(run: RunState, skb_id: int, hop_id: int, loss_probability: int) -> int:
+def transmit_skb_over_link(
+    run: RunState, skb_id: SkbId, hop_id: HopId, loss_probability: int
+) -> int:
     """Send an skb over the link of a hop, and start the recovery of any packets that are lost.
 
     Return `DropCause.NONE` if at least one packet is forwarded. `loss_probability` applies to each
@@ -277,7 +280,7 @@ def transmit_skb_over_link(run: RunState, skb_id: int, hop_id: int, loss_probabi
 
 @always_inline
 def enqueue_at_link(
-    run: RunState, skb_id: int, hop_id: int, loss_probability: int
+    run: RunState, skb_id: SkbId, hop_id: HopId, loss_probability: int
 ) -> tuple[int, int, int]:
     """Queue an skb for transmission on a link, and schedule its arrival at the next hop.
 
@@ -318,18 +321,20 @@ def enqueue_at_link(
     if is_overflow or is_ring_overflow:
         count_drop_at_resource(run, resource_counters_id)
         return DropCause.RESOURCE, 0, 0
-    transmit_ps, credit_wait_ps = compute_transmit_ps(link, wire_bytes), 0
+    transmit_ps, credit_wait_ps = compute_transmit_ps(link, wire_bytes), Ps(0)
     if features:
         transmit_ps = max(transmit_ps, packets * fragments * link.min_packet_interval_ps)
-    start_ps, flow_queue_cell, sparse_start_ps = max(now_ps, link.busy_until_ps), 0, 0
+    start_ps, flow_queue_cell, sparse_start_ps = max(now_ps, link.busy_until_ps), 0, Ps(0)
     first_packet_ps = transmit_ps
     if packets > 1:
-        first_packet_ps = shaping.compute_first_packet_transmit_ps(
-            transmit_ps,
-            wire_bytes,
-            run.routes[skb.route_id].mss_bytes + overhead_bytes
-            if skb.payload_bytes
-            else wire_bytes // packets,
+        first_packet_ps = Ps(
+            shaping.compute_first_packet_transmit_ps(
+                transmit_ps,
+                wire_bytes,
+                run.routes[skb.route_id].mss_bytes + overhead_bytes
+                if skb.payload_bytes
+                else wire_bytes // packets,
+            )
         )
     if features & tables.HAS_FAIR_QUEUEING:
         flow_queue_cell = (

@@ -13,6 +13,8 @@ Nothing here affects the simulation's results. A row may be freed or reused betw
 first field of a free row links the free list, so it is read only while the row has references.
 """
 
+from typing import Any
+
 import numpy as np
 
 from netsim.core.jit.compiled import (
@@ -32,10 +34,9 @@ from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_a
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.simulation.dataplane.events.queue import move_heap_events_to_wheel
 from netsim.simulation.dataplane.handlers.opcodes import (
-    FIRST_REQUEST_ATTEMPT_OPCODE,
-    Opcode,
     PacketKind,
 )
+from netsim.simulation.dataplane.handlers.registry import HOLDS_ATTEMPT, Event, event
 from netsim.simulation.dataplane.handlers.run_queue import get_core
 from netsim.simulation.dataplane.tables import (
     EVENT_IN_WHEEL,
@@ -45,6 +46,7 @@ from netsim.simulation.dataplane.tables import (
     ConnectionRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import AttemptId, HopId, Ps
 
 #: How many buckets of the timing wheel a walk starts before its event. Each has about one event.
 LOOKAHEAD_BUCKETS = 256
@@ -78,7 +80,7 @@ class PrefetchStep:
 
 @always_inline
 def prefetch_row(
-    run: RunState, row: Row, cache_lines: int, step: int, row_id: int, operand: int = 0
+    run: RunState, row: Row, cache_lines: int, step: int, row_id: Any, operand: Any = 0
 ) -> None:
     """Prefetch the first `cache_lines` of a row, and queue the `PrefetchStep` that reads it."""
     if row_id >= 0:
@@ -88,19 +90,20 @@ def prefetch_row(
         run.queued_prefetch_count += 1
 
 
-def prefetch_if_due_soon(run: RunState, wait_ps: int, step: int, row_id: int, operand: int) -> None:
+def prefetch_if_due_soon(run: RunState, wait_ps: Ps, step: int, row_id: Any, operand: Any) -> None:
     """Start a walk for an event in `wait_ps`, unless `advance_prefetching` will find it."""
-    if run.prefetch_handler_address and (
+    if run.units.prefetch and (
         wait_ps >> run.wheel_bucket_width_ps_log2 < LOOKAHEAD_BUCKETS + BUCKETS_PER_STEP
     ):
         prefetch_row(run, run, 1, step, row_id, operand)
 
 
+@event(unit="prefetch")
 def advance_prefetching(run: RunState) -> None:
     """Advance each walk by one step, and start one for each event that is now due soon."""
     memory, shift = view_as_int64_array(run), run.wheel_bucket_width_ps_log2
     bucket = (run.now_ps >> shift) & -BUCKETS_PER_STEP
-    run.prefetched_until_ps = (bucket + BUCKETS_PER_STEP) * (1 << shift)
+    run.prefetched_until_ps = Ps((bucket + BUCKETS_PER_STEP) * (1 << shift))
     end = run.queued_prefetch_count
     for index in range(max(run.finished_prefetch_count, end - PREFETCH_QUEUE_SIZE), end):
         item = run.prefetch_queue[index & (PREFETCH_QUEUE_SIZE - 1)]
@@ -123,20 +126,27 @@ def advance_prefetching(run: RunState) -> None:
 
 
 @accesses_free_rows
-def prefetch_event_rows(run: RunState, step: int, row_id: int, operand: int) -> None:
+def prefetch_event_rows(run: RunState, step: int, row_id: Any, operand: Any) -> None:
     """Take a `PrefetchStep` that reads an event, a packet, a thread or a core."""
     if step == PrefetchStep.EVENT and run.events[row_id].location == EVENT_IN_WHEEL:
-        event = run.events[row_id]
-        op, row_id = event.opcode, event.operated_on_row_id
-        prefetch_row(run, run.events[event.next_id], 1, PrefetchStep.EVENT, event.next_id)
-        if op == Opcode.RUNNING_THREAD_STOP:
+        queued = run.events[row_id]
+        op, row_id = queued.opcode, queued.subject_id
+        prefetch_row(run, run.events[queued.next_id], 1, PrefetchStep.EVENT, queued.next_id)
+        if op == Event.handle_running_thread_stop.opcode:
             prefetch_row(run, run.cores[row_id], 2, PrefetchStep.BUSY_CORE, row_id)
-        elif op <= Opcode.RX_RING_ARRIVAL or op == Opcode.SKB_DELIVERED:
+        elif op in (
+            Event.handle_link_arrival.opcode,
+            Event.handle_rx_ring_arrival.opcode,
+            Event.deliver_skb.opcode,
+        ):
             prefetch_row(run, run.skbs[row_id], 2, PrefetchStep.SKB, row_id)
-            prefetch(run.hops[event.first_operand], 2)
-        elif op == Opcode.REQUEST_ARRIVAL and run.workloads[row_id].client_count > 0:
+            prefetch(run.hops[HopId(queued.first_operand)], 2)
+        elif (
+            op == Event.start_request_and_schedule_next.opcode
+            and run.workloads[row_id].client_count > 0
+        ):
             workload = run.workloads[row_id]
-            offset = workload.client_list_offset + event.first_operand % workload.client_count
+            offset = workload.client_list_offset + queued.first_operand % workload.client_count
             client_id = run.int_lists[offset]
             prefetch_row(run, run.clients[client_id], 4, PrefetchStep.CLIENT, client_id)
     elif step == PrefetchStep.SKB:
@@ -160,11 +170,11 @@ def prefetch_event_rows(run: RunState, step: int, row_id: int, operand: int) -> 
         thread = run.threads[row_id]
         op, row_id = thread.completion_opcode, thread.completion_object_id
         prefetch(run.servers[thread.server_id], 2)
-        if op == Opcode.APP_WORK_DONE:
+        if op == Event.start_app_non_cpu_wait.opcode:
             operand = thread.server_id
             prefetch_row(run, run.attempts[row_id], 3, PrefetchStep.SERVED_ATTEMPT, row_id, operand)
-        elif op >= FIRST_REQUEST_ATTEMPT_OPCODE:
-            operand = op != Opcode.REQUEST_WRITE_DONE
+        elif op & HOLDS_ATTEMPT:
+            operand = op != Event.finish_request_write.opcode
             prefetch_row(run, run.attempts[row_id], 3, PrefetchStep.MESSAGE, row_id, operand)
     elif step == PrefetchStep.WAKING_THREAD:
         thread = run.threads[row_id]
@@ -176,7 +186,7 @@ def prefetch_event_rows(run: RunState, step: int, row_id: int, operand: int) -> 
 
 
 @accesses_free_rows
-def prefetch_request_rows(run: RunState, step: int, row_id: int, operand: int) -> None:
+def prefetch_request_rows(run: RunState, step: int, row_id: Any, operand: Any) -> None:
     """Take a `PrefetchStep` that finds a request's next message: a call or the response."""
     if step == PrefetchStep.SERVED_ATTEMPT:
         attempt, server = run.attempts[row_id], run.servers[operand]
@@ -221,7 +231,7 @@ def prefetch_request_rows(run: RunState, step: int, row_id: int, operand: int) -
 
 @always_inline
 @accesses_free_rows
-def prefetch_attempt_message(run: RunState, attempt_id: int, is_response: int) -> None:
+def prefetch_attempt_message(run: RunState, attempt_id: AttemptId, is_response: int) -> None:
     """Continue a walk along an attempt's request, or along its response and on to the caller."""
     attempt = run.attempts[attempt_id]
     conn_id, client_id = attempt.connection_id, attempt.client_id
@@ -234,7 +244,7 @@ def prefetch_attempt_message(run: RunState, attempt_id: int, is_response: int) -
 
 
 @accesses_free_rows
-def prefetch_message_rows(run: RunState, step: int, row_id: int, operand: int) -> None:
+def prefetch_message_rows(run: RunState, step: int, row_id: Any, operand: Any) -> None:
     """Take a `PrefetchStep` along the way of a message, from its connection to its receiver."""
     if step == PrefetchStep.ROUTE:
         route = run.routes[row_id]

@@ -1,10 +1,13 @@
 """The basic operations of all handlers: allocate rows, schedule events, queue and count."""
 
-from typing import Any
+from __future__ import annotations
 
-from netsim.core.jit.compiled import always_inline, entry_point
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from netsim.core.jit.compiled import always_inline, call_at, entry_point
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
+    IdT,
     IntView,
     LinkedQueueHeadAndTail,
     Table,
@@ -18,14 +21,31 @@ from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.events.queue import enqueue_event, make_event_tiebreak_order
 from netsim.simulation.dataplane.handlers.opcodes import (
-    FIRST_REQUEST_ATTEMPT_OPCODE,
-    FIRST_TCP_TRANSFER_OPCODE,
     NotificationKind,
 )
-from netsim.simulation.dataplane.tables import MAX_PENDING_HISTOGRAM_CELLS, NEVER, RunState
+from netsim.simulation.dataplane.handlers.registry import HOLDS_ATTEMPT, HOLDS_TRANSFER, UNIT_SHIFT
+from netsim.simulation.dataplane.tables import (
+    MAX_PENDING_HISTOGRAM_CELLS,
+    NEVER,
+    Operation,
+    RunState,
+)
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ConnectionId,
+    NodeId,
+    Ps,
+    ResourceId,
+    TransferId,
+)
+
+if TYPE_CHECKING:
+    from netsim.simulation.dataplane.handlers.event_types import UnitCall
+
+_ResultT = TypeVar("_ResultT")
 
 
-def allocate_row(run: RunState, table: Table[Any]) -> int:
+def allocate_row(run: RunState, table: Table[IdT, Any]) -> IdT:
     """Take an unused row of a table, such as for a new request, and return the row's ID."""
     row_id = table.free
     mark_row_allocated(table, row_id)
@@ -35,7 +55,7 @@ def allocate_row(run: RunState, table: Table[Any]) -> int:
     return row_id
 
 
-def free_row(run: RunState, table: Table[Any], row_id: int) -> None:
+def free_row(run: RunState, table: Table[IdT, Any], row_id: IdT) -> None:
     """Return a row to its table's free list. This overwrites the row's first field."""
     mark_row_freed(table, row_id)
     view_as_int64_array(run)[table.first + row_id * table.width] = table.free
@@ -57,32 +77,32 @@ def clear_latency_breakdown(breakdown: IntView) -> None:
         breakdown[component] = 0
 
 
-def retain_operation_attempt_or_transfer(run: RunState, op: int, operated_on_row_id: int) -> None:
+def retain_operation_attempt_or_transfer(run: RunState, op: int, subject_id: Any) -> None:
     """Keep the request attempt or TCP transfer of a queued event from being freed too early.
 
-    This increments the reference count of the object `operated_on_row_id`. The opcode `op` says
+    This increments the reference count of the object `subject_id`. The opcode `op` says
     which of the two it is. Other objects need no reference.
     """
-    if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
-        run.attempts[operated_on_row_id].reference_count += 1
-    elif op >= FIRST_TCP_TRANSFER_OPCODE:
-        run.transfers[operated_on_row_id].reference_count += 1
+    if op & HOLDS_ATTEMPT:
+        run.attempts[subject_id].reference_count += 1
+    elif op & HOLDS_TRANSFER:
+        run.transfers[subject_id].reference_count += 1
 
 
-def release_operation_attempt_or_transfer(run: RunState, op: int, operated_on_row_id: int) -> None:
+def release_operation_attempt_or_transfer(run: RunState, op: int, subject_id: Any) -> None:
     """Drop the reference that a handled event held to its request attempt or TCP transfer.
 
-    The opcode `op` says which of the two `operated_on_row_id` is, if either. The object is freed if
+    The opcode `op` says which of the two `subject_id` is, if either. The object is freed if
     this was its last reference.
     """
-    if op >= FIRST_REQUEST_ATTEMPT_OPCODE:
-        release_attempt(run, operated_on_row_id)
-    elif op >= FIRST_TCP_TRANSFER_OPCODE:
-        release_transfer(run, operated_on_row_id)
+    if op & HOLDS_ATTEMPT:
+        release_attempt(run, subject_id)
+    elif op & HOLDS_TRANSFER:
+        release_transfer(run, subject_id)
 
 
 @always_inline
-def release_attempt(run: RunState, attempt_id: int) -> None:
+def release_attempt(run: RunState, attempt_id: AttemptId) -> None:
     """Decrement an attempt's reference count, and free the attempt when it reaches 0."""
     attempt = run.attempts[attempt_id]
     attempt.reference_count -= 1
@@ -90,7 +110,7 @@ def release_attempt(run: RunState, attempt_id: int) -> None:
         free_attempt(run, attempt_id)
 
 
-def free_attempt(run: RunState, attempt_id: int) -> None:
+def free_attempt(run: RunState, attempt_id: AttemptId) -> None:
     """Free an attempt that has no references left, and the rows that only it refers to."""
     attempt = run.attempts[attempt_id]
     slot_id = attempt.abandoned_pool_slot_id
@@ -106,7 +126,7 @@ def free_attempt(run: RunState, attempt_id: int) -> None:
     free_row(run, run.attempts, attempt_id)
 
 
-def release_transfer(run: RunState, transfer_id: int) -> None:
+def release_transfer(run: RunState, transfer_id: TransferId) -> None:
     """Decrement a TCP transfer's reference count, and free the transfer when it reaches 0."""
     transfer = run.transfers[transfer_id]
     transfer.reference_count -= 1
@@ -121,7 +141,7 @@ def release_transfer(run: RunState, transfer_id: int) -> None:
         free_row(run, run.transfers, transfer_id)
 
 
-def release_connection(run: RunState, conn_id: int) -> None:
+def release_connection(run: RunState, conn_id: ConnectionId) -> None:
     """Decrement a connection's reference count, and free the connection when it reaches 0."""
     conn = run.connections[conn_id]
     conn.reference_count -= 1
@@ -131,79 +151,55 @@ def release_connection(run: RunState, conn_id: int) -> None:
         free_row(run, run.connections, conn_id)
 
 
-def push_operation(
-    run: RunState, op: int, operated_on_row_id: int, first_operand: int = 0, second_operand: int = 0
-) -> None:
-    """Arrange to call the handler for the `Opcode` `op` as soon as the current handler returns.
+@always_inline
+def push_operation(run: RunState, operation: Operation) -> None:
+    """Arrange to run an operation as soon as the current handler returns.
 
-    No simulated time passes, and the call that is pushed last runs first. `operated_on_row_id` is
-    the ID of the object to act on, such as a packet or a request, and the meaning of any operand
-    depends on the opcode.
+    No simulated time passes, and the operation that is pushed last runs first.
     """
-    retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
-    push_operation_without_retaining(run, op, operated_on_row_id, first_operand, second_operand)
+    retain_operation_attempt_or_transfer(run, operation[0], operation[1])
+    push_operation_without_retaining(run, operation)
 
 
-def push_operation_without_retaining(
-    run: RunState, op: int, operated_on_row_id: int, first_operand: int, second_operand: int
-) -> None:
-    """Arrange to call the handler for the `Opcode` `op` as soon as the current handler returns.
-
-    Unlike `push_operation`, this does not increment the reference count of the object
-    `operated_on_row_id`, because the caller hands over a reference that it already holds.
-    """
-    init_row(
-        run.operation_stack[run.operation_stack_depth],
-        opcode=op,
-        operated_on_row_id=operated_on_row_id,
-        first_operand=first_operand,
-        second_operand=second_operand,
-    )
+def push_operation_without_retaining(run: RunState, operation: Operation) -> None:
+    """Push an operation, and hand it the caller's reference to its attempt or transfer."""
+    top = run.operation_stack[run.operation_stack_depth]
+    top.opcode, top.subject_id, top.first_operand, top.second_operand = operation
     run.operation_stack_depth += 1
 
 
 @always_inline
-def schedule_event(
-    run: RunState,
-    time_ps: int,
-    phase: int,
-    key: int,
-    op: int,
-    operated_on_row_id: int,
-    first_operand: int = 0,
-    second_operand: int = 0,
-) -> None:
-    """Schedule a call of the handler for the `Opcode` `op` at the simulation time `time_ps`.
+def call_unit(run: RunState, operation: UnitCall[_ResultT]) -> _ResultT:
+    """Run a handler of a separately compiled unit now, and return its result."""
+    op, subject_id, operand, _ = operation
+    return call_at(get_unit_address(run, op), run, op, subject_id, operand)
 
-    `operated_on_row_id` is the ID of the object to act on, such as a packet or a request, and the
-    meaning of any operand depends on the opcode. Events with the same time are ordered by `phase`,
-    a `SimultaneousEventPriority`, and then by the hash `key`.
+
+def get_unit_address(run: RunState, op: int) -> int:
+    """Return the address of the separately compiled code that handles an opcode."""
+    return view_as_int64_array(run.units)[(op >> UNIT_SHIFT) - 1]
+
+
+@always_inline
+def schedule_event(run: RunState, time_ps: Ps, phase: int, key: int, operation: Operation) -> None:
+    """Schedule an operation, such as `Event.retry_request(request_id)`, for the time `time_ps`.
+
+    Events with the same time are ordered by `phase`, a `SimultaneousEventPriority`, and then by the
+    hash `key`.
     """
-    retain_operation_attempt_or_transfer(run, op, operated_on_row_id)
-    enqueue_event(
-        run,
-        time_ps,
-        make_event_tiebreak_order(phase, key),
-        op,
-        operated_on_row_id,
-        first_operand,
-        second_operand,
-    )
+    retain_operation_attempt_or_transfer(run, operation[0], operation[1])
+    enqueue_event(run, time_ps, make_event_tiebreak_order(phase, key), operation)
 
 
-def schedule_after(
-    run: RunState, wait_ps: int, phase: int, key: int, op: int, operated_on_row_id: int
-) -> None:
-    """Schedule a call of the handler for the `Opcode` `op`, `wait_ps` from now.
+def schedule_after(run: RunState, wait_ps: Ps, phase: int, key: int, operation: Operation) -> None:
+    """Schedule an operation for `wait_ps` from now, like `schedule_event`.
 
-    The handler acts on the object `operated_on_row_id`. Events with the same time are ordered by
-    `phase`, a `SimultaneousEventPriority`, and then by the hash `key`. If `wait_ps` is not
-    positive, the call runs before all queued events.
+    If `wait_ps` is not positive, the operation runs before all queued events.
     """
     if wait_ps <= 0:
-        push_operation(run, op, operated_on_row_id)
+        push_operation(run, operation)
     else:
-        schedule_event(run, run.now_ps + wait_ps, phase, key, op, operated_on_row_id)
+        schedule_event(run, run.now_ps + wait_ps, phase, key, operation)
 
 
 def append_queue_entry(
@@ -228,7 +224,7 @@ def append_queue_entry(
     queue.tail = entry_id
 
 
-def pop_linked_queue_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tuple[int, int, int]:
+def pop_linked_queue_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tuple[Any, Any, Any]:
     """Remove the first entry of a nonempty queue, and return its three values."""
     entry_id = queue.head
     entry = run.queue_entries[entry_id]
@@ -270,13 +266,15 @@ def is_in_measured_period(run: RunState) -> bool:
 
 
 @always_inline
-def record_busy_time(run: RunState, resource_counters_id: int, start_ps: int, end_ps: int) -> None:
+def record_busy_time(
+    run: RunState, resource_counters_id: ResourceId, start_ps: Ps, end_ps: Ps
+) -> None:
     """Record that a resource, such as a core or link, is busy from `start_ps` to `end_ps`.
 
     `resource_counters_id` identifies the resource. Time in the warm-up or after the run's end is
     left out.
     """
-    start_ps = max(start_ps, 0)
+    start_ps = max(start_ps, Ps(0))
     end_ps = min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
         return
@@ -286,7 +284,7 @@ def record_busy_time(run: RunState, resource_counters_id: int, start_ps: int, en
 
 
 def spread_busy_time_over_time_slices(
-    run: RunState, resource_counters_id: int, start_ps: int, end_ps: int, sign: int
+    run: RunState, resource_counters_id: ResourceId, start_ps: Ps, end_ps: Ps, sign: int
 ) -> None:
     """Add an interval in which a resource was busy to its utilization time series.
 
@@ -304,13 +302,15 @@ def spread_busy_time_over_time_slices(
         )
 
 
-def cancel_busy_time(run: RunState, resource_counters_id: int, start_ps: int, end_ps: int) -> None:
+def cancel_busy_time(
+    run: RunState, resource_counters_id: ResourceId, start_ps: Ps, end_ps: Ps
+) -> None:
     """Take back busy time that was recorded in advance for a core, link or NIC ring.
 
     This is needed when a change of speed ends its work early. `resource_counters_id` identifies the
     resource.
     """
-    start_ps, end_ps = max(start_ps, 0), min(end_ps, run.duration_ps)
+    start_ps, end_ps = max(start_ps, Ps(0)), min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
         return
     run.resources[resource_counters_id].busy_ps -= end_ps - start_ps
@@ -320,7 +320,7 @@ def cancel_busy_time(run: RunState, resource_counters_id: int, start_ps: int, en
 
 def flush_busy_time_to_time_series(run: RunState) -> None:
     """Add each resource's busy time since the last call to its utilization time series."""
-    for resource_counters_id in range(run.resources.rows):
+    for resource_counters_id in ResourceId.range(run.resources.rows):
         resource = run.resources[resource_counters_id]
         if resource.busy_ps != resource.busy_ps_already_in_time_series:
             run.busy_ps_by_time_slice[
@@ -345,7 +345,7 @@ def advance_utilization_time_slice(run: RunState) -> None:
 
 @always_inline
 def record_queueing_delay(
-    run: RunState, resource_counters_id: int, arrived_at_ps: int, wait_ps: int
+    run: RunState, resource_counters_id: ResourceId, arrived_at_ps: Ps, wait_ps: Ps
 ) -> None:
     """Add a wait to the statistics of a resource, such as a core, a link or a worker pool.
 
@@ -376,7 +376,7 @@ def flush_wait_histograms(run: RunState) -> None:
     run.pending_histogram_cell_count = 0
 
 
-def count_drop_at_resource(run: RunState, resource_counters_id: int) -> None:
+def count_drop_at_resource(run: RunState, resource_counters_id: ResourceId) -> None:
     """Count a packet or job that a resource, such as a link or a worker pool, has dropped.
 
     `resource_counters_id` identifies the resource.
@@ -387,7 +387,7 @@ def count_drop_at_resource(run: RunState, resource_counters_id: int) -> None:
         resource.drop_count_after_warmup += 1
 
 
-def count_arrival_at_resource(run: RunState, resource_counters_id: int) -> None:
+def count_arrival_at_resource(run: RunState, resource_counters_id: ResourceId) -> None:
     """Count a packet or job that has arrived at a resource, such as a link or a core.
 
     `resource_counters_id` identifies the resource.
@@ -395,7 +395,9 @@ def count_arrival_at_resource(run: RunState, resource_counters_id: int) -> None:
     run.resources[resource_counters_id].arrival_count += 1
 
 
-def is_traffic_blocked(run: RunState, sender_id: int, receiver_id: int, traffic_kind: int) -> bool:
+def is_traffic_blocked(
+    run: RunState, sender_id: NodeId, receiver_id: NodeId, traffic_kind: int
+) -> bool:
     """Return whether a drop rule matches a `TrafficKind` between two nodes."""
     rules = run.nodes[sender_id].drop_rules_as_sender
     return rules & run.nodes[receiver_id].drop_rules_as_receiver & traffic_kind != 0

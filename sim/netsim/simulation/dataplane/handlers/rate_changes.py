@@ -12,8 +12,8 @@ from netsim.simulation.dataplane.events.queue import enqueue_event
 from netsim.simulation.dataplane.handlers.cpu import preempt_running_thread, run_next_thread
 from netsim.simulation.dataplane.handlers.eevdf import compute_cpu_time_since_dispatch_ps
 from netsim.simulation.dataplane.handlers.nic_tx import select_link_id
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import cancel_busy_time, schedule_event
+from netsim.simulation.dataplane.handlers.registry import NO_OP, Event
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
 from netsim.simulation.dataplane.handlers.skb import compute_hop_processing_time_ps, get_hop
 from netsim.simulation.dataplane.handlers.tcp_send import get_route_of_data_packets
@@ -23,11 +23,21 @@ from netsim.simulation.dataplane.keys import (
     derive_key,
 )
 from netsim.simulation.dataplane.tables import EVENT_NOT_QUEUED, UNSET, RunState
+from netsim.simulation.dataplane.tables.ids import (
+    EventId,
+    LinkId,
+    NodeId,
+    Ps,
+    RingId,
+    SkbId,
+    ThreadId,
+    TransferId,
+)
 
 MAX_RESCALED_REMAINING_TIME_PS = 4.0e18  # Later than the end of any run.
 
 
-def rescale_future_event_time_ps(run: RunState, time_ps: int, time_factor: float) -> int:
+def rescale_future_event_time_ps(run: RunState, time_ps: Ps, time_factor: float) -> Ps:
     """Return the new time of a future event if the wait for it is multiplied by `time_factor`.
 
     A time that is not in the future is returned unchanged.
@@ -40,7 +50,7 @@ def rescale_future_event_time_ps(run: RunState, time_ps: int, time_factor: float
 
 
 @entry_point
-def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
+def change_cpu_speed(run: RunState, node_id: NodeId, time_factor: float) -> None:
     """Multiply the remaining duration of all CPU work on a node by `time_factor`.
 
     If the node is a VM that shares its cores, the time for which softirq occupies those cores does
@@ -64,7 +74,7 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
             thread_id = run.threads[thread_id].next_waiting_thread_id
         run_next_thread(run, core_id)
     if not node.shares_cores_with_other_vms:
-        for ring_id in range(node.first_ring_id, node.first_ring_id + node.ring_count):
+        for ring_id in RingId.range(node.first_ring_id, node.first_ring_id + node.ring_count):
             ring = run.rings[ring_id]
             if ring.waiting_skbs.head != NULL_ROW_INDEX:
                 previous_ps = run.queue_entries[ring.waiting_skbs.tail].first
@@ -78,7 +88,9 @@ def change_cpu_speed(run: RunState, node_id: int, time_factor: float) -> None:
     reschedule_skbs_after_speed_change(run, node_id, NULL_ROW_INDEX, time_factor)
 
 
-def rescale_thread_work(run: RunState, thread_id: int, node_id: int, time_factor: float) -> None:
+def rescale_thread_work(
+    run: RunState, thread_id: ThreadId, node_id: NodeId, time_factor: float
+) -> None:
     """Multiply a thread's remaining CPU work by `time_factor` after a node's speed has changed.
 
     A thread on another node than `node_id` is left alone.
@@ -89,7 +101,7 @@ def rescale_thread_work(run: RunState, thread_id: int, node_id: int, time_factor
             1, int(min(thread.remaining_ps * time_factor, MAX_RESCALED_REMAINING_TIME_PS))
         )
         thread.work_ps += remaining_ps - thread.remaining_ps
-        thread.remaining_ps = remaining_ps
+        thread.remaining_ps = Ps(remaining_ps)
 
 
 def rescale_skb_departure_times(
@@ -105,7 +117,7 @@ def rescale_skb_departure_times(
 
 @entry_point
 @accesses_free_rows
-def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
+def change_link_rate(run: RunState, link_id: LinkId, time_factor: float) -> None:
     """Reschedule the packets that are queued at a link after its bit rate has changed.
 
     Their remaining time is multiplied by `time_factor`, the old rate divided by the new one.
@@ -118,7 +130,7 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
     cancel_busy_time(run, link.resource_counters_id, link.busy_until_ps, previous_ps)
     rescale_skb_departure_times(run, link.older_queued_skbs, time_factor)
     reschedule_skbs_after_speed_change(run, NULL_ROW_INDEX, link_id, time_factor)
-    for transfer_id in range(run.transfers.rows):
+    for transfer_id in TransferId.range(run.transfers.rows):
         transfer = run.transfers[transfer_id]
         if (
             transfer.reference_count > 0
@@ -133,12 +145,11 @@ def change_link_rate(run: RunState, link_id: int, time_factor: float) -> None:
                     run.now_ps + 1,
                     SimultaneousEventPriority.TIMEOUT,
                     key,
-                    Opcode.RESUME_TRANSFER,
-                    transfer_id,
+                    Event.resume_transfer(transfer_id),
                 )
 
 
-def is_first_link_of_transfer(run: RunState, transfer_id: int, link_id: int) -> bool:
+def is_first_link_of_transfer(run: RunState, transfer_id: TransferId, link_id: LinkId) -> bool:
     """Return whether a link is the first one that a TCP message crosses after its sender."""
     hop = get_hop(run, get_route_of_data_packets(run, transfer_id), 0)
     return (
@@ -148,7 +159,7 @@ def is_first_link_of_transfer(run: RunState, transfer_id: int, link_id: int) -> 
 
 
 def reschedule_skbs_after_speed_change(
-    run: RunState, node_id: int, link_id: int, time_factor: float
+    run: RunState, node_id: NodeId, link_id: LinkId, time_factor: float
 ) -> None:
     """Reschedule the packets that a node or link is still working on, after its speed has changed.
 
@@ -156,7 +167,7 @@ def reschedule_skbs_after_speed_change(
     and `NULL_ROW_INDEX` for the other.
     """
     run.link_or_cpu_speed_change_count += 1
-    for event_id in range(run.events.rows):
+    for event_id in EventId.range(run.events.rows):
         event = run.events[event_id]
         # Events that this call has already moved carry its number as their spare operand.
         if (
@@ -164,12 +175,16 @@ def reschedule_skbs_after_speed_change(
             or event.second_operand == run.link_or_cpu_speed_change_count
         ):
             continue
-        if event.opcode in (Opcode.LINK_ARRIVAL, Opcode.RX_RING_ARRIVAL, Opcode.SKB_DELIVERED):
+        if event.opcode in (
+            Event.handle_link_arrival.opcode,
+            Event.handle_rx_ring_arrival.opcode,
+            Event.deliver_skb.opcode,
+        ):
             wire_delay_ps = compute_wire_delay_after_node_or_link_ps(
-                run, event.operated_on_row_id, node_id, link_id
+                run, event.subject_id, node_id, link_id
             )
             if wire_delay_ps >= 0 and event.time_ps - wire_delay_ps > run.now_ps:
-                skb = run.skbs[event.operated_on_row_id]
+                skb = run.skbs[event.subject_id]
                 time_ps = (
                     rescale_future_event_time_ps(run, event.time_ps - wire_delay_ps, time_factor)
                     + wire_delay_ps
@@ -182,20 +197,22 @@ def reschedule_skbs_after_speed_change(
                 )
                 if skb.accounting:
                     subtract_from_skb_latency_breakdown(
-                        run, event.operated_on_row_id, event.time_ps - time_ps
+                        run, event.subject_id, event.time_ps - time_ps
                     )
                 enqueue_event(
                     run,
                     time_ps,
                     event.tiebreak_order,
-                    event.opcode,
-                    event.operated_on_row_id,
-                    event.first_operand,
-                    run.link_or_cpu_speed_change_count,
+                    (
+                        event.opcode,
+                        event.subject_id,
+                        event.first_operand,
+                        run.link_or_cpu_speed_change_count,
+                    ),
                 )
-                event.opcode = Opcode.NO_OP
-        elif event.opcode == Opcode.UNTHROTTLE_TASK and node_id != NULL_ROW_INDEX:
-            quota = run.cpu_quotas[run.servers[event.operated_on_row_id].quota_id]
+                event.opcode = NO_OP
+        elif event.opcode == Event.unthrottle_task.opcode and node_id != NULL_ROW_INDEX:
+            quota = run.cpu_quotas[run.servers[event.subject_id].quota_id]
             thread_id = quota.throttled_threads.head
             while thread_id != NULL_ROW_INDEX:
                 rescale_thread_work(run, thread_id, node_id, time_factor)
@@ -203,14 +220,14 @@ def reschedule_skbs_after_speed_change(
 
 
 def compute_wire_delay_after_node_or_link_ps(
-    run: RunState, skb_id: int, node_id: int, link_id: int
-) -> int:
+    run: RunState, skb_id: SkbId, node_id: NodeId, link_id: LinkId
+) -> Ps:
     """Return the propagation delay of a packet from the given node or link to its next stop.
 
     This part of its travel time stays the same when that node or link changes speed. The result is
     `UNSET` if the packet did not come directly from there.
     """
-    skb, delay_ps = run.skbs[skb_id], 0
+    skb, delay_ps = run.skbs[skb_id], Ps(0)
     route = run.routes[skb.route_id]
     for hop_index in range(skb.next_hop_index - 1, -1, -1):
         hop = get_hop(run, route, hop_index)
@@ -226,7 +243,7 @@ def compute_wire_delay_after_node_or_link_ps(
     return UNSET
 
 
-def subtract_from_skb_latency_breakdown(run: RunState, skb_id: int, time_ps: int) -> None:
+def subtract_from_skb_latency_breakdown(run: RunState, skb_id: SkbId, time_ps: Ps) -> None:
     """Correct an skb's latency breakdown after the skb was rescheduled to arrive earlier.
 
     Time is removed from the CPU wait first. A negative `time_ps` means a later arrival.

@@ -16,6 +16,7 @@ from netsim.simulation.dataplane.handlers.attempt import (
     get_blocked_caller_thread_id,
     get_sending_client,
     has_server_exited,
+    is_connection_open,
 )
 from netsim.simulation.dataplane.handlers.cancellation import cancel_if_client_left
 from netsim.simulation.dataplane.handlers.connection_pool import (
@@ -23,10 +24,12 @@ from netsim.simulation.dataplane.handlers.connection_pool import (
     return_attempt_slot_to_pool,
 )
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    add_cpu_wait_to_latency,
     merge_into_attempt_latency,
     merge_latency_breakdown,
 )
-from netsim.simulation.dataplane.handlers.opcodes import NotificationKind, Opcode, RequestDecision
+from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -54,13 +57,21 @@ from netsim.simulation.dataplane.tables import (
     WorkloadRow,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ClientId,
+    Ps,
+    RequestId,
+    TimeoutQueueId,
+    WorkloadId,
+)
 
 CONNECTION_REFUSAL_DELAY_PS = 50_000_000  # An idle node needs about 50 us to refuse a connection.
 BACKOFF_RANDOM_KEY = hash_name("backoff")
 THINK_TIME_RANDOM_KEY = hash_name("think")
 
 
-def select_workload_client(run: RunState, workload: WorkloadRow, number: int) -> int:
+def select_workload_client(run: RunState, workload: WorkloadRow, number: int) -> ClientId:
     """Choose which of a workload's senders sends request number `number`, in round-robin order.
 
     Return the ID of that sender's connection pool, or `NULL_ROW_INDEX` if the sender is not running
@@ -73,8 +84,13 @@ def select_workload_client(run: RunState, workload: WorkloadRow, number: int) ->
 
 
 def create_request(
-    run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
-) -> int:
+    run: RunState,
+    client_id: ClientId,
+    key: int,
+    workload_id: WorkloadId,
+    index: int,
+    user_index: int = UNSET,
+) -> RequestId:
     """Create a request, choose which URL route of its target it calls, and return its ID.
 
     `client_id` is the connection pool that sends it, `key` seeds its random draws, and `index`
@@ -103,33 +119,34 @@ def create_request(
     if not request.skips_latency_breakdown:
         primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
     if client.url_route_count:
-        request.url_route_index = call_at(
-            run.request_decision_handler_address,
-            run,
-            RequestDecision.DRAW_URL_ROUTE,
-            client_id,
-            key,
+        request.url_route_index = primitives.call_unit(
+            run, Event.draw_url_route_index(client_id, key)
         )
     return request_id
 
 
 def start_request(
-    run: RunState, client_id: int, key: int, workload_id: int, index: int, user_index: int = UNSET
-) -> int:
+    run: RunState,
+    client_id: ClientId,
+    key: int,
+    workload_id: WorkloadId,
+    index: int,
+    user_index: int = UNSET,
+) -> RequestId:
     """Create a request, arrange for it to be sent immediately, and return its ID.
 
     `client_id` is the connection pool that sends it, `key` seeds its random draws, and `index`
     numbers it within its workload. `user_index` is the simulated user who waits for it, if any.
     """
     request_id = create_request(run, client_id, key, workload_id, index, user_index)
-    primitives.push_operation(run, Opcode.START_ATTEMPT, request_id)
+    primitives.push_operation(run, Event.start_attempt(request_id))
     return request_id
 
 
 def start_downstream_call(
     run: RunState,
-    attempt_id: int,
-    client_id: int,
+    attempt_id: AttemptId,
+    client_id: ClientId,
     call_index: int,
     call_repetition_index: int,
     waits_for_response: int,
@@ -145,10 +162,14 @@ def start_downstream_call(
     key = derive_key(
         attempt.entity_key, RandomKeyPurpose.CALL, call_index * 1024 + call_repetition_index
     )
-    request_id = start_request(run, client_id, key, -1, 0)
+    request_id = start_request(run, client_id, key, NULL_ROW_INDEX, 0)
     if run.request_tracer_callback_address:
         call_at(
-            run.request_tracer_callback_address, run, Opcode.START_ATTEMPT, attempt_id, request_id
+            run.request_tracer_callback_address,
+            run,
+            Event.start_attempt.opcode,
+            attempt_id,
+            request_id,
         )
     request = run.requests[request_id]
     if request.skips_latency_breakdown and not attempt.skips_latency_breakdown:
@@ -165,8 +186,8 @@ def start_downstream_call(
 
 
 def create_bulk_or_datagram_attempt(
-    run: RunState, client_id: int, key: int, workload_id: int, index: int, kind: int
-) -> int:
+    run: RunState, client_id: ClientId, key: int, workload_id: WorkloadId, index: int, kind: int
+) -> AttemptId:
     """Create a request for a bulk TCP flow or a UDP datagram, neither of which is ever retried.
 
     Return the ID of its only attempt. `kind` is an `AttemptKind`, `key` seeds the random draws, and
@@ -180,7 +201,8 @@ def create_bulk_or_datagram_attempt(
     return attempt_id
 
 
-def start_attempt(run: RunState, request_id: int) -> None:
+@event()
+def start_attempt(run: RunState, request_id: RequestId) -> None:
     """Start a request's first attempt or a retry: set its timeout and ask for a connection."""
     request = run.requests[request_id]
     request.attempt_count += 1
@@ -188,14 +210,8 @@ def start_attempt(run: RunState, request_id: int) -> None:
     client_id = client.pool_client_id
     key = derive_key(request.entity_key, RandomKeyPurpose.ATTEMPT, request.attempt_count)
     if client.dns_mode == DNS_MODE_API_DISCOVERY:
-        client_id = call_at(
-            run.request_decision_handler_address,
-            run,
-            RequestDecision.SELECT_DISCOVERED_BACKEND,
-            request_id,
-            0,
-        )
-    attempt_id = create_attempt(run, request_id, max(client_id, 0), key)
+        client_id = primitives.call_unit(run, Event.select_discovered_backend(request_id))
+    attempt_id = create_attempt(run, request_id, max(client_id, ClientId(0)), key)
     if client.timeout_ps >= 0:
         start_timeout(run, client, attempt_id)
     if client_id != NULL_ROW_INDEX:
@@ -205,7 +221,7 @@ def start_attempt(run: RunState, request_id: int) -> None:
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
 
 
-def start_timeout(run: RunState, client: ClientRow, attempt_id: int) -> None:
+def start_timeout(run: RunState, client: ClientRow, attempt_id: AttemptId) -> None:
     """Set the deadline of an attempt whose client has a timeout."""
     attempt = run.attempts[attempt_id]
     attempt.has_deadline = 1
@@ -214,7 +230,8 @@ def start_timeout(run: RunState, client: ClientRow, attempt_id: int) -> None:
     add_attempt_to_timeout_queue(run, client.timeout_queue_id, attempt_id)
 
 
-def retry_request(run: RunState, request_id: int) -> None:
+@event()
+def retry_request(run: RunState, request_id: RequestId) -> None:
     """Start the next attempt after a backoff, unless the client has exited in the meantime."""
     add_retry_time_to_latency(run, request_id)
     request = run.requests[request_id]
@@ -225,7 +242,7 @@ def retry_request(run: RunState, request_id: int) -> None:
         start_attempt(run, request_id)
 
 
-def fail_attempt_that_cannot_connect(run: RunState, attempt_id: int, outcome: int) -> None:
+def fail_attempt_that_cannot_connect(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Fail a request attempt that cannot connect, with the error `outcome`.
 
     A normal request fails after the short time that a refusal takes. Bulk flows and datagrams fail
@@ -233,7 +250,7 @@ def fail_attempt_that_cannot_connect(run: RunState, attempt_id: int, outcome: in
     """
     attempt = run.attempts[attempt_id]
     if attempt.kind != AttemptKind.REQUEST:
-        primitives.push_operation(run, Opcode.END_ATTEMPT, attempt_id, outcome)
+        primitives.push_operation(run, Event.handle_attempt_end(attempt_id, outcome))
         return
     key = derive_key(attempt.entity_key, RandomKeyPurpose.REFUSAL, 0)
     primitives.schedule_event(
@@ -241,13 +258,13 @@ def fail_attempt_that_cannot_connect(run: RunState, attempt_id: int, outcome: in
         run.now_ps + CONNECTION_REFUSAL_DELAY_PS,
         SimultaneousEventPriority.TIMEOUT,
         key,
-        Opcode.CONNECT_REFUSED,
-        attempt_id,
-        outcome,
+        Event.handle_attempt_end(attempt_id, outcome),
     )
 
 
-def add_attempt_to_timeout_queue(run: RunState, queue_id: int, attempt_id: int) -> None:
+def add_attempt_to_timeout_queue(
+    run: RunState, queue_id: TimeoutQueueId, attempt_id: AttemptId
+) -> None:
     """Add a request attempt to a queue of pending timeouts, which is sorted by deadline."""
     timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
     deadline_ps, key = attempt.deadline_ps, attempt.timeout_tiebreak_key
@@ -270,7 +287,7 @@ def add_attempt_to_timeout_queue(run: RunState, queue_id: int, attempt_id: int) 
     arm_timeout_timer(run, queue_id)
 
 
-def arm_timeout_timer(run: RunState, queue_id: int) -> None:
+def arm_timeout_timer(run: RunState, queue_id: TimeoutQueueId) -> None:
     """Make sure that a timer fires by the earliest deadline in a queue of request timeouts."""
     timeouts = run.timeout_queues[queue_id]
     attempt_id = timeouts.first_attempt_id
@@ -288,14 +305,11 @@ def arm_timeout_timer(run: RunState, queue_id: int) -> None:
             deadline_ps,
             SimultaneousEventPriority.TIMEOUT,
             key,
-            Opcode.TIMEOUT,
-            queue_id,
-            deadline_ps,
-            key,
+            Event.handle_timeout_timer(queue_id, deadline_ps, key),
         )
 
 
-def cancel_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
+def cancel_timeout(run: RunState, queue_id: TimeoutQueueId, attempt_id: AttemptId) -> None:
     """Cancel the timeout of a request attempt, by removing it from the queue of deadlines."""
     timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
     previous_id = attempt.previous_attempt_in_timeout_queue_id
@@ -311,7 +325,7 @@ def cancel_timeout(run: RunState, queue_id: int, attempt_id: int) -> None:
 
 
 def end_attempt(
-    run: RunState, attempt_id: int, outcome: int, *, has_response: bool = False
+    run: RunState, attempt_id: AttemptId, outcome: int, *, has_response: bool = False
 ) -> None:
     """End one try of a request with a `RequestOutcome`, and return its connection to the pool.
 
@@ -328,16 +342,47 @@ def end_attempt(
     if caller_thread_id != NULL_ROW_INDEX and run.threads[caller_thread_id].remaining_ps > 0:
         attempt.deferred_outcome = outcome  # The thread notices only after its current work.
         return
-    if run.session_handler_address and has_response:
-        call_at(run.session_handler_address, run, Opcode.END_ATTEMPT, attempt_id, outcome)
+    if run.units.sessions and has_response:
+        primitives.call_unit(run, Event.move_connection_to_session(attempt_id, outcome))
     attempt.is_finished = 1
-    primitives.push_operation(run, Opcode.RETRY_OR_FINISH_REQUEST, attempt_id, outcome)
+    primitives.push_operation(run, Event.finish_or_retry_request(attempt_id, outcome))
     if attempt.slot_id != NULL_ROW_INDEX:
         return_attempt_slot_to_pool(run, attempt_id, has_response=has_response)
     primitives.release_attempt(run, attempt_id)
 
 
-def add_retry_time_to_latency(run: RunState, request_id: int) -> int:
+@event()
+def handle_attempt_end(
+    run: RunState, attempt_id: AttemptId, outcome: int, has_response: int = 0
+) -> None:
+    """End an attempt of any kind with a `RequestOutcome`."""
+    if run.attempts[attempt_id].kind < AttemptKind.BULK:
+        end_attempt(run, attempt_id, outcome, has_response=has_response != 0)
+    elif run.attempts[attempt_id].kind == AttemptKind.BULK:
+        primitives.call_unit(run, Event.finish_bulk_flow(attempt_id, outcome))
+    else:
+        primitives.call_unit(run, Event.fail_subchannel_connect(attempt_id, outcome))
+
+
+@event()
+def finish_response_read(run: RunState, attempt_id: AttemptId) -> None:
+    """End an attempt, once the client's thread has read the response."""
+    add_cpu_wait_to_latency(run, attempt_id)
+    if is_connection_open(run, attempt_id):
+        end_attempt(run, attempt_id, run.attempts[attempt_id].response_outcome, has_response=True)
+
+
+@event()
+def handle_connection_failure(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
+    """Fail an attempt whose connection has broken, and all others that share the connection."""
+    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    if client.connection_manager_id == NULL_ROW_INDEX or attempt.kind == AttemptKind.BULK:
+        primitives.push_operation(run, Event.handle_attempt_end(attempt_id, outcome))
+    else:
+        primitives.call_unit(run, Event.fail_connection(attempt.connection_id, outcome))
+
+
+def add_retry_time_to_latency(run: RunState, request_id: RequestId) -> Ps:
     """Record the time spent on a failed attempt or a backoff as retry time in a request's latency.
 
     Return the recorded time in picoseconds.
@@ -349,7 +394,8 @@ def add_retry_time_to_latency(run: RunState, request_id: int) -> int:
     return spent_ps
 
 
-def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> None:
+@event()
+def finish_or_retry_request(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Decide what happens to a request after one of its attempts has ended with `outcome`.
 
     The request finishes if the attempt succeeded or no retries are left. Otherwise a retry is
@@ -360,12 +406,8 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
     client = run.clients[request.client_id]
     retries = client.max_retries
     if client.backend_policy_id != NULL_ROW_INDEX:
-        retries = call_at(
-            run.request_decision_handler_address,
-            run,
-            RequestDecision.COMPUTE_RETRY_LIMIT,
-            attempt_id,
-            outcome,
+        retries = primitives.call_unit(
+            run, Event.update_health_and_get_retry_limit(attempt_id, outcome)
         )
     if outcome == RequestOutcome.COMPLETED:
         merge_latency_breakdown(
@@ -386,12 +428,11 @@ def finish_or_retry_request(run: RunState, attempt_id: int, outcome: int) -> Non
         draw_retry_wait_ps(run, request, spent_ps),
         SimultaneousEventPriority.TIMEOUT,
         derive_key(request.entity_key, RandomKeyPurpose.RETRY, request.attempt_count),
-        Opcode.RETRY_REQUEST,
-        request_id,
+        Event.retry_request(request_id),
     )
 
 
-def draw_retry_wait_ps(run: RunState, request: RequestRow, spent_ps: int) -> int:
+def draw_retry_wait_ps(run: RunState, request: RequestRow, spent_ps: Ps) -> Ps:
     """Draw the wait before a request's next attempt, after one that failed in `spent_ps`."""
     client = run.clients[request.client_id]
     first_ps, exponent = client.backoff_ps, request.attempt_count - 1
@@ -403,7 +444,7 @@ def draw_retry_wait_ps(run: RunState, request: RequestRow, spent_ps: int) -> int
     return int(np.rint(compute_backoff_ps(first_ps, 2.0, exponent, factor, client.max_backoff_ps)))
 
 
-def finish_request(run: RunState, request_id: int, outcome: int) -> None:
+def finish_request(run: RunState, request_id: RequestId, outcome: int) -> None:
     """Report a request's final outcome to its caller, workload or message queue, and free it."""
     request = run.requests[request_id]
     if request.parent_attempt_id != NULL_ROW_INDEX:
@@ -421,28 +462,20 @@ def finish_request(run: RunState, request_id: int, outcome: int) -> None:
             )
         if request.user_index >= 0:
             schedule_closed_loop_user_request(
-                run, request.workload_id, request.user_index, request.sequence_number + 1, 0
+                run, request.workload_id, request.user_index, request.sequence_number + 1, Ps(0)
             )
         elif request.is_awaited:
             primitives.notify(
                 run, NotificationKind.AWAITED_RESPONSE, request.sequence_number, outcome
             )
     elif run.clients[request.client_id].message_queue_id != NULL_ROW_INDEX:
-        call_at(
-            run.message_queue_handler_address,
-            run,
-            Opcode.RETRY_OR_FINISH_REQUEST,
-            request_id,
-            outcome,
-        )
-    elif run.session_handler_address and run.clients[request.client_id].server_id == NULL_ROW_INDEX:
-        call_at(
-            run.session_handler_address, run, Opcode.RETRY_OR_FINISH_REQUEST, request_id, outcome
-        )
+        primitives.call_unit(run, Event.finish_message_delivery(request_id, outcome))
+    elif run.units.sessions and run.clients[request.client_id].server_id == NULL_ROW_INDEX:
+        primitives.call_unit(run, Event.finish_session_connect_attempt(request_id, outcome))
     free_request(run, request_id, outcome)
 
 
-def free_request(run: RunState, request_id: int, outcome: int) -> None:
+def free_request(run: RunState, request_id: RequestId, outcome: int) -> None:
     """Count a request as ended at its client, and free its row."""
     client = run.clients[run.requests[request_id].client_id]
     client.ended_count += 1
@@ -451,7 +484,7 @@ def free_request(run: RunState, request_id: int, outcome: int) -> None:
 
 
 def add_request_to_workload_totals(
-    run: RunState, request_id: int, outcome: int, workload_id: int
+    run: RunState, request_id: RequestId, outcome: int, workload_id: WorkloadId
 ) -> None:
     """Add a finished request to the totals of its workload, or of one of its URL routes."""
     workload = run.workloads[workload_id]
@@ -463,7 +496,7 @@ def add_request_to_workload_totals(
 
 
 def record_finished_request(
-    run: RunState, request_id: int, outcome: int, workload_id: int, size_bytes: int
+    run: RunState, request_id: RequestId, outcome: int, workload_id: WorkloadId, size_bytes: int
 ) -> None:
     """Append a finished request's times, outcome and latency breakdown to `run.finished_requests`.
 
@@ -486,7 +519,7 @@ def record_finished_request(
         row[FIRST_LATENCY_COMPONENT_COLUMN + component] = breakdown[component]
 
 
-def resume_caller_after_downstream_call(run: RunState, request_id: int, outcome: int) -> None:
+def resume_caller_after_downstream_call(run: RunState, request_id: RequestId, outcome: int) -> None:
     """Let a server continue with a request after its call to another service has finished.
 
     `request_id` is the finished call. The server makes its next call or sends its response, unless
@@ -513,24 +546,23 @@ def resume_caller_after_downstream_call(run: RunState, request_id: int, outcome:
         run, attempt_id, run.request_breakdowns[request_id], LatencyComponent.QUEUE_OTHER
     )
     if not client.is_parallel_call and (has_failed or cancel_if_client_left(run, attempt_id)):
-        primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
+        primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
     elif (
         not client.is_parallel_call and request.call_repetition_index + 1 < client.calls_per_request
     ):
         primitives.push_operation(
             run,
-            Opcode.START_DOWNSTREAM_CALL,
-            attempt_id,
-            request.call_index,
-            request.call_repetition_index + 1,
+            Event.start_blocking_call(
+                attempt_id, request.call_index, request.call_repetition_index + 1
+            ),
         )
     else:
-        primitives.push_operation(run, Opcode.START_NEXT_DOWNSTREAM_CALLS, attempt_id)
+        primitives.push_operation(run, Event.start_next_downstream_calls(attempt_id))
 
 
 @entry_point
 def schedule_closed_loop_user_request(
-    run: RunState, workload_id: int, user_index: int, index: int, extra_delay_ps: int
+    run: RunState, workload_id: WorkloadId, user_index: int, index: int, extra_delay_ps: Ps
 ) -> None:
     """Schedule request number `index` of a simulated user, who sends one request at a time.
 
@@ -560,8 +592,5 @@ def schedule_closed_loop_user_request(
             time_ps,
             SimultaneousEventPriority.ARRIVAL,
             key,
-            Opcode.START_CLOSED_LOOP_REQUEST,
-            workload_id,
-            user_index,
-            index,
+            Event.start_closed_loop_user_request(workload_id, user_index, index),
         )

@@ -37,6 +37,14 @@ from netsim.simulation.dataplane.tables import (
     RouteTemplate,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import (
+    ClientId,
+    ConnectionRoutesId,
+    HopId,
+    NodeId,
+    RouteId,
+    ServerId,
+)
 
 # The kinds of cache entry: the routes to a target or between two nodes, the template of node
 # classes or of specific nodes, a hop at a location, and a network namespace.
@@ -81,7 +89,7 @@ def find_route_cache_bucket(run: RunState, key_high: int, key_low: int) -> int:
     return index
 
 
-def lookup_route_cache(run: RunState, key_high: int, key_low: int) -> int:
+def lookup_route_cache(run: RunState, key_high: int, key_low: int) -> Any:
     """Look up the ID of an already built packet route, or of a part of one, in a hash table.
 
     `key_high` and `key_low` together form one 128-bit key, which encodes the kind of entry and its
@@ -103,7 +111,7 @@ def insert_into_route_cache(run: RunState, key_high: int, key_low: int, value: i
     init_row(entry, key_high=key_high, key_low=key_low, value=value)
 
 
-def append_rows(table: Table[Any], count: int) -> int:
+def append_rows(table: Table[Any, Any], count: int) -> Any:
     """Append rows to a table that never frees any, and return the ID of the first."""
     first_row_id = table.free
     table.free += count
@@ -111,20 +119,24 @@ def append_rows(table: Table[Any], count: int) -> int:
     return first_row_id
 
 
-def get_target_node(run: RunState, target: int) -> int:
+def get_target_node(run: RunState, target: int) -> NodeId:
     """Return the ID of the node on which a destination runs, or `NULL_ROW_INDEX` if it is external.
 
     `target` encodes the destination: a task's server ID, -1 for an external host, or `-2 - node_id`
     for a node itself.
     """
-    return run.servers[target].node_id if target >= 0 else -2 - target
+    return run.servers[ServerId(target)].node_id if target >= 0 else NodeId(-2 - target)
 
 
 def get_destination_hash(run: RunState, target: int) -> int:
     """Return the key of the task or node that `target` encodes, or -1 for an external host."""
     if target == NULL_ROW_INDEX:
         return NULL_ROW_INDEX
-    return run.servers[target].entity_key if target >= 0 else run.nodes[-2 - target].entity_key
+    return (
+        run.servers[ServerId(target)].entity_key
+        if target >= 0
+        else run.nodes[NodeId(-2 - target)].entity_key
+    )
 
 
 def make_target_cache_key(client: ClientRow, target: int) -> int:
@@ -139,7 +151,7 @@ def make_target_cache_key(client: ClientRow, target: int) -> int:
     )
 
 
-def make_target_node_cache_key(entry_kind: int, client: ClientRow, target_node_id: int) -> int:
+def make_target_node_cache_key(entry_kind: int, client: ClientRow, target_node_id: NodeId) -> int:
     """Return the upper half of the key under which the packet routes to a node are cached.
 
     All tasks on that node share the entry. `entry_kind` is a `CACHE_KIND_*` constant that says
@@ -152,7 +164,7 @@ def make_target_node_cache_key(entry_kind: int, client: ClientRow, target_node_i
     )
 
 
-def make_source_cache_key(client: ClientRow, entry_node_id: int) -> int:
+def make_source_cache_key(client: ClientRow, entry_node_id: NodeId) -> int:
     """Return the lower half of the key under which a caller's packet routes are cached.
 
     It combines the caller's node with `entry_node_id`, the ingress node that its traffic enters by.
@@ -160,7 +172,7 @@ def make_source_cache_key(client: ClientRow, entry_node_id: int) -> int:
     return client.node_id + 1 << 32 | entry_node_id + 1
 
 
-def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) -> int:
+def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) -> NodeId:
     """Return the ID of one of the routing mesh nodes through which a caller can connect.
 
     `ingress_node_index` is the position in its list of such nodes. Return `NULL_ROW_INDEX` if the
@@ -173,7 +185,7 @@ def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) 
     )
 
 
-def get_first_node(run: RunState, client: ClientRow, ingress_node_index: int) -> int:
+def get_first_node(run: RunState, client: ClientRow, ingress_node_index: int) -> NodeId:
     """Return the ID of a connection's ingress node, or else of the node on which its client runs.
 
     Return `NULL_ROW_INDEX` for an external client that uses no ingress node.
@@ -186,8 +198,8 @@ def get_first_node(run: RunState, client: ClientRow, ingress_node_index: int) ->
 
 
 def find_or_create_connection_routes(
-    run: RunState, client_id: int, ingress_node_index: int, backend_index: int
-) -> int:
+    run: RunState, client_id: ClientId, ingress_node_index: int, backend_index: int
+) -> ConnectionRoutesId:
     """Return the ID of the packet routes between a client and one of its backends.
 
     The two indexes are positions in the client's lists of ingress nodes and of backends. On first
@@ -234,7 +246,9 @@ def are_route_tables_full(run: RunState) -> bool:
     )
 
 
-def compute_node_colocation_bitmask(run: RunState, first_node_id: int, second_node_id: int) -> int:
+def compute_node_colocation_bitmask(
+    run: RunState, first_node_id: NodeId, second_node_id: NodeId
+) -> int:
     """Return a bit mask that says how close two nodes are to each other.
 
     It is the sum of 1 if they are the same node, 2 if they share a rack and 4 if they share a
@@ -251,7 +265,7 @@ def compute_node_colocation_bitmask(run: RunState, first_node_id: int, second_no
 
 
 def make_template_cache_key(
-    run: RunState, client: ClientRow, entry_node_id: int, target_node_id: int
+    run: RunState, client: ClientRow, entry_node_id: NodeId, target_node_id: NodeId
 ) -> tuple[int, int]:
     """Return the two-part cache key of the generic packet routes that suit a connection's nodes.
 
@@ -285,8 +299,8 @@ def make_template_cache_key(
 
 
 def instantiate_connection_routes(
-    run: RunState, client: ClientRow, entry_node_id: int, target: int
-) -> int:
+    run: RunState, client: ClientRow, entry_node_id: NodeId, target: int
+) -> ConnectionRoutesId:
     """Create a connection's packet routes by filling specific nodes into a template.
 
     A template is a set of routes with placeholders for the caller's node, the ingress node
@@ -375,23 +389,27 @@ def instantiate_connection_routes(
 
 
 def resolve_template_node_placeholder(
-    role: int, source_node_id: int, entry_node_id: int, target_node_id: int
-) -> int:
+    role: int, source_node_id: NodeId, entry_node_id: NodeId, target_node_id: NodeId
+) -> NodeId:
     """Return the ID of the node that a placeholder in a route template stands for.
 
     `role` is 0 for the source node, 1 for the ingress node and 2 for the target node. A higher
     value is a specific node's ID plus `TEMPLATE_NODE_PLACEHOLDER_COUNT`.
     """
     if role >= TEMPLATE_NODE_PLACEHOLDER_COUNT:
-        return role - TEMPLATE_NODE_PLACEHOLDER_COUNT
+        return NodeId(role - TEMPLATE_NODE_PLACEHOLDER_COUNT)
     if role == 0:
         return source_node_id
     return entry_node_id if role == 1 else target_node_id
 
 
 def instantiate_route(
-    run: RunState, route_id: int, source_node_id: int, entry_node_id: int, target_node_id: int
-) -> int:
+    run: RunState,
+    route_id: RouteId,
+    source_node_id: NodeId,
+    entry_node_id: NodeId,
+    target_node_id: NodeId,
+) -> RouteId:
     """Copy a packet route that has placeholders for its nodes, and fill in the given nodes.
 
     `entry_node_id` is the ingress node, if there is one. Return the ID of the copy.
@@ -409,8 +427,12 @@ def instantiate_route(
 
 
 def instantiate_template_hop(
-    run: RunState, hop_code: int, source_node_id: int, entry_node_id: int, target_node_id: int
-) -> int:
+    run: RunState,
+    hop_code: int,
+    source_node_id: NodeId,
+    entry_node_id: NodeId,
+    target_node_id: NodeId,
+) -> HopId:
     """Return the ID of the hop that a template's hop becomes on specific nodes.
 
     From its high bits to its low bits, `hop_code` holds the ID of the template's hop, the kind of
@@ -448,7 +470,11 @@ def instantiate_template_hop(
 
 
 def store_syn_conntrack_namespaces(
-    run: RunState, template: RouteTemplate, source_node_id: int, entry_node_id: int, target: int
+    run: RunState,
+    template: RouteTemplate,
+    source_node_id: NodeId,
+    entry_node_id: NodeId,
+    target: int,
 ) -> int:
     """Store the list of network namespaces in which a new connection gets conntrack entries.
 
@@ -473,7 +499,7 @@ def store_syn_conntrack_namespaces(
 
 
 def get_or_create_conntrack_namespace_id(
-    run: RunState, kind: int, node_id: int, target: int
+    run: RunState, kind: int, node_id: NodeId, target: int
 ) -> int:
     """Return the ID of a network namespace's conntrack state, creating it on first use.
 
@@ -499,8 +525,8 @@ def get_or_create_conntrack_namespace_id(
 
 @entry_point
 def create_connection_routes(
-    run: RunState, client_id: int, ingress_node_index: int, target: int
-) -> int:
+    run: RunState, client_id: ClientId, ingress_node_index: int, target: int
+) -> ConnectionRoutesId:
     """Create the packet routes from a caller to a task, node or external host (`target`).
 
     Python calls this when the event loop lacks these routes. Return their ID, or `NULL_ROW_INDEX`
@@ -515,7 +541,7 @@ def create_connection_routes(
 @entry_point
 def store_in_route_cache(
     run: RunState,
-    client_id: int,
+    client_id: ClientId,
     ingress_node_index: int,
     target: int,
     entry_kind: int,

@@ -14,6 +14,7 @@ from netsim.network.linux.conntrack.names import (
 )
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import draw_uniform
+from netsim.simulation.dataplane.handlers.registry import event
 from netsim.simulation.dataplane.handlers.requests import start_downstream_call
 from netsim.simulation.dataplane.handlers.server import get_url_route_handler
 from netsim.simulation.dataplane.keys import hash_name
@@ -28,6 +29,7 @@ from netsim.simulation.dataplane.tables import (
     ClientRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, RequestId
 
 URL_ROUTE_CHOICE_RANDOM_KEY = hash_name("route")
 CALL_SHARE_RANDOM_KEY = hash_name("share")
@@ -43,7 +45,8 @@ def draw_uniform_int(run: RunState, key: int, purpose_key: int, index: int = 0) 
     return int(draw_uniform(run, key, purpose_key, index) * PROBABILITY_FIXED_POINT_SCALE)
 
 
-def draw_url_route_index(run: RunState, client_id: int, key: int) -> int:
+@event(unit="route_choice")
+def draw_url_route_index(run: RunState, client_id: ClientId, key: int) -> int:
     """Draw which URL route of its target a request calls, and return the route's index.
 
     Routes are weighted by their share of the traffic. `key` is the request's random seed.
@@ -55,7 +58,8 @@ def draw_url_route_index(run: RunState, client_id: int, key: int) -> int:
     return client.url_route_index + client.url_route_count - 1
 
 
-def select_discovered_backend(run: RunState, request_id: int) -> int:
+@event(unit="route_choice")
+def select_discovered_backend(run: RunState, request_id: RequestId) -> ClientId:
     """Pick a request's backend round-robin from the task list that its caller polls from Swarm.
 
     Returns:
@@ -100,7 +104,7 @@ def get_backend_policy(run: RunState, client: ClientRow) -> BackendPolicy:
 
 
 def is_backend_available(
-    run: RunState, policy: BackendPolicy, last_tried_backend_client_id: int
+    run: RunState, policy: BackendPolicy, last_tried_backend_client_id: ClientId
 ) -> bool:
     """Return whether a backend may be used now, or is skipped because it has failed too often.
 
@@ -117,7 +121,8 @@ def is_backend_available(
     return True
 
 
-def update_health_and_get_retry_limit(run: RunState, attempt_id: int, outcome: int) -> int:
+@event(unit="route_choice")
+def update_health_and_get_retry_limit(run: RunState, attempt_id: AttemptId, outcome: int) -> int:
     """Return how many retries a request may have, given the `RequestOutcome` of its last try.
 
     The result of the attempt also counts toward the passive health check of its backend.
@@ -156,7 +161,8 @@ def update_health_and_get_retry_limit(run: RunState, attempt_id: int, outcome: i
     )
 
 
-def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -> int:
+@event(unit="route_choice")
+def select_nearest_address(run: RunState, attempt_id: AttemptId, default_index: int) -> int:
     """Return the index of the address in a DNS answer that the client connects to.
 
     A glibc client prefers the addresses that share the longest prefix with its own IP address (RFC
@@ -172,7 +178,7 @@ def select_nearest_address(run: RunState, attempt_id: int, default_index: int) -
     ):
         return default_index
     records = balancer_at(tables, network_row.dns_address_list_id)
-    best_suffix_bits, nearest_count = NEVER, 0
+    best_suffix_bits, nearest_count = int(NEVER), 0
     for position in range(records.dest_count):
         dest = get_backend_at_dns_position(tables, records, position)
         bits = (dest.addr ^ network_row.source_address).bit_length()
@@ -207,7 +213,8 @@ def draw_whether_call_is_made(run: RunState, key: int, client: ClientRow) -> boo
     return True
 
 
-def decide_conditional_call(run: RunState, attempt_id: int, call_index: int) -> bool:
+@event(unit="route_choice")
+def decide_conditional_call(run: RunState, attempt_id: AttemptId, call_index: int) -> bool:
     """Decide at random whether a server calls another service while it handles a request.
 
     `call_index` is the call's position among the server's calls. A call whose response the server

@@ -1,11 +1,12 @@
 """Locates cores, measures their load, and chooses the core for a waking thread."""
 
 from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.tables import NEVER, CpuCore, RunState
+from netsim.simulation.dataplane.tables.ids import CoreId, NodeId, Ps, ThreadId
 
 
-def get_core_id(run: RunState, node_id: int, core_index: int) -> int:
+def get_core_id(run: RunState, node_id: NodeId, core_index: int) -> CoreId:
     """Return the simulation-wide ID of the core that has index `core_index` within a node.
 
     A VM uses consecutive cores of its hypervisor, continuing with the first core after the last.
@@ -17,7 +18,7 @@ def get_core_id(run: RunState, node_id: int, core_index: int) -> int:
     return node.first_core_id + offset
 
 
-def get_core(run: RunState, node_id: int, core_index: int) -> CpuCore:
+def get_core(run: RunState, node_id: NodeId, core_index: int) -> CpuCore:
     """Return the scheduler state of the CPU core that has index `core_index` within a node."""
     return run.cores[get_core_id(run, node_id, core_index)]
 
@@ -47,7 +48,7 @@ def count_core_threads_by_work_kind(run: RunState, core: CpuCore, completion_opc
     return count
 
 
-def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
+def choose_core(run: RunState, node_id: NodeId, previous_index: int) -> int:
     """Choose the core of a node on which a waking thread will run, and return the core's index.
 
     The thread returns to its previous core, `previous_index`, if that core is idle. Otherwise it
@@ -70,7 +71,7 @@ def choose_core(run: RunState, node_id: int, previous_index: int) -> int:
     return best
 
 
-def find_thread_to_pull(run: RunState, node_id: int) -> int:
+def find_thread_to_pull(run: RunState, node_id: NodeId) -> ThreadId:
     """Return a node's waiting thread on the core with the longest queue, or `NULL_ROW_INDEX`.
 
     Background threads stay evenly spread, and those of other VMs stay on their own cores.
@@ -83,7 +84,7 @@ def find_thread_to_pull(run: RunState, node_id: int) -> int:
             thread = run.threads[thread_id]
             if (
                 thread.node_id == node_id
-                and thread.completion_opcode != Opcode.BACKGROUND_WORK_DONE
+                and thread.completion_opcode != Event.finish_background_work.opcode
             ):
                 best_id, longest = thread_id, core.waiting_thread_count
                 break
@@ -91,22 +92,22 @@ def find_thread_to_pull(run: RunState, node_id: int) -> int:
     return best_id
 
 
-def choose_core_for_background_thread(run: RunState, node_id: int) -> int:
+def choose_core_for_background_thread(run: RunState, node_id: NodeId) -> int:
     """Choose the core of a node for a new background thread, and return the core's index.
 
     The core with the fewest background threads is chosen. Ties go to the least loaded core.
     """
-    best, fewest, shortest = 0, NEVER, NEVER
+    best, fewest, shortest = 0, int(NEVER), int(NEVER)
     for core_index in range(run.nodes[node_id].core_count):
         core = get_core(run, node_id, core_index)
-        count = count_core_threads_by_work_kind(run, core, Opcode.BACKGROUND_WORK_DONE)
+        count = count_core_threads_by_work_kind(run, core, Event.finish_background_work.opcode)
         length = compute_core_load_score(run, core)
         if count < fewest or (count == fewest and length < shortest):
             best, fewest, shortest = core_index, count, length
     return best
 
 
-def compute_mean_threads_per_core(run: RunState, node_id: int, waking_count: int) -> int:
+def compute_mean_threads_per_core(run: RunState, node_id: NodeId, waking_count: int) -> int:
     """Return the average number of runnable threads per core of a node, rounded up.
 
     `waking_count` threads that are about to become runnable are included.
@@ -117,7 +118,7 @@ def compute_mean_threads_per_core(run: RunState, node_id: int, waking_count: int
     return -(-total // core_count)
 
 
-def append_thread(run: RunState, queue: LinkedQueueHeadAndTail, thread_id: int) -> None:
+def append_thread(run: RunState, queue: LinkedQueueHeadAndTail, thread_id: ThreadId) -> None:
     """Add a thread that is on no core to the end of a queue."""
     run.threads[thread_id].next_waiting_thread_id = NULL_ROW_INDEX
     if queue.head == NULL_ROW_INDEX:
@@ -127,7 +128,7 @@ def append_thread(run: RunState, queue: LinkedQueueHeadAndTail, thread_id: int) 
     queue.tail = thread_id
 
 
-def prepend_thread(run: RunState, queue: LinkedQueueHeadAndTail, thread_id: int) -> None:
+def prepend_thread(run: RunState, queue: LinkedQueueHeadAndTail, thread_id: ThreadId) -> None:
     """Add a thread that is on no core to the front of a queue."""
     run.threads[thread_id].next_waiting_thread_id = queue.head
     if queue.head == NULL_ROW_INDEX:
@@ -135,14 +136,14 @@ def prepend_thread(run: RunState, queue: LinkedQueueHeadAndTail, thread_id: int)
     queue.head = thread_id
 
 
-def pop_thread(run: RunState, queue: LinkedQueueHeadAndTail) -> int:
+def pop_thread(run: RunState, queue: LinkedQueueHeadAndTail) -> ThreadId:
     """Remove the first thread of a nonempty queue, and return its ID."""
     thread_id = queue.head
     queue.head = run.threads[thread_id].next_waiting_thread_id
     return thread_id
 
 
-def record_cpu_usage(run: RunState, core: CpuCore, thread_id: int, cpu_ps: int) -> None:
+def record_cpu_usage(run: RunState, core: CpuCore, thread_id: ThreadId, cpu_ps: Ps) -> None:
     """Add `cpu_ps` that a thread has just used to the CPU usage statistics of its task.
 
     The core also keeps separate totals for tasks' background threads and for dockerd.
@@ -153,7 +154,7 @@ def record_cpu_usage(run: RunState, core: CpuCore, thread_id: int, cpu_ps: int) 
         run.servers[server_id].cpu_ps += max(0, measured_ps)
     completion_opcode = run.threads[thread_id].completion_opcode
     resource = run.resources[core.resource_counters_id]
-    if completion_opcode == Opcode.BACKGROUND_WORK_DONE:
+    if completion_opcode == Event.finish_background_work.opcode:
         resource.background_cpu_ps += cpu_ps
-    elif completion_opcode == Opcode.DOCKERD_WORK_DONE:
+    elif completion_opcode == Event.finish_dockerd_work.opcode:
         resource.dockerd_cpu_ps += cpu_ps

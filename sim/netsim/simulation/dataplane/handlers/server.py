@@ -1,6 +1,6 @@
 """Serves a request in a task: get a worker, use CPU time, wait, call other services, respond."""
 
-from netsim.core.jit.compiled import call_at, prefetch
+from netsim.core.jit.compiled import prefetch
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -18,6 +18,7 @@ from netsim.simulation.dataplane.handlers.cancellation import (
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_cpu_time_to_latency,
+    add_cpu_wait_to_latency,
     add_elapsed_time_to_latency,
     compute_and_record_message_cpu_ps,
 )
@@ -29,11 +30,10 @@ from netsim.simulation.dataplane.handlers.messages import (
 from netsim.simulation.dataplane.handlers.opcodes import (
     MessageKind,
     NotificationKind,
-    Opcode,
-    RequestDecision,
 )
 from netsim.simulation.dataplane.handlers.prefetch import PrefetchStep, prefetch_if_due_soon
-from netsim.simulation.dataplane.handlers.requests import end_attempt
+from netsim.simulation.dataplane.handlers.registry import Event, event
+from netsim.simulation.dataplane.handlers.requests import end_attempt, start_downstream_call
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     accept_connection,
     get_connection_routes,
@@ -53,14 +53,15 @@ from netsim.simulation.dataplane.tables import (
     UrlRouteHandlerRow,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.ids import AttemptId, HealthCheckId, Ps, ServerId, WorkerId
 
 CONNECT_CPU_RANDOM_KEY = hash_name("connect")
 
 
-def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
+def acquire_worker(run: RunState, attempt_id: AttemptId, op: int) -> None:
     """Assign one of the server's worker threads to a request, or queue it if all are busy.
 
-    `op` is the `Opcode` of the step that the worker then performs: processing or responding.
+    `op` is the opcode of the step that the worker then performs: processing or responding.
     """
     server_id = get_server_id(run, attempt_id)
     server = run.servers[server_id]
@@ -73,7 +74,13 @@ def acquire_worker(run: RunState, attempt_id: int, op: int) -> None:
         primitives.append_queue_entry(run, server.waiting_attempts, run.now_ps, attempt_id, op)
 
 
-def take_idle_worker(run: RunState, server_id: int) -> int:
+@event()
+def receive_request(run: RunState, attempt_id: AttemptId) -> None:
+    """Process a request that has reached its server, as soon as a worker is free."""
+    acquire_worker(run, attempt_id, Event.start_request_processing.opcode)
+
+
+def take_idle_worker(run: RunState, server_id: ServerId) -> WorkerId:
     """Take a worker from a server's pool, and return the worker's ID.
 
     The worker that became idle last is preferred. If none is idle, a new one is created. Return
@@ -99,20 +106,24 @@ def take_idle_worker(run: RunState, server_id: int) -> int:
 
 
 def assign_worker(
-    run: RunState, worker_id: int, worker_wait_started_at_ps: int, attempt_id: int, op: int
+    run: RunState,
+    worker_id: WorkerId,
+    worker_wait_started_at_ps: Ps,
+    attempt_id: AttemptId,
+    op: int,
 ) -> None:
     """Mark one of a server's worker threads as busy with a request that was waiting for it.
 
-    `op` is the `Opcode` of the step that the worker performs next: processing or responding.
+    `op` is the opcode of the step that the worker performs next: processing or responding.
     """
     run.workers[worker_id].busy_since_ps = run.now_ps
     run.attempts[attempt_id].worker_wait_started_at_ps = worker_wait_started_at_ps
     run.attempts[attempt_id].worker_id = worker_id
-    primitives.push_operation(run, op, attempt_id, worker_id)
+    primitives.push_operation(run, (op, attempt_id, worker_id, 0))
 
 
 def assign_worker_to_health_check(
-    run: RunState, worker_id: int, deadline_ps: int, check_id: int
+    run: RunState, worker_id: WorkerId, deadline_ps: Ps, check_id: HealthCheckId
 ) -> None:
     """Make a server's worker thread start to handle the request of a Docker health check.
 
@@ -122,10 +133,10 @@ def assign_worker_to_health_check(
     run.workers[worker_id].busy_since_ps = run.now_ps
     if run.health_checks[check_id].timer_at_ps == deadline_ps:
         run.health_checks[check_id].worker_id = worker_id
-    primitives.push_operation(run, Opcode.START_HEALTH_CHECK_REQUEST, check_id, worker_id)
+    primitives.push_operation(run, Event.start_check_request(check_id, worker_id))
 
 
-def record_worker_wait(run: RunState, attempt_id: int) -> None:
+def record_worker_wait(run: RunState, attempt_id: AttemptId) -> None:
     """Record how long a request has waited in the server's queue for a free worker thread."""
     worker_wait_started_at_ps = run.attempts[attempt_id].worker_wait_started_at_ps
     primitives.record_queueing_delay(
@@ -137,7 +148,8 @@ def record_worker_wait(run: RunState, attempt_id: int) -> None:
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_WORKERS)
 
 
-def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
+@event()
+def release_worker(run: RunState, server_id: ServerId, worker_id: WorkerId) -> None:
     """Release a server worker from its current request.
 
     The worker takes the next request in the server's queue. If the queue is empty, the worker
@@ -152,7 +164,7 @@ def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
         worker_wait_started_at_ps, attempt_id, op = primitives.pop_linked_queue_front(
             run, server.waiting_attempts
         )
-        if op == Opcode.START_HEALTH_CHECK_REQUEST:
+        if op == Event.start_check_request.opcode:
             assign_worker_to_health_check(run, worker_id, worker_wait_started_at_ps, attempt_id)
         else:
             assign_worker(run, worker_id, worker_wait_started_at_ps, attempt_id, op)
@@ -163,7 +175,8 @@ def release_worker(run: RunState, server_id: int, worker_id: int) -> None:
         server.first_idle_worker_id = worker_id
 
 
-def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> None:
+@event()
+def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: WorkerId) -> None:
     """Start a worker's CPU work: accept the connection, read the request and process it."""
     attempt = run.attempts[attempt_id]
     server_id = get_server_id(run, attempt_id)
@@ -178,7 +191,7 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
         primitives.notify(run, NotificationKind.REQUEST_COUNT_ALARM, server_id, 0)
     if attempt.kind == AttemptKind.DATAGRAM:
         server.udp_buffered_bytes -= attempt.truesize_bytes
-    cost_ps = 0
+    cost_ps = Ps(0)
     if accept_connection(run, conn):
         cost_ps = add_cpu_time_to_latency(
             run, attempt_id, LatencyComponent.TCP_SOCKET, run.nodes[server.node_id].accept_cpu_ps
@@ -214,10 +227,12 @@ def start_request_processing(run: RunState, attempt_id: int, worker_id: int) -> 
             run, attempt_id, server.node_id, attempt.request_bytes + attempt.response_bytes
         )
     prefetch_if_due_soon(run, cost_ps, PrefetchStep.SERVED_ATTEMPT, attempt_id, server_id)
-    start_cpu_work(run, run.workers[worker_id].thread_id, cost_ps, Opcode.APP_WORK_DONE, attempt_id)
+    start_cpu_work(
+        run, run.workers[worker_id].thread_id, cost_ps, Event.start_app_non_cpu_wait(attempt_id)
+    )
 
 
-def charge_idle_wakeup_cpu_ps(run: RunState, server: ServerRow, work_ps: int) -> int:
+def charge_idle_wakeup_cpu_ps(run: RunState, server: ServerRow, work_ps: Ps) -> Ps:
     """Return the extra CPU time (ps) that a request costs because its task has been idle.
 
     The cost grows with the idle time, up to the `work.wakeup_cpu` setting. It is 0 for a throttled
@@ -240,8 +255,10 @@ def charge_idle_wakeup_cpu_ps(run: RunState, server: ServerRow, work_ps: int) ->
     return cost_ps
 
 
-def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
+@event()
+def start_app_non_cpu_wait(run: RunState, attempt_id: AttemptId) -> None:
     """Start the random time in which a request waits at its server without CPU use, as for I/O."""
+    add_cpu_wait_to_latency(run, attempt_id)
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
     work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
@@ -259,12 +276,12 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
         wait_ps,
         SimultaneousEventPriority.FINISH,
         derive_key(attempt.entity_key, RandomKeyPurpose.WAIT, 0),
-        Opcode.APP_WAIT_END,
-        attempt_id,
+        Event.finish_app_non_cpu_wait(attempt_id),
     )
 
 
-def finish_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
+@event()
+def finish_app_non_cpu_wait(run: RunState, attempt_id: AttemptId) -> None:
     """Continue a request after the application's wait time, by starting its downstream calls.
 
     A non-blocking server releases the request's worker while those calls are in progress.
@@ -272,7 +289,7 @@ def finish_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
     if has_server_exited(run, attempt_id):
         return
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.APP_WAIT)
-    primitives.push_operation(run, Opcode.START_NEXT_DOWNSTREAM_CALLS, attempt_id)
+    primitives.push_operation(run, Event.start_next_downstream_calls(attempt_id))
     if (
         get_url_route_handler(run, attempt_id).downstream_call_count
         and not run.servers[get_server_id(run, attempt_id)].holds_worker_during_calls
@@ -281,7 +298,7 @@ def finish_app_non_cpu_wait(run: RunState, attempt_id: int) -> None:
         run.attempts[attempt_id].worker_id = NULL_ROW_INDEX
 
 
-def get_url_route_handler(run: RunState, attempt_id: int) -> UrlRouteHandlerRow:
+def get_url_route_handler(run: RunState, attempt_id: AttemptId) -> UrlRouteHandlerRow:
     """Return the CPU time, I/O wait and downstream calls that a server needs for a request.
 
     They depend on the URL route that the request is for.
@@ -292,26 +309,8 @@ def get_url_route_handler(run: RunState, attempt_id: int) -> UrlRouteHandlerRow:
     ]
 
 
-def is_blocking_call(run: RunState, attempt_id: int, call_index: int) -> bool:
-    """Return whether a server makes a call to another service and must wait for its response.
-
-    `call_index` is the call's position among the server's calls for this request. Whether an
-    optional call is made is drawn at random. An asynchronous call is started here, and the result
-    is False.
-    """
-    return (
-        call_at(
-            run.request_decision_handler_address,
-            run,
-            RequestDecision.DECIDE_CONDITIONAL_CALL,
-            attempt_id,
-            call_index,
-        )
-        != 0
-    )
-
-
-def start_next_downstream_calls(run: RunState, attempt_id: int) -> None:
+@event()
+def start_next_downstream_calls(run: RunState, attempt_id: AttemptId) -> None:
     """Start a request's next downstream call, or its next group of parallel calls.
 
     If no calls are left or one has failed, the server goes on to send its response.
@@ -319,26 +318,24 @@ def start_next_downstream_calls(run: RunState, attempt_id: int) -> None:
     attempt, work = run.attempts[attempt_id], get_url_route_handler(run, attempt_id)
     first, count = attempt.next_call_index, work.downstream_call_count
     if cancel_if_client_left(run, attempt_id):
-        primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
+        primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
         return
-    if work.publish_queue_id != NULL_ROW_INDEX and not call_at(
-        run.message_queue_handler_address,
-        run,
-        Opcode.START_NEXT_DOWNSTREAM_CALLS,
-        attempt_id,
-        work.publish_queue_id,
+    if work.publish_queue_id != NULL_ROW_INDEX and not primitives.call_unit(
+        run, Event.publish_message(attempt_id, work.publish_queue_id)
     ):
         return  # The publisher is blocked until the queue has space.
     if work.has_conditional_calls:
-        while first < count and not is_blocking_call(run, attempt_id, first):
+        while first < count and not primitives.call_unit(
+            run, Event.decide_conditional_call(attempt_id, first)
+        ):
             first += 1
     if first >= count or attempt.downstream_calls_outcome != RequestOutcome.COMPLETED:
-        primitives.push_operation(run, Opcode.DOWNSTREAM_CALLS_FINISHED, attempt_id)
+        primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
         return
     first_downstream_call_client_id = work.first_downstream_call_client_id
     if not run.clients[first_downstream_call_client_id + first].is_parallel_call:
         attempt.next_call_index = first + 1
-        primitives.push_operation(run, Opcode.START_DOWNSTREAM_CALL, attempt_id, first)
+        primitives.push_operation(run, Event.start_blocking_call(attempt_id, first, 0))
         return
     last, pending_count = first, 0
     while (
@@ -353,19 +350,46 @@ def start_next_downstream_calls(run: RunState, attempt_id: int) -> None:
         if (
             call_index > first
             and work.has_conditional_calls
-            and not is_blocking_call(run, attempt_id, call_index)
+            and not primitives.call_unit(run, Event.decide_conditional_call(attempt_id, call_index))
         ):
             continue
         for call_repetition_index in range(calls_per_request - 1, -1, -1):
             primitives.push_operation(
-                run, Opcode.START_DOWNSTREAM_CALL, attempt_id, call_index, call_repetition_index
+                run, Event.start_blocking_call(attempt_id, call_index, call_repetition_index)
             )
         pending_count += calls_per_request
     attempt.next_call_index = last + 1
     attempt.pending_call_count = pending_count
 
 
-def finish_datagram(run: RunState, attempt_id: int, outcome: int) -> None:
+@event()
+def start_blocking_call(
+    run: RunState, attempt_id: AttemptId, call_index: int, repetition_index: int
+) -> None:
+    """Start one of the downstream calls whose responses a request waits for."""
+    client_id = get_url_route_handler(run, attempt_id).first_downstream_call_client_id + call_index
+    start_downstream_call(
+        run, attempt_id, client_id, call_index, repetition_index, waits_for_response=True
+    )
+
+
+@event()
+def finish_downstream_calls(run: RunState, attempt_id: AttemptId) -> None:
+    """Respond after the last call. A request that gave up its worker first needs one again."""
+    if run.attempts[attempt_id].worker_id == NULL_ROW_INDEX:
+        acquire_worker(run, attempt_id, Event.respond_on_new_worker.opcode)
+    else:
+        send_response(run, attempt_id)
+
+
+@event()
+def respond_on_new_worker(run: RunState, attempt_id: AttemptId) -> None:
+    """Send the response of a request that has got a worker again after its calls."""
+    record_worker_wait(run, attempt_id)
+    send_response(run, attempt_id)
+
+
+def finish_datagram(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Finish a datagram that its receiver has processed, and update the jitter statistics."""
     attempt = run.attempts[attempt_id]
     request, socket = run.requests[attempt.request_id], run.udp_sockets[attempt.socket_id]
@@ -379,7 +403,7 @@ def finish_datagram(run: RunState, attempt_id: int, outcome: int) -> None:
     end_attempt(run, attempt_id, outcome)
 
 
-def send_response(run: RunState, attempt_id: int) -> None:
+def send_response(run: RunState, attempt_id: AttemptId) -> None:
     """Write the response to the socket. A failed request gets an empty error response."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
@@ -427,7 +451,5 @@ def send_response(run: RunState, attempt_id: int) -> None:
         run,
         run.workers[attempt.worker_id].thread_id,
         cost_ps,
-        Opcode.RESPONSE_WRITE_DONE,
-        attempt_id,
-        size_bytes,
+        Event.finish_response_write(attempt_id, size_bytes),
     )

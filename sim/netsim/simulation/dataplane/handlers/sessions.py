@@ -19,10 +19,10 @@ from netsim.simulation.dataplane.handlers.attempt import (
     draw_uniform,
 )
 from netsim.simulation.dataplane.handlers.opcodes import (
-    Opcode,
     ServerRequestPhase,
     ServerSocketState,
 )
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import start_request
 from netsim.simulation.dataplane.handlers.route_cache import get_first_node
 from netsim.simulation.dataplane.handlers.tcp_connection import close_connection
@@ -34,6 +34,15 @@ from netsim.simulation.dataplane.keys import (
     hash_name,
 )
 from netsim.simulation.dataplane.tables import NEVER, UNSET, ConnectionRow, RunState
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ConnectionId,
+    NodeId,
+    Ps,
+    RequestId,
+    ServerId,
+    SessionId,
+)
 from netsim.simulation.dataplane.tables.sessions import (
     STOP_NEVER,
     STOP_ON_DISCONNECT,
@@ -51,11 +60,11 @@ def start_sessions(run: RunState) -> None:
 
     The caller must first reserve one row of the event table for each session.
     """
-    for session_id in range(run.sessions.rows):
+    for session_id in SessionId.range(run.sessions.rows):
         set_timer(run, session_id, run.sessions[session_id].timer_at_ps)
 
 
-def set_timer(run: RunState, session_id: int, at_ps: int) -> None:
+def set_timer(run: RunState, session_id: SessionId, at_ps: Ps) -> None:
     """Set the only timer of a long-lived session to fire at the simulation time `at_ps`.
 
     Any earlier timer is replaced. `NEVER` cancels the timer.
@@ -65,10 +74,11 @@ def set_timer(run: RunState, session_id: int, at_ps: int) -> None:
     if at_ps < NEVER:
         key = derive_key(session.entity_key, RandomKeyPurpose.TIMEOUT, 0)
         priority = SimultaneousEventPriority.TIMEOUT
-        primitives.schedule_event(run, at_ps, priority, key, Opcode.SESSION_TIMER, session_id)
+        primitives.schedule_event(run, at_ps, priority, key, Event.handle_session_timer(session_id))
 
 
-def handle_timer(run: RunState, session_id: int) -> None:
+@event(unit="sessions")
+def handle_session_timer(run: RunState, session_id: SessionId) -> None:
     """Take the next step of a long-lived session, such as a WebSocket, when its timer fires.
 
     A disconnected session tries to connect. An open session is closed by a proxy's idle timeout. If
@@ -93,7 +103,7 @@ def handle_timer(run: RunState, session_id: int) -> None:
         set_timer(run, session_id, min(session.next_ping_at_ps, session.deadline_ps))
 
 
-def connect(run: RunState, session_id: int) -> None:
+def connect(run: RunState, session_id: SessionId) -> None:
     """Send the request that opens a long-lived session, such as a WebSocket.
 
     Every attempt after the session's first is counted in the reconnection statistics.
@@ -114,7 +124,7 @@ def connect(run: RunState, session_id: int) -> None:
     start_request(run, group.client_id, key, NULL_ROW_INDEX, session_id)
 
 
-def find_session_of_request(run: RunState, request_id: int) -> int:
+def find_session_of_request(run: RunState, request_id: RequestId) -> SessionId:
     """Return the ID of the long-lived session, such as a WebSocket, that a request opens.
 
     The request can be the client's own, or the one that a proxy sends to its backend on the
@@ -123,7 +133,7 @@ def find_session_of_request(run: RunState, request_id: int) -> int:
     request = run.requests[request_id]
     while run.clients[request.client_id].opens_or_proxies_sessions:
         if run.clients[request.client_id].server_id == NULL_ROW_INDEX:
-            return request.sequence_number
+            return SessionId(request.sequence_number)
         parent_id = request.parent_attempt_id
         if parent_id == NULL_ROW_INDEX or run.attempts[parent_id].is_finished:
             break
@@ -131,7 +141,8 @@ def find_session_of_request(run: RunState, request_id: int) -> int:
     return NULL_ROW_INDEX
 
 
-def move_connection_to_session(run: RunState, attempt_id: int, outcome: int) -> None:
+@event(unit="sessions")
+def move_connection_to_session(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Keep a connection open for a long-lived session after the opening request got a response.
 
     If the `RequestOutcome` `outcome` is a success, the connection moves from its pool to the
@@ -154,7 +165,8 @@ def move_connection_to_session(run: RunState, attempt_id: int, outcome: int) -> 
     slot.number += is_from_client  # The number selects the external machine that connects next.
 
 
-def finish_session_connect_attempt(run: RunState, request_id: int, outcome: int) -> None:
+@event(unit="sessions")
+def finish_session_connect_attempt(run: RunState, request_id: RequestId, outcome: int) -> None:
     """Handle the `RequestOutcome` of the request that opens a long-lived session.
 
     After a success, the session is open. After a failure, the client tries again after a backoff,
@@ -181,7 +193,7 @@ def finish_session_connect_attempt(run: RunState, request_id: int, outcome: int)
         set_timer(run, session_id, run.now_ps + draw_backoff_ps(run, session))
 
 
-def draw_backoff_ps(run: RunState, session: SessionRow) -> int:
+def draw_backoff_ps(run: RunState, session: SessionRow) -> Ps:
     """Draw how long a session's client waits to reconnect after a failed connection attempt.
 
     The wait has random jitter, grows exponentially with each consecutive failure, and is then
@@ -210,7 +222,7 @@ def draw_backoff_ps(run: RunState, session: SessionRow) -> int:
     )
 
 
-def mark_session_open(run: RunState, session_id: int) -> None:
+def mark_session_open(run: RunState, session_id: SessionId) -> None:
     """Mark a long-lived session as connected, and record the outage that this ends, if any.
 
     If the session's pings are further apart than the read timeout of a proxy on its path, a timer
@@ -228,7 +240,7 @@ def mark_session_open(run: RunState, session_id: int) -> None:
     set_timer(run, session_id, run.now_ps + timeout_ps if is_idle else NEVER)
 
 
-def find_proxy_read_timeout_ps(run: RunState, session: SessionRow) -> int:
+def find_proxy_read_timeout_ps(run: RunState, session: SessionRow) -> Ps:
     """Return the shortest read timeout of the proxies that a long-lived session passes through.
 
     A proxy closes the session if its backend sends no data for that long. Return `NEVER` if no
@@ -252,7 +264,7 @@ def close_session_connections(run: RunState, session: SessionRow) -> None:
         primitives.release_connection(run, conn_id)
 
 
-def disconnect(run: RunState, session_id: int) -> None:
+def disconnect(run: RunState, session_id: SessionId) -> None:
     """Close a long-lived session whose client has noticed that it has ended.
 
     The client reconnects after a random delay, unless it is configured to stop at a disconnect.
@@ -275,7 +287,7 @@ def disconnect(run: RunState, session_id: int) -> None:
     set_timer(run, session_id, min(NEVER, run.now_ps + delay_ps))
 
 
-def get_entry_node_id(run: RunState, conn: ConnectionRow) -> int:
+def get_entry_node_id(run: RunState, conn: ConnectionRow) -> NodeId:
     """Return the ID of a connection's ingress node, or else of the node on which its client runs.
 
     Return `NULL_ROW_INDEX` for an external client that uses no ingress node.
@@ -292,7 +304,9 @@ def has_floating_vip_moved(run: RunState, conn: ConnectionRow) -> bool:
     )
 
 
-def are_nodes_separated(run: RunState, conn: ConnectionRow, first_id: int, second_id: int) -> bool:
+def are_nodes_separated(
+    run: RunState, conn: ConnectionRow, first_id: NodeId, second_id: NodeId
+) -> bool:
     """Return whether a partition or a firewall drops a connection's packets between two nodes."""
     if first_id in (NULL_ROW_INDEX, second_id):
         return False
@@ -328,7 +342,7 @@ def get_server_state_seen_by_client(run: RunState, conn: ConnectionRow) -> int:
     return conn.server_socket_state
 
 
-def find_failed_session_connection(run: RunState, session: SessionRow) -> int:
+def find_failed_session_connection(run: RunState, session: SessionRow) -> ConnectionId:
     """Return the ID of a session's failed TCP connection, or `NULL_ROW_INDEX` if all work.
 
     A session that passes through proxies has several connections. If more than one has failed, the
@@ -369,7 +383,7 @@ def would_session_ping_get_rst(run: RunState, session: SessionRow) -> bool:
     )
 
 
-def update_session_connectivity(run: RunState, session_id: int) -> None:
+def update_session_connectivity(run: RunState, session_id: SessionId) -> None:
     """Check whether a long-lived session still works after tasks, nodes or links have changed.
 
     If one of its connections was reset, the client disconnects at once. If packets are silently
@@ -387,7 +401,7 @@ def update_session_connectivity(run: RunState, session_id: int) -> None:
         mark_session_broken(run, session_id, conn_id)
 
 
-def mark_session_broken(run: RunState, session_id: int, conn_id: int) -> None:
+def mark_session_broken(run: RunState, session_id: SessionId, conn_id: ConnectionId) -> None:
     """Mark a long-lived session as broken because its connection `conn_id` silently loses packets.
 
     A timer is set for the client's next ping, or for the timeout at which the client or a proxy
@@ -426,19 +440,19 @@ def update_all_sessions_connectivity(run: RunState) -> None:
     The caller must first reserve one row of the event table and one linked queue entry for each
     session.
     """
-    for session_id in range(run.sessions.rows):
+    for session_id in SessionId.range(run.sessions.rows):
         state = run.sessions[session_id].state
         if state in (SessionState.OPEN, SessionState.BROKEN):
             update_session_connectivity(run, session_id)
 
 
 @entry_point
-def reset_sessions_at_server(run: RunState, server_id: int) -> None:
+def reset_sessions_at_server(run: RunState, server_id: ServerId) -> None:
     """Reset every connection of a long-lived session, such as a WebSocket, that ends at a task.
 
     The clients notice the reset only when `update_all_sessions_connectivity` is called afterward.
     """
-    for session_id in range(run.sessions.rows):
+    for session_id in SessionId.range(run.sessions.rows):
         entry_id = run.sessions[session_id].hops.head
         while entry_id != NULL_ROW_INDEX:
             conn = run.connections[run.queue_entries[entry_id].first]

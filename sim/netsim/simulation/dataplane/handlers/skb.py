@@ -1,6 +1,8 @@
 """Creates skbs, moves them from hop to hop, and records where their time goes."""
 
-from netsim.core.jit.compiled import always_inline, entry_point, find_lowest_set_bit
+from typing import Any
+
+from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
 from netsim.core.jit.records import (
     init_row,
     mark_row_allocated,
@@ -11,7 +13,7 @@ from netsim.network.linux.conntrack.layout import conntrack_node_at as tracked_a
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
 from netsim.network.stage import StageExecutionContext
-from netsim.simulation.dataplane.handlers.opcodes import Opcode, PacketKind
+from netsim.simulation.dataplane.handlers.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     clear_latency_breakdown,
     is_in_measured_period,
@@ -20,6 +22,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     release_transfer,
     schedule_event,
 )
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -35,6 +38,7 @@ from netsim.simulation.dataplane.tables import (
     Skb,
     StageSumCacheEntry,
 )
+from netsim.simulation.dataplane.tables.ids import NodeId, Ps, RouteId, SkbId, StageId
 
 # A TCP segment ID is the skb's number within its transfer times this, plus its loss count.
 TRANSMISSION_IDS_PER_SKB = 64
@@ -64,15 +68,15 @@ def get_loss_count_from_transmission_id(transmission_id: int) -> int:
 
 def create_skb(
     run: RunState,
-    route_id: int,
+    route_id: RouteId,
     key: int,
     flow_hash: int,
     kind: int,
-    owner_id: int,
+    owner_id: Any,
     *,
     payload_bytes: int = 0,
     transmission_id: int = 0,
-) -> int:
+) -> SkbId:
     """Create a packet buffer (skb) at the start of a packet route, and return its ID.
 
     `kind` is a `PacketKind`. `owner_id` is the request attempt, TCP transfer or connection that
@@ -82,7 +86,7 @@ def create_skb(
     skb_id = run.skbs.free
     mark_row_allocated(run.skbs, skb_id)
     skb = run.skbs[skb_id]
-    run.skbs.free = skb.route_id
+    run.skbs.free = SkbId(skb.route_id)
     run.skbs.left -= 1
     run.spare_rows -= 1
     mss_bytes = run.routes[route_id].mss_bytes
@@ -114,59 +118,30 @@ def create_skb(
         run.attempts[owner_id].reference_count += 1
     elif kind <= PacketKind.ACK:
         run.transfers[owner_id].reference_count += 1
-    elif kind >= PacketKind.RESET:
+    else:
         run.connections[owner_id].reference_count += 1
     if tracks_latency:
         clear_latency_breakdown(run.skb_breakdowns[skb_id])
     return skb_id
 
 
-@entry_point
-def send_stream_packet(run: RunState, stream_id: int, number: int) -> None:
-    """Send packet `number` of a constant-rate test stream, and schedule the next packet."""
-    stream = run.packet_streams[stream_id]
-    key = derive_key(stream.entity_key, RandomKeyPurpose.DATAGRAM, number)
-    next_packet_ps = run.now_ps + stream.gap_ps
-    if next_packet_ps < stream.end_ps:
-        schedule_event(
-            run,
-            next_packet_ps,
-            SimultaneousEventPriority.ARRIVAL,
-            key,
-            Opcode.SEND_STREAM_PACKET,
-            stream_id,
-            number + 1,
-        )
-    stream.sent_count += 1
-    skb_id = create_skb(
-        run,
-        stream.route_id,
-        key,
-        number,
-        PacketKind.STREAM,
-        stream_id,
-        payload_bytes=stream.payload_bytes,
-    )
-    forward_skb(run, skb_id, run.now_ps)
-
-
-def free_skb(run: RunState, skb_id: int) -> None:
+def free_skb(run: RunState, skb_id: SkbId) -> None:
     """Free a delivered or dropped skb, and drop its reference to the object that sent it."""
     skb = run.skbs[skb_id]
     if skb.kind <= PacketKind.SYN_RESET:
         release_attempt(run, skb.owner_id)
     elif skb.kind <= PacketKind.ACK:
         release_transfer(run, skb.owner_id)
-    elif skb.kind >= PacketKind.RESET:
+    else:
         release_connection(run, skb.owner_id)
-    skb.route_id = run.skbs.free
+    skb.route_id = RouteId(run.skbs.free)
     run.skbs.free = skb_id
     run.skbs.left += 1
     mark_row_freed(run.skbs, skb_id)
 
 
 def add_elapsed_time_to_skb_latency(
-    run: RunState, skb_id: int, component: int, until_ps: int
+    run: RunState, skb_id: SkbId, component: int, until_ps: Ps
 ) -> None:
     """Record what a packet has spent its time on, from the last such record to `until_ps`.
 
@@ -180,12 +155,12 @@ def add_elapsed_time_to_skb_latency(
 
 
 def compute_stage_processing_time_ps(
-    run: RunState, stage_id: int, payload_bytes: int, packets: int
-) -> int:
+    run: RunState, stage_id: StageId, payload_bytes: int, packets: int
+) -> Ps:
     """Return how long one packet processing step takes for an skb, ignoring contention."""
     stage = run.stages[stage_id]
     if payload_bytes <= stage.skip_up_to_payload_bytes:
-        return 0
+        return Ps(0)
     return (
         stage.fixed_ps + stage.per_packet_ps * packets + stage.per_byte_fs * payload_bytes // 1000
     )
@@ -202,7 +177,7 @@ def get_next_hop(run: RunState, skb: Skb) -> HopRow:
 
 
 def sum_stage_costs(
-    run: RunState, first_stage_id: int, stage_count: int, payload_bytes: int, packets: int
+    run: RunState, first_stage_id: StageId, stage_count: int, payload_bytes: int, packets: int
 ) -> StageSumCacheEntry:
     """Return the total costs of consecutive processing steps for an skb, ignoring contention.
 
@@ -220,8 +195,8 @@ def sum_stage_costs(
     ):
         sums.first_stage_id, sums.stage_count = first_stage_id, stage_count
         sums.payload_bytes, sums.packet_count = payload_bytes, packets
-        sums.processing_time_ps = sums.cold_start_ps = sums.contended_stage_mask = 0
-        for stage_id in range(first_stage_id, first_stage_id + stage_count):
+        sums.processing_time_ps = sums.cold_start_ps = sums.contended_stage_mask = Ps(0)
+        for stage_id in StageId.range(first_stage_id, first_stage_id + stage_count):
             stage = run.stages[stage_id]
             if stage.per_core_slowdown_per_mille or stage.conntrack_collision_cost_ps:
                 sums.contended_stage_mask |= 1 << (stage_id - first_stage_id)
@@ -235,7 +210,7 @@ def sum_stage_costs(
 @always_inline
 def compute_hop_processing_time_ps(
     run: RunState, hop: HopRow, payload_bytes: int, packets: int
-) -> int:
+) -> Ps:
     """Return the processing time of an skb at one hop, summed over the hop's stages."""
     if hop.stage_count == 1:
         return compute_stage_processing_time_ps(run, hop.first_stage_id, payload_bytes, packets)
@@ -244,8 +219,8 @@ def compute_hop_processing_time_ps(
 
 
 def compute_stage_time_with_contention_ps(
-    run: RunState, node_id: int, stage_id: int, cost_ps: int, other_cores: int
-) -> int:
+    run: RunState, node_id: NodeId, stage_id: StageId, cost_ps: Ps, other_cores: int
+) -> Ps:
     """Return the duration of a packet processing step, including the slowdown from contention.
 
     `cost_ps` is the duration without contention. It grows with `other_cores`, the number of other
@@ -255,30 +230,32 @@ def compute_stage_time_with_contention_ps(
     entries = tracked_at(
         conntrack_state_at(run.conntrack_tables_address), node.conntrack_node_id
     ).count
-    return compute_cpu_time_with_contention_ps(
-        cost_ps,
-        stage.per_core_slowdown_per_mille,
-        other_cores,
-        stage.conntrack_collision_cost_ps,
-        entries,
-        node.conntrack_buckets,
+    return Ps(
+        compute_cpu_time_with_contention_ps(
+            cost_ps,
+            stage.per_core_slowdown_per_mille,
+            other_cores,
+            stage.conntrack_collision_cost_ps,
+            entries,
+            node.conntrack_buckets,
+        )
     )
 
 
 def compute_hop_contention_ps(
-    run: RunState, hop: HopRow, payload_bytes: int, packets: int, extra_ps: int, other_cores: int
-) -> int:
+    run: RunState, hop: HopRow, payload_bytes: int, packets: int, extra_ps: Ps, other_cores: int
+) -> Ps:
     """Return the time that lock contention adds to a node's softirq work for a packet buffer.
 
     `other_cores` is the number of other cores that are processing packets at the same time.
     `extra_ps` is additional work, such as the interrupt, which is slowed down too.
     """
-    total_ps, first = 0, hop.first_stage_id
+    total_ps, first = Ps(0), hop.first_stage_id
     mask = sum_stage_costs(run, first, hop.stage_count, payload_bytes, packets).contended_stage_mask
     while mask != 0:
         stage_id = first + find_lowest_set_bit(mask)
         mask &= mask - 1
-        cost_ps = 0  # The time for hash collisions does not depend on it.
+        cost_ps = Ps(0)  # The time for hash collisions does not depend on it.
         if other_cores > 0:
             cost_ps = compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
             cost_ps += extra_ps if stage_id == first else 0
@@ -290,7 +267,7 @@ def compute_hop_contention_ps(
 
 
 def add_hop_processing_to_skb_latency(
-    run: RunState, skb_id: int, hop: HopRow, time_ps: int, extra_ps: int, other_cores: int
+    run: RunState, skb_id: SkbId, hop: HopRow, time_ps: Ps, extra_ps: Ps, other_cores: int
 ) -> None:
     """Record how much of a packet's latency each processing step of a hop causes, such as VXLAN.
 
@@ -302,10 +279,10 @@ def add_hop_processing_to_skb_latency(
     packets = skb.packet_count
     latency_recorded_until_ps = skb.latency_recorded_until_ps
     breakdown = run.skb_breakdowns[skb_id]
-    for stage_id in range(hop.first_stage_id, hop.first_stage_id + hop.stage_count):
+    for stage_id in StageId.range(hop.first_stage_id, hop.first_stage_id + hop.stage_count):
         stage = run.stages[stage_id]
         cost_ps = extra_ps + compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
-        extra_ps = 0
+        extra_ps = Ps(0)
         if hop.has_contention_cost:
             cost_ps = compute_stage_time_with_contention_ps(
                 run, hop.link_or_node_id, stage_id, cost_ps, other_cores
@@ -324,7 +301,7 @@ def add_skb_to_hop_traffic_counters(run: RunState, hop: HopRow, skb: Skb) -> Non
         hop.passed_payload_bytes += skb.payload_bytes
 
 
-def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
+def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:
     """Move an skb along its route, and schedule its arrival at the next queue or its end.
 
     `first_packet_at_ps` is when the first of its packets leaves the current hop. Hops that are pure
@@ -347,9 +324,7 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
                     first_packet_at_ps,
                     SimultaneousEventPriority.ARRIVAL,
                     key,
-                    Opcode.LINK_ARRIVAL,
-                    skb_id,
-                    hop_id,
+                    Event.handle_link_arrival(skb_id, hop_id),
                 )
             else:
                 schedule_event(
@@ -357,13 +332,11 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
                     skb.last_packet_arrival_ps,
                     SimultaneousEventPriority.ARRIVAL,
                     key,
-                    Opcode.RX_RING_ARRIVAL,
-                    skb_id,
-                    hop_id,
+                    Event.handle_rx_ring_arrival(skb_id, hop_id),
                 )
             return
         cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, packets)
-        extra_ps = 1 if cost_ps == 0 else 0
+        extra_ps = Ps(1 if cost_ps == 0 else 0)
         if skb.accounting:
             add_hop_processing_to_skb_latency(
                 run, skb_id, hop, first_packet_at_ps, extra_ps, other_cores=0
@@ -371,18 +344,11 @@ def forward_skb(run: RunState, skb_id: int, first_packet_at_ps: int) -> None:
         first_packet_at_ps += cost_ps + extra_ps
         skb.last_packet_arrival_ps += cost_ps + extra_ps
         skb.next_hop_index += 1
-    if skb.kind == PacketKind.STREAM and skb.last_packet_arrival_ps < run.advance_until_ps:
-        run.packet_streams[
-            skb.owner_id
-        ].arrived_count += 1  # Nothing waits for it, so it needs no event.
-        free_skb(run, skb_id)
-        return
     key = derive_key(skb.entity_key, RandomKeyPurpose.HOP, skb.next_hop_index)
     schedule_event(
         run,
         skb.last_packet_arrival_ps,
         SimultaneousEventPriority.ARRIVAL,
         key,
-        Opcode.SKB_DELIVERED,
-        skb_id,
+        Event.deliver_skb(skb_id),
     )

@@ -11,19 +11,24 @@ from netsim.simulation.dataplane.handlers import connection_checks, primitives, 
 from netsim.simulation.dataplane.handlers.attempt import get_connection_manager
 from netsim.simulation.dataplane.handlers.connect import try_forward_on_open_connection
 from netsim.simulation.dataplane.handlers.latency_breakdown import add_elapsed_time_to_latency
-from netsim.simulation.dataplane.handlers.opcodes import Opcode, ServerSocketState
+from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import fail_attempt_that_cannot_connect
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_connection,
     is_waiting_for_tcp_retransmit,
 )
 from netsim.simulation.dataplane.tables import ConnectionManager, ConnectionRow, RunState
+from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, ConnectionId, Ps
 
 #: The results of `pick_connection` other than a connection.
-REQUEST_MUST_WAIT_FOR_CONNECTION, REQUEST_MUST_FAIL_NO_CONNECTION = -1, -2
+REQUEST_MUST_WAIT_FOR_CONNECTION, REQUEST_MUST_FAIL_NO_CONNECTION = (
+    ConnectionId(-1),
+    ConnectionId(-2),
+)
 
 
-def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: int) -> None:
+def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: AttemptId) -> None:
     """Queue a request attempt at a gRPC-style channel, which sends it when a connection is ready.
 
     A channel that has no connections yet starts its DNS lookup.
@@ -72,11 +77,11 @@ def send_next_queued_request(run: RunState, channel: ConnectionManager) -> None:
         write_request(run, attempt_id)
     if queue.head != NULL_ROW_INDEX:
         subchannels.schedule_channel_event(
-            run, channel, 0, Opcode.SERVE_CHANNEL_QUEUE, channel.client_id
+            run, channel, Ps(0), Event.serve_channel_queue(channel.client_id)
         )
 
 
-def pick_connection(run: RunState, channel: ConnectionManager) -> int:
+def pick_connection(run: RunState, channel: ConnectionManager) -> ConnectionId:
     """Choose the connection of a gRPC-style channel for the next request, in round-robin order.
 
     Return the ID of an established connection that is below its limit of concurrent requests. If
@@ -96,7 +101,7 @@ def pick_connection(run: RunState, channel: ConnectionManager) -> int:
             if should_retire_connection(run, channel, conn):
                 subchannels.replace_connection(run, channel, subchannel_id, has_failed=False)
                 subchannels.schedule_channel_event(
-                    run, channel, 0, Opcode.SERVE_CHANNEL_QUEUE, channel.client_id
+                    run, channel, Ps(0), Event.serve_channel_queue(channel.client_id)
                 )
                 return REQUEST_MUST_WAIT_FOR_CONNECTION
             if conn.stream_count < channel.max_streams:
@@ -134,7 +139,8 @@ def should_retire_connection(
     )
 
 
-def write_request(run: RunState, attempt_id: int) -> None:
+@event(unit="channels")
+def write_request(run: RunState, attempt_id: AttemptId) -> None:
     """Send a request over the multiplexed (HTTP/2-style) connection assigned to it.
 
     If TCP is waiting to retransmit earlier data, the request is delayed until after that.
@@ -146,14 +152,15 @@ def write_request(run: RunState, attempt_id: int) -> None:
     if is_waiting_for_tcp_retransmit(run, conn):
         wait_ps = conn.retransmit_at_ps + 2 * conn.handshake_rtt_ps - run.now_ps
         channel = get_connection_manager(run, attempt.client_id)
-        subchannels.schedule_channel_event(run, channel, wait_ps, Opcode.WRITE_STREAM, attempt_id)
+        subchannels.schedule_channel_event(run, channel, wait_ps, Event.write_request(attempt_id))
         return
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     if try_forward_on_open_connection(run, attempt_id):
-        primitives.push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+        primitives.push_operation(run, Event.use_connection(attempt_id))
 
 
-def end_stream(run: RunState, attempt_id: int, *, has_response: bool) -> None:
+@event(unit="channels")
+def end_stream(run: RunState, attempt_id: AttemptId, has_response: int) -> None:
     """Free an ended request's place (stream) on a multiplexed connection for the next request.
 
     `has_response` is False if the request ended without a response, as at a timeout. A client with
@@ -180,14 +187,15 @@ def end_stream(run: RunState, attempt_id: int, *, has_response: bool) -> None:
     send_next_queued_request(run, channel)
 
 
-def fail_connection(run: RunState, conn_id: int, outcome: int) -> None:
+@event(unit="channels")
+def fail_connection(run: RunState, conn_id: ConnectionId, outcome: int) -> None:
     """Close a connection of a pool or channel, and fail its requests with a `RequestOutcome`."""
     conn = run.connections[conn_id]
     if conn.is_closed:
         return
     close_connection(run, conn_id)
     if conn.attempt_id != NULL_ROW_INDEX:
-        primitives.push_operation(run, Opcode.END_ATTEMPT, conn.attempt_id, outcome)
+        primitives.push_operation(run, Event.handle_attempt_end(conn.attempt_id, outcome))
     if conn.is_shared:
         conn.reference_count += 1  # Its last stream or its subchannel may hold the only other one.
         fail_next_stream(run, conn, outcome)
@@ -206,15 +214,19 @@ def fail_next_stream(run: RunState, conn: ConnectionRow, outcome: int) -> None:
     if conn.streams.head != NULL_ROW_INDEX:
         attempt_id, _, _ = primitives.pop_linked_queue_front(run, conn.streams)
         channel = get_connection_manager(run, conn.client_id)
-        subchannels.schedule_channel_event(run, channel, 0, Opcode.FAIL_STREAM, attempt_id, outcome)
+        subchannels.schedule_channel_event(
+            run, channel, Ps(0), Event.fail_stream(attempt_id, outcome)
+        )
         primitives.release_attempt(run, attempt_id)
 
 
-def stop_channel(run: RunState, channel: ConnectionManager) -> None:
+@event(unit="channels")
+def stop_channel(run: RunState, client_id: ClientId) -> None:
     """Close all connections of a gRPC-style channel because its client process has exited.
 
     After a restart, the client may look up its target in DNS at once.
     """
+    channel = get_connection_manager(run, client_id)
     while channel.first_subchannel_id != NULL_ROW_INDEX:
         subchannel_id = channel.first_subchannel_id
         subchannel = run.subchannels[subchannel_id]

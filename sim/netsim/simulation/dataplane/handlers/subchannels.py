@@ -23,7 +23,8 @@ from netsim.simulation.dataplane.handlers.dns import (
     count_dns_answer_addresses,
     pick_service_with_shared_name,
 )
-from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, Opcode
+from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_connection,
     close_gracefully,
@@ -41,9 +42,11 @@ from netsim.simulation.dataplane.tables import (
     NEVER,
     AttemptKind,
     ConnectionManager,
+    Operation,
     RunState,
     Subchannel,
 )
+from netsim.simulation.dataplane.tables.ids import AttemptId, ConnectionId, Ps, SubchannelId
 
 CHANNEL_RANDOM_KEY = hash_name("channel")
 
@@ -56,21 +59,19 @@ def make_channel_random_key(run: RunState, channel: ConnectionManager) -> int:
 
 
 def schedule_channel_event(
-    run: RunState, channel: ConnectionManager, wait_ps: int, op: int, row_id: int, operand: int = 0
+    run: RunState, channel: ConnectionManager, wait_ps: Ps, operation: Operation
 ) -> None:
-    """Schedule a call of the handler for the `Opcode` `op` for a gRPC-style channel.
+    """Schedule a call of the handler for the opcode `op` for a gRPC-style channel.
 
     The handler runs after `wait_ps`, or at least 1 ps. The opcode's definition explains `row_id`
     and `operand`. Long chains of work use one such event for each step, because a single event may
     allocate only a limited number of table rows.
     """
     time_ps, key = run.now_ps + max(1, wait_ps), make_channel_random_key(run, channel)
-    primitives.schedule_event(
-        run, time_ps, SimultaneousEventPriority.TIMEOUT, key, op, row_id, operand
-    )
+    primitives.schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, operation)
 
 
-def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: int) -> int:
+def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: int) -> Ps:
     """Draw how long a gRPC-style channel waits to retry a failed connection or DNS lookup.
 
     The wait grows exponentially with `failure_count`, the number of consecutive failures. It has
@@ -129,7 +130,9 @@ def schedule_channel_dns_lookup(run: RunState, channel: ConnectionManager) -> No
     wait_ps = max(run.now_ps, channel.next_dns_lookup_allowed_at_ps) - run.now_ps
     if not channel.is_dns_lookup_scheduled and wait_ps < NEVER // 2:
         channel.is_dns_lookup_scheduled = 1
-        schedule_channel_event(run, channel, wait_ps, Opcode.CHANNEL_LOOKUP, channel.client_id)
+        schedule_channel_event(
+            run, channel, wait_ps, Event.refresh_channel_addresses(channel.client_id)
+        )
 
 
 def run_channel_dns_lookup(run: RunState, channel: ConnectionManager) -> None:
@@ -209,7 +212,7 @@ def remove_subchannels_not_in_dns(run: RunState, channel: ConnectionManager) -> 
         subchannel_id = next_id
 
 
-def free_subchannel(run: RunState, channel: ConnectionManager, subchannel_id: int) -> None:
+def free_subchannel(run: RunState, channel: ConnectionManager, subchannel_id: SubchannelId) -> None:
     """Free a subchannel (a gRPC-style channel's connection to one address).
 
     The caller must already have removed it from the channel's list. A connection attempt in
@@ -249,25 +252,30 @@ def add_subchannel(run: RunState, channel: ConnectionManager, backend_index: int
         next_id=channel.first_subchannel_id,
     )
     channel.first_subchannel_id = subchannel_id
-    schedule_connect(run, channel, subchannel_id, 0, Opcode.CONNECT_SUBCHANNEL)
+    schedule_connect(run, channel, subchannel_id, Ps(0), is_first=True)
 
 
 def schedule_connect(
-    run: RunState, channel: ConnectionManager, subchannel_id: int, wait_ps: int, op: int
+    run: RunState,
+    channel: ConnectionManager,
+    subchannel_id: SubchannelId,
+    wait_ps: Ps,
+    *,
+    is_first: bool,
 ) -> None:
     """Schedule an attempt to open a subchannel (one connection of a channel) after `wait_ps`.
 
-    `op` is `Opcode.CONNECT_SUBCHANNEL` for the first attempt, or `Opcode.RECONNECT_SUBCHANNEL`.
+    `op` is `is_first=True` for the first attempt, or `is_first=False`.
     """
     key = make_channel_random_key(run, channel)
     attempt_id = create_internal_attempt(run, channel.client_id, key, AttemptKind.CONNECT)
     run.attempts[attempt_id].subchannel_id = subchannel_id
     run.subchannels[subchannel_id].connect_attempt_id = attempt_id
-    schedule_channel_event(run, channel, wait_ps, op, attempt_id)
+    schedule_channel_event(run, channel, wait_ps, Event.connect_subchannel(attempt_id, is_first))
 
 
 def schedule_reconnect(
-    run: RunState, channel: ConnectionManager, subchannel_id: int, wait_ps: int
+    run: RunState, channel: ConnectionManager, subchannel_id: SubchannelId, wait_ps: Ps
 ) -> None:
     """Reopen a subchannel (one connection of a channel) after `wait_ps`.
 
@@ -276,10 +284,10 @@ def schedule_reconnect(
     """
     if run.clients[channel.client_id].dns_cache_ps > 0:
         schedule_channel_dns_lookup(run, channel)
-    schedule_connect(run, channel, subchannel_id, wait_ps, Opcode.RECONNECT_SUBCHANNEL)
+    schedule_connect(run, channel, subchannel_id, wait_ps, is_first=False)
 
 
-def start_connect(run: RunState, attempt_id: int, *, is_first: bool) -> None:
+def start_connect(run: RunState, attempt_id: AttemptId, is_first: int) -> None:
     """Start a scheduled attempt to open a subchannel (one connection of a gRPC-style channel).
 
     `is_first` is False for a reconnect, before which a client without a DNS cache repeats its
@@ -305,10 +313,10 @@ def start_connect(run: RunState, attempt_id: int, *, is_first: bool) -> None:
     client.resolved_backend_index = subchannel.backend_index
     slot_id = create_connection_pool_slot(run, attempt.client_id, subchannel.number)
     attempt.abandoned_pool_slot_id = slot_id  # It only provides a thread for the handshake.
-    primitives.push_operation(run, Opcode.SEND_OR_CONNECT_ON_POOL_SLOT, attempt_id, slot_id)
+    primitives.push_operation(run, Event.send_or_connect_on_pool_slot(attempt_id, slot_id))
 
 
-def abandon_connect_attempt(run: RunState, attempt_id: int) -> None:
+def abandon_connect_attempt(run: RunState, attempt_id: AttemptId) -> None:
     """Cancel an attempt to open one of a channel's connections, and close its socket."""
     attempt = run.attempts[attempt_id]
     attempt.subchannel_id = NULL_ROW_INDEX
@@ -327,7 +335,7 @@ def count_failed_connect_rounds(channel: ConnectionManager, subchannel: Subchann
     return subchannel.failure_count // addresses
 
 
-def handle_connect_failure(run: RunState, attempt_id: int, outcome: int) -> None:
+def handle_connect_failure(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Schedule the next try after one of a gRPC-style channel's connections has failed to open.
 
     The next address is tried at once, or after a backoff if all addresses have failed. `outcome` is
@@ -341,13 +349,13 @@ def handle_connect_failure(run: RunState, attempt_id: int, outcome: int) -> None
     abandon_connect_attempt(run, attempt_id)
     rounds = count_failed_connect_rounds(channel, subchannel)
     subchannel.failure_count += 1
-    channel.last_failure_outcome, wait_ps = outcome, 0
+    channel.last_failure_outcome, wait_ps = outcome, Ps(0)
     if count_failed_connect_rounds(channel, subchannel) > rounds:
         wait_ps = draw_backoff_ps(run, channel, rounds + 1)
     schedule_reconnect(run, channel, subchannel_id, wait_ps)
 
 
-def handle_connect_success(run: RunState, attempt_id: int) -> None:
+def handle_connect_success(run: RunState, attempt_id: AttemptId) -> None:
     """Make a newly established connection available for the requests of its gRPC-style channel."""
     attempt = run.attempts[attempt_id]
     if attempt.subchannel_id == NULL_ROW_INDEX:
@@ -372,7 +380,7 @@ def detach_connection(run: RunState, subchannel: Subchannel) -> None:
     primitives.release_connection(run, conn_id)
 
 
-def close_if_drained(run: RunState, conn_id: int) -> None:
+def close_if_drained(run: RunState, conn_id: ConnectionId) -> None:
     """Close a connection that its channel no longer uses, if no request is left on it."""
     conn = run.connections[conn_id]
     if conn.subchannel_id == NULL_ROW_INDEX and conn.stream_count == 0:
@@ -383,14 +391,14 @@ def close_if_drained(run: RunState, conn_id: int) -> None:
 
 
 def replace_connection(
-    run: RunState, channel: ConnectionManager, subchannel_id: int, *, has_failed: bool
+    run: RunState, channel: ConnectionManager, subchannel_id: SubchannelId, *, has_failed: bool
 ) -> None:
     """Stop using one of a gRPC-style channel's connections, and schedule a reconnect.
 
     If `has_failed` is True, the reconnect waits for a random delay. After a graceful shutdown, such
     as an HTTP/2 GOAWAY, it starts at once.
     """
-    subchannel, wait_ps = run.subchannels[subchannel_id], 0
+    subchannel, wait_ps = run.subchannels[subchannel_id], Ps(0)
     detach_connection(run, subchannel)
     if has_failed:
         wait_ps = draw_duration_ps(

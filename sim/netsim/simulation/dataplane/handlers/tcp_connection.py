@@ -13,7 +13,6 @@ from netsim.network.linux.conntrack.steps import end_connection as end_flow
 from netsim.simulation.dataplane.handlers.opcodes import (
     CLIENT_FIN,
     SERVER_FIN,
-    Opcode,
     PacketKind,
     ServerRequestPhase,
     ServerSocketState,
@@ -21,6 +20,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
 from netsim.simulation.dataplane.handlers.primitives import (
     schedule_event,
 )
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.handlers.skb import (
     create_skb,
     forward_skb,
@@ -35,9 +35,10 @@ from netsim.simulation.dataplane.tables import (
     ConnectionRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.ids import ConnectionId, Ps
 
 
-def get_connection_routes(run: RunState, conn_id: int) -> ConnectionRoutesRow:
+def get_connection_routes(run: RunState, conn_id: ConnectionId) -> ConnectionRoutesRow:
     """Return the packet routes that a connection uses in both directions."""
     return run.connection_routes_table[run.connections[conn_id].connection_routes_id]
 
@@ -51,7 +52,7 @@ def is_waiting_for_tcp_retransmit(run: RunState, conn: ConnectionRow) -> bool:
     return conn.retransmit_at_ps + conn.handshake_rtt_ps >= run.now_ps
 
 
-def record_handshake_rtt(conn: ConnectionRow, rtt_ps: int) -> None:
+def record_handshake_rtt(conn: ConnectionRow, rtt_ps: Ps) -> None:
     """Initialize the RTT estimates of both directions from the handshake."""
     conn.handshake_rtt_ps = rtt_ps
     steps.set_handshake_rtt(conn.client_congestion_state, rtt_ps)
@@ -91,7 +92,7 @@ def remove_connection_from_server_counts(run: RunState, conn: ConnectionRow) -> 
             run.task_limits[server.connection_and_dns_limits_id].open_connections -= 1
 
 
-def close_gracefully(run: RunState, conn_id: int) -> None:
+def close_gracefully(run: RunState, conn_id: ConnectionId) -> None:
     """Close an idle connection from the client's side, with an exchange of FINs."""
     conn = run.connections[conn_id]
     if (
@@ -104,7 +105,7 @@ def close_gracefully(run: RunState, conn_id: int) -> None:
     close_connection(run, conn_id)
 
 
-def send_fin(run: RunState, conn_id: int, side: int) -> None:
+def send_fin(run: RunState, conn_id: ConnectionId, side: int) -> None:
     """Send a TCP FIN from the client or the server: `side` is `CLIENT_FIN` or `SERVER_FIN`.
 
     The client's FIN counts as three packets, to include the CPU cost of its ACKs of the handshake
@@ -122,7 +123,7 @@ def send_fin(run: RunState, conn_id: int, side: int) -> None:
     forward_skb(run, skb_id, run.now_ps)
 
 
-def close_connection(run: RunState, conn_id: int) -> None:
+def close_connection(run: RunState, conn_id: ConnectionId) -> None:
     """Mark a connection as closed, tell conntrack, and abort a response that is being written."""
     conn = run.connections[conn_id]
     if conn.is_closed:
@@ -149,6 +150,5 @@ def close_connection(run: RunState, conn_id: int) -> None:
             run.now_ps + conn.handshake_rtt_ps // 2 + 1,
             SimultaneousEventPriority.FINISH,
             key,
-            Opcode.ABORT_TRANSFER,
-            transfer_id,
+            Event.abort_transfer(transfer_id),
         )

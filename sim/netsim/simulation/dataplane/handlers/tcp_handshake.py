@@ -15,16 +15,20 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.attempt import get_client_thread_id, get_sending_client
+from netsim.simulation.dataplane.handlers.attempt import (
+    get_client_thread_id,
+    get_sending_client,
+    is_connection_open,
+)
 from netsim.simulation.dataplane.handlers.connect import reselect_ingress_node
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
+    add_elapsed_time_to_latency,
     compute_and_record_message_cpu_ps,
     merge_into_attempt_latency,
 )
 from netsim.simulation.dataplane.handlers.opcodes import (
     DisconnectFlag,
-    Opcode,
     PacketKind,
     ServerSocketState,
 )
@@ -34,6 +38,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     push_operation,
     schedule_event,
 )
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.route_cache import (
     find_or_create_connection_routes,
     is_route_missing,
@@ -60,13 +65,21 @@ from netsim.simulation.dataplane.tables import (
     ServerRow,
     Skb,
 )
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ConnectionId,
+    Ps,
+    ServerId,
+    SkbId,
+    StageId,
+)
 
 VERDICT_ROUTES_NOT_CACHED = (
     -9
 )  # An extra verdict: Python must first build the routes to the chosen backend.
 
 
-def pass_syn_through_ipvs_and_conntrack(run: RunState, conn_id: int) -> int:
+def pass_syn_through_ipvs_and_conntrack(run: RunState, conn_id: ConnectionId) -> int:
     """Pass a SYN through IPVS and conntrack. Return `RESULT_ACCEPTED` or a drop reason."""
     if run.connections[conn_id].is_closed:
         return RESULT_ACCEPTED
@@ -84,7 +97,7 @@ def pass_syn_through_ipvs_and_conntrack(run: RunState, conn_id: int) -> int:
     return conn.last_conntrack_verdict
 
 
-def select_backend(run: RunState, conn_id: int) -> int:
+def select_backend(run: RunState, conn_id: ConnectionId) -> int:
     """Let IPVS choose a connection's backend. Return `RESULT_ACCEPTED` or a drop reason."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
@@ -139,7 +152,8 @@ def get_connect_failure_outcome(conn: ConnectionRow) -> int:
     return RequestOutcome.BACKLOG_FULL if conn.found_listen_backlog_full else RequestOutcome.TIMEOUT
 
 
-def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) -> None:
+@event()
+def start_syn_send_cpu_work(run: RunState, attempt_id: AttemptId, retry_count: int) -> None:
     """Start the client thread's CPU work to send or retransmit a SYN."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
@@ -152,35 +166,38 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: int, retry_count: int) ->
         if is_route_missing(run):
             return
         if conn.flow_id < 0:
-            push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
+            push_operation(
+                run, Event.handle_attempt_end(attempt_id, RequestOutcome.PORTS_EXHAUSTED)
+            )
             return
     if client.is_backend_chosen_by_sender:
         verdict = pass_syn_through_ipvs_and_conntrack(run, conn_id)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return
         if verdict == RESULT_NO_DESTINATION:
-            push_operation(run, Opcode.END_ATTEMPT, attempt_id, RequestOutcome.NO_BACKEND)
+            push_operation(run, Event.handle_attempt_end(attempt_id, RequestOutcome.NO_BACKEND))
             return
         if verdict < 0:
             schedule_syn_retry(run, attempt_id, retry_count)
             return
     thread_id = get_client_thread_id(run, attempt_id)
     if thread_id == NULL_ROW_INDEX:
-        send_syn(run, attempt_id, retry_count, 0)
+        send_syn(run, attempt_id, retry_count, Ps(0))
         return
     route = run.routes[get_connection_routes(run, conn_id).syn_route_id]
-    cost_ps = 0 if retry_count else conn.port_search_cpu_ps
-    for stage_id in range(
+    cost_ps = Ps(0) if retry_count else conn.port_search_cpu_ps
+    for stage_id in StageId.range(
         route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
     ):
         cost_ps += (
             compute_stage_processing_time_ps(run, stage_id, 0, 1)
             + run.stages[stage_id].cold_start_ps
         )
-    start_cpu_work(run, thread_id, cost_ps, Opcode.SYN_SEND_DONE, attempt_id, retry_count)
+    start_cpu_work(run, thread_id, cost_ps, Event.send_syn(attempt_id, retry_count, Ps(0)))
 
 
-def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int) -> None:
+@event()
+def send_syn(run: RunState, attempt_id: AttemptId, retry_count: int, cpu_wait_ps: Ps) -> None:
     """Create a SYN packet and start it on its way, after its thread has done the CPU work.
 
     `retry_count` is 0 for the first SYN. `cpu_wait_ps` is how long the thread waited for a core.
@@ -195,7 +212,7 @@ def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int)
     )
     if get_client_thread_id(run, attempt_id) >= 0:
         breakdown, route = run.skb_breakdowns[skb_id], run.routes[route_id]
-        for stage_id in range(
+        for stage_id in StageId.range(
             route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
         ):
             stage = run.stages[stage_id]
@@ -208,7 +225,7 @@ def send_syn(run: RunState, attempt_id: int, retry_count: int, cpu_wait_ps: int)
     forward_skb(run, skb_id, run.now_ps)
 
 
-def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None:
+def schedule_syn_retry(run: RunState, attempt_id: AttemptId, retry_count: int) -> None:
     """Schedule the retransmission of a lost SYN, with a constant timeout that later doubles.
 
     The request attempt fails instead if its SYN retries are used up or its connect timeout expires
@@ -227,9 +244,21 @@ def schedule_syn_retry(run: RunState, attempt_id: int, retry_count: int) -> None
     if client.connect_timeout_ps >= 0 and time_ps >= conn.last_used_ps + client.connect_timeout_ps:
         time_ps, gives_up = conn.last_used_ps + client.connect_timeout_ps, True
     time_ps = max(run.now_ps + 1, time_ps)
-    op = Opcode.END_ATTEMPT if gives_up else Opcode.SYN_RETRY
-    operand = get_connect_failure_outcome(conn) if gives_up else retry_count + 1
-    schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, op, attempt_id, operand)
+    operation = (
+        Event.handle_attempt_end(attempt_id, get_connect_failure_outcome(conn))
+        if gives_up
+        else Event.retry_syn(attempt_id, retry_count + 1)
+    )
+    schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, operation)
+
+
+@event()
+def retry_syn(run: RunState, attempt_id: AttemptId, retry_count: int) -> None:
+    """Send a SYN again after its timeout, unless the client has given up."""
+    if is_connection_open(run, attempt_id):
+        add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.SYN_RETRY)
+        run.attempts[attempt_id].syn_sent_at_ps = run.now_ps
+        push_operation(run, Event.start_syn_send_cpu_work(attempt_id, retry_count))
 
 
 def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
@@ -242,7 +271,7 @@ def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
     )
 
 
-def is_destination_unreachable(run: RunState, conn: ConnectionRow, server_id: int) -> bool:
+def is_destination_unreachable(run: RunState, conn: ConnectionRow, server_id: ServerId) -> bool:
     """Return whether the destination is unreachable, so that it does not even send an RST."""
     client = run.clients[conn.client_id]
     return client.disconnect_flags & DisconnectFlag.PACKET_BLOCKING_MASK != 0 or (
@@ -252,7 +281,9 @@ def is_destination_unreachable(run: RunState, conn: ConnectionRow, server_id: in
     )
 
 
-def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: ServerRow) -> bool:
+def is_port_closed(
+    run: RunState, attempt_id: AttemptId, conn: ConnectionRow, server: ServerRow
+) -> bool:
     """Return whether traffic to a server is refused because its port is closed.
 
     That is the case if the server is not listening, or if `docker network connect` or `disconnect`
@@ -265,7 +296,7 @@ def is_port_closed(run: RunState, attempt_id: int, conn: ConnectionRow, server: 
     return not server.is_listening or has_port_moved
 
 
-def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) -> None:
+def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: SkbId) -> None:
     """Handle a TCP SYN that has reached its server.
 
     The server replies with RST if its port is closed or it is at its connection limit. The SYN is
@@ -328,7 +359,7 @@ def handle_syn(run: RunState, attempt_id: int, retry_count: int, skb_id: int) ->
     forward_skb(run, syn_ack, run.now_ps)
 
 
-def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
+def handle_syn_ack(run: RunState, attempt_id: AttemptId, skb_id: SkbId) -> None:
     """Complete the handshake at the client, then start TLS or send the request."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
@@ -342,13 +373,13 @@ def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
     conn.last_used_ps = run.now_ps
     attempt.is_connecting = 0
     if get_sending_client(run, attempt_id).connection_manager_id != NULL_ROW_INDEX:
-        push_operation(run, Opcode.CONNECTION_OPENED, attempt_id)
+        push_operation(run, Event.handle_connection_opened(attempt_id))
     if not get_sending_client(run, attempt_id).uses_tls:
-        push_operation(run, Opcode.SEND_REQUEST, attempt_id)
+        push_operation(run, Event.use_connection(attempt_id))
         return
     thread_id = get_client_thread_id(run, attempt_id)
     if thread_id == NULL_ROW_INDEX:
-        push_operation(run, Opcode.CLIENT_HELLO_DONE, attempt_id, NULL_ROW_INDEX)
+        push_operation(run, Event.send_client_hello(attempt_id, NULL_ROW_INDEX))
         return
     cost_ps = compute_and_record_message_cpu_ps(
         run,
@@ -357,4 +388,4 @@ def handle_syn_ack(run: RunState, attempt_id: int, skb_id: int) -> None:
         TCP.tls_hello_bytes,
         is_sender=True,
     )
-    start_cpu_work(run, thread_id, cost_ps, Opcode.CLIENT_HELLO_DONE, attempt_id, thread_id)
+    start_cpu_work(run, thread_id, cost_ps, Event.send_client_hello(attempt_id, thread_id))

@@ -9,13 +9,13 @@ from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.steps import send_request_on_connection
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
     pop_linked_queue_front,
     push_operation,
     schedule_event,
 )
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.skb import (
     get_loss_count_from_transmission_id,
     get_skb_number_from_transmission_id,
@@ -34,7 +34,8 @@ from netsim.simulation.dataplane.keys import (
     SimultaneousEventPriority,
     derive_key,
 )
-from netsim.simulation.dataplane.tables import NEVER, TCP, RunState, Skb
+from netsim.simulation.dataplane.tables import NEVER, TCP, UNSET, RunState, Skb
+from netsim.simulation.dataplane.tables.ids import Ps, SkbId, TransferId
 
 #: A segment that is lost more often gets a new number, because its ID holds only this many losses.
 MAX_LOSS_COUNT_IN_TRANSMISSION_ID = 62
@@ -42,10 +43,10 @@ MAX_LOSS_COUNT_IN_TRANSMISSION_ID = 62
 
 def handle_ack(
     run: RunState,
-    transfer_id: int,
+    transfer_id: TransferId,
     size_bytes: int,
-    sent_at_ps: int,
-    rtt_ps: int,
+    sent_at_ps: Ps,
+    rtt_ps: Ps,
     *,
     was_retransmitted: bool,
 ) -> None:
@@ -73,7 +74,7 @@ def handle_ack(
         arm_retransmit_timer(run, transfer_id)
 
 
-def detect_loss(run: RunState, transfer_id: int) -> None:
+def detect_loss(run: RunState, transfer_id: TransferId) -> None:
     """Let a TCP sender notice its oldest lost segment, queue it again and reduce its window."""
     transfer, mss_bytes = run.transfers[transfer_id], get_mss_bytes(run, transfer_id)
     size_bytes, transmission_id, sent_at_ps = pop_linked_queue_front(
@@ -100,25 +101,32 @@ def handle_lost_ack(run: RunState, ack: Skb) -> None:
         RandomKeyPurpose.ACK_REPLACING_LOST_ACK,
         get_skb_number_from_transmission_id(ack.transmission_id),
     )
-    op = (
-        Opcode.ACK_REPLACING_LOST_RETRANSMIT_ACK
+    operation = (
+        Event.replace_lost_retransmit_ack(ack.owner_id, ack.data_or_acked_bytes, ack.sent_at_ps)
         if get_loss_count_from_transmission_id(ack.transmission_id) > 0
-        else Opcode.ACK_REPLACING_LOST_ACK
+        else Event.replace_lost_ack(ack.owner_id, ack.data_or_acked_bytes, ack.sent_at_ps)
     )
-    schedule_event(
-        run,
-        time_ps,
-        SimultaneousEventPriority.TIMEOUT,
-        key,
-        op,
-        ack.owner_id,
-        ack.data_or_acked_bytes,
-        ack.sent_at_ps,
-    )
+    schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, operation)
+
+
+@event()
+def replace_lost_ack(
+    run: RunState, transfer_id: TransferId, size_bytes: int, sent_at_ps: Ps
+) -> None:
+    """Acknowledge a segment whose own ACK was lost, as a later ACK would."""
+    handle_ack(run, transfer_id, size_bytes, sent_at_ps, UNSET, was_retransmitted=False)
+
+
+@event()
+def replace_lost_retransmit_ack(
+    run: RunState, transfer_id: TransferId, size_bytes: int, sent_at_ps: Ps
+) -> None:
+    """Acknowledge a retransmission whose own ACK was lost, as a later ACK would."""
+    handle_ack(run, transfer_id, size_bytes, sent_at_ps, UNSET, was_retransmitted=True)
 
 
 def record_lost_segment(
-    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
+    run: RunState, transfer_id: TransferId, size_bytes: int, transmission_id: int, sent_at_ps: Ps
 ) -> None:
     """Record that a TCP segment was dropped, so that the sender later retransmits it."""
     transfer = run.transfers[transfer_id]
@@ -132,7 +140,7 @@ def record_lost_segment(
     arm_retransmit_timer(run, transfer_id)
 
 
-def record_partial_loss(run: RunState, skb_id: int, packets: int, *, is_tail: bool) -> None:
+def record_partial_loss(run: RunState, skb_id: SkbId, packets: int, *, is_tail: bool) -> None:
     """Record that some packets of an skb were lost, so that TCP later retransmits them.
 
     `is_tail` is True if they were its last packets. The ACK of the others then does not reveal the
@@ -149,7 +157,7 @@ def record_partial_loss(run: RunState, skb_id: int, packets: int, *, is_tail: bo
     record_lost_segment(run, transfer_id, size_bytes, transmission_id, skb.sent_at_ps + is_tail)
 
 
-def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
+def compute_rto_deadline_ps(run: RunState, transfer_id: TransferId) -> Ps:
     """Return the time at which a TCP sender's retransmission timeout (RTO) expires.
 
     The timeout starts when the oldest segment with an undetected loss was sent, or at the last tail
@@ -158,26 +166,28 @@ def compute_rto_deadline_ps(run: RunState, transfer_id: int) -> int:
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.undetected_losses.head]
     return max(entry.third, transfer.last_tail_loss_probe_at_ps) + compute_rto_ps(
-        get_sender_congestion_state(run, transfer_id).srtt_ps, transfer.consecutive_rto_count
+        Ps(get_sender_congestion_state(run, transfer_id).srtt_ps), transfer.consecutive_rto_count
     )
 
 
-def compute_tail_loss_probe_time_ps(run: RunState, transfer_id: int) -> int:
+def compute_tail_loss_probe_time_ps(run: RunState, transfer_id: TransferId) -> Ps:
     """Return when a TCP sender should send a tail loss probe, or `NEVER` if it should not."""
     transfer = run.transfers[transfer_id]
     window = get_sender_congestion_state(run, transfer_id)
     packets = -(-transfer.in_flight_bytes // get_mss_bytes(run, transfer_id))
-    return steps.compute_loss_probe_time(
-        window,
-        transfer.last_ack_at_ps,
-        packets,
-        transfer.last_tail_loss_probe_at_ps,
-        TCP.tlp_least_ps,
-        TCP.rto_min_ps,
+    return Ps(
+        steps.compute_loss_probe_time(
+            window,
+            transfer.last_ack_at_ps,
+            packets,
+            transfer.last_tail_loss_probe_at_ps,
+            TCP.tlp_least_ps,
+            TCP.rto_min_ps,
+        )
     )
 
 
-def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
+def arm_retransmit_timer(run: RunState, transfer_id: TransferId) -> None:
     """Set a TCP transfer's timer to fire by its next tail loss probe or retransmission timeout."""
     transfer = run.transfers[transfer_id]
     time_ps = max(
@@ -203,13 +213,11 @@ def arm_retransmit_timer(run: RunState, transfer_id: int) -> None:
         time_ps,
         SimultaneousEventPriority.TIMEOUT,
         key,
-        Opcode.RETRANSMIT_TIMER,
-        transfer_id,
-        transfer.retransmit_timer_sequence_number,
+        Event.handle_retransmit_timer(transfer_id, transfer.retransmit_timer_sequence_number),
     )
 
 
-def send_loss_probe(run: RunState, transfer_id: int) -> None:
+def send_loss_probe(run: RunState, transfer_id: TransferId) -> None:
     """Retransmit one packet regardless of the window, so that its ACK reveals earlier losses."""
     transfer = run.transfers[transfer_id]
     entry = run.queue_entries[transfer.undetected_losses.head]
@@ -221,12 +229,14 @@ def send_loss_probe(run: RunState, transfer_id: int) -> None:
     transfer.skb_count += 1
     transfer.lost_unretransmitted_bytes -= probe_bytes
     send_segment(run, transfer_id, probe_bytes, transfer.skb_count, 0)
-    transfer.last_tail_loss_probe_at_ps = get_sender_congestion_state(run, transfer_id).last_sent_ps
+    transfer.last_tail_loss_probe_at_ps = Ps(
+        get_sender_congestion_state(run, transfer_id).last_sent_ps
+    )
     if transfer.undetected_losses.head != NULL_ROW_INDEX:
         arm_retransmit_timer(run, transfer_id)
 
 
-def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
+def reset_if_backend_removed(run: RunState, transfer_id: TransferId) -> bool:
     """Reset the connection if IPVS has removed its backend, and return whether it did.
 
     A retransmission passes IPVS again. With `expire_nodest_conn`, the entry is deleted and the
@@ -246,15 +256,14 @@ def reset_if_backend_removed(run: RunState, transfer_id: int) -> bool:
         run.now_ps + max(1, conn.handshake_rtt_ps),
         SimultaneousEventPriority.TIMEOUT,
         key,
-        Opcode.CONNECTION_FAILED,
-        transfer.attempt_id,
-        RequestOutcome.RESET,
+        Event.handle_connection_failure(transfer.attempt_id, RequestOutcome.RESET),
     )
     return True
 
 
+@event()
 def handle_retransmit_timer(
-    run: RunState, transfer_id: int, retransmit_timer_sequence_number: int
+    run: RunState, transfer_id: TransferId, retransmit_timer_sequence_number: int
 ) -> None:
     """Send a TCP tail loss probe or handle a retransmission timeout, whichever is due.
 
@@ -273,7 +282,7 @@ def handle_retransmit_timer(
         transfer.consecutive_rto_count > 0 and run.now_ps >= transfer.tcp_user_timeout_deadline_ps
     ):
         outcome = RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT
-        push_operation(run, Opcode.CONNECTION_FAILED, transfer.attempt_id, outcome)
+        push_operation(run, Event.handle_connection_failure(transfer.attempt_id, outcome))
         return
     time_ps = compute_tail_loss_probe_time_ps(run, transfer_id)
     if min(compute_rto_deadline_ps(run, transfer_id), time_ps) > run.now_ps:

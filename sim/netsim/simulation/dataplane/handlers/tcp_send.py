@@ -12,7 +12,6 @@ from netsim.network.linux.segmentation import compute_skb_bytes, is_rest_of_writ
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.opcodes import (
     MessageKind,
-    Opcode,
     PacketKind,
     ServerSocketState,
 )
@@ -21,6 +20,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
     pop_linked_queue_front,
 )
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.skb import (
     compute_stage_processing_time_ps,
     create_skb,
@@ -44,20 +44,23 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     TcpTransfer,
 )
+from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, StageId, TransferId
 
 #: The most skbs sent in one event. The rest follow 1 ps later, so that the tables can grow.
 MAX_SKBS_PER_EVENT = 100
 
 
-def compute_rto_ps(srtt_ps: int, backoff: int) -> int:
+def compute_rto_ps(srtt_ps: Ps, backoff: int) -> Ps:
     """Return the retransmission timeout after `backoff` consecutive timeouts.
 
     `srtt_ps` is the smoothed round-trip time. Each timeout doubles the result, up to a maximum.
     """
-    return min(TCP.rto_max_ps, (srtt_ps + TCP.rto_min_ps) << min(backoff, 12))
+    return Ps(min(TCP.rto_max_ps, (srtt_ps + TCP.rto_min_ps) << min(backoff, 12)))
 
 
-def create_transfer(run: RunState, attempt_id: int, size_bytes: int, key: int, kind: int) -> int:
+def create_transfer(
+    run: RunState, attempt_id: AttemptId, size_bytes: int, key: int, kind: int
+) -> TransferId:
     """Create the state for sending one message over a request's connection, and return its ID.
 
     `kind` is a `MessageKind`, such as a request or a response, and `key` seeds the random draws.
@@ -101,7 +104,7 @@ def get_socket_window_bytes(run: RunState, transfer: TcpTransfer) -> int:
     )
 
 
-def get_sender_congestion_state(run: RunState, transfer_id: int) -> CongestionState:
+def get_sender_congestion_state(run: RunState, transfer_id: TransferId) -> CongestionState:
     """Return the congestion window and RTT estimates of the side that sends a TCP message."""
     transfer = run.transfers[transfer_id]
     conn = run.connections[transfer.connection_id]
@@ -112,7 +115,7 @@ def get_sender_congestion_state(run: RunState, transfer_id: int) -> CongestionSt
     )
 
 
-def get_route_of_data_packets(run: RunState, transfer_id: int) -> RouteRow:
+def get_route_of_data_packets(run: RunState, transfer_id: TransferId) -> RouteRow:
     """Return the network path that the data packets of a TCP message take, unlike its ACKs."""
     transfer = run.transfers[transfer_id]
     route_set = get_connection_routes(run, transfer.connection_id)
@@ -121,12 +124,12 @@ def get_route_of_data_packets(run: RunState, transfer_id: int) -> RouteRow:
     ]
 
 
-def get_mss_bytes(run: RunState, transfer_id: int) -> int:
+def get_mss_bytes(run: RunState, transfer_id: TransferId) -> int:
     """Return the maximum segment size (MSS) on the network path of a TCP message."""
     return get_route_of_data_packets(run, transfer_id).mss_bytes
 
 
-def get_bulk_io_batch_packet_count(run: RunState, transfer_id: int) -> int:
+def get_bulk_io_batch_packet_count(run: RunState, transfer_id: TransferId) -> int:
     """Return how many packets the threads of a bulk TCP transfer write or read at a time.
 
     The result is 0 if they handle a whole packet buffer (skb) at a time, as other traffic does.
@@ -138,7 +141,8 @@ def get_bulk_io_batch_packet_count(run: RunState, transfer_id: int) -> int:
     )
 
 
-def start_transfer(run: RunState, transfer_id: int) -> None:
+@event()
+def start_transfer(run: RunState, transfer_id: TransferId) -> None:
     """Start to send a message over TCP, with as much data as the congestion window allows.
 
     If the connection has been idle, the window is reduced first (slow start after idle).
@@ -151,7 +155,7 @@ def start_transfer(run: RunState, transfer_id: int) -> None:
         window,
         now_ps,
         now_ps - conn.last_used_ps,
-        compute_rto_ps(window.srtt_ps, 0),
+        compute_rto_ps(Ps(window.srtt_ps), 0),
         TCP.initial_window_packets,
     )
     conn.last_used_ps = now_ps
@@ -163,7 +167,14 @@ def start_transfer(run: RunState, transfer_id: int) -> None:
     send_pending_data(run, transfer_id, is_new_write=True)
 
 
-def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) -> None:
+@event()
+def resume_transfer(run: RunState, transfer_id: TransferId) -> None:
+    """Go on sending after a pause for pacing or TCP small queues."""
+    run.transfers[transfer_id].is_paused = 0
+    send_pending_data(run, transfer_id, is_new_write=False)
+
+
+def send_pending_data(run: RunState, transfer_id: TransferId, *, is_new_write: bool) -> None:
     """Send a TCP message's lost segments and then new data, until something blocks the sender.
 
     The limits are the congestion and receive windows, pacing and TCP small queues. `is_new_write`
@@ -214,7 +225,7 @@ def send_pending_data(run: RunState, transfer_id: int, *, is_new_write: bool) ->
             return
         sent_skbs += 1
         if window.next_send_ps > run.now_ps or sent_skbs > MAX_SKBS_PER_EVENT:
-            pause_transfer(run, transfer_id, max(window.next_send_ps, run.now_ps + 1))
+            pause_transfer(run, transfer_id, Ps(max(window.next_send_ps, run.now_ps + 1)))
             return
         if steps.needs_rate_samples(window):  # Saves a division.
             steps.update_next_paced_send_time(window, run.now_ps, -(-size_bytes // mss_bytes))
@@ -258,7 +269,7 @@ def clamp_bytes_to_send_window(
     return size_bytes
 
 
-def retransmit(run: RunState, transfer_id: int, size_bytes: int) -> None:
+def retransmit(run: RunState, transfer_id: TransferId, size_bytes: int) -> None:
     """Retransmit the first `size_bytes` of a TCP message's oldest lost segment.
 
     Any remainder of the segment stays queued for retransmission.
@@ -288,19 +299,19 @@ def retransmit(run: RunState, transfer_id: int, size_bytes: int) -> None:
 def compute_skb_thread_cpu_time_ps(
     run: RunState,
     route: RouteRow,
-    first_stage_id: int,
+    first_stage_id: StageId,
     stage_count: int,
     size_bytes: int,
     *,
     continues_syscall: bool,
-) -> int:
+) -> Ps:
     """Return the CPU time that a thread needs to send or receive one packet buffer (skb).
 
     The work consists of `stage_count` kernel processing steps from `first_stage_id` on. If
     `continues_syscall` is True, the previous skb has already paid the system call's fixed costs.
     """
-    packets, cost_ps = max(1, -(-size_bytes // route.mss_bytes)), 0
-    for stage_id in range(first_stage_id, first_stage_id + stage_count):
+    packets, cost_ps = max(1, -(-size_bytes // route.mss_bytes)), Ps(0)
+    for stage_id in StageId.range(first_stage_id, first_stage_id + stage_count):
         cost_ps += compute_stage_processing_time_ps(run, stage_id, size_bytes, packets)
         if continues_syscall:
             cost_ps -= run.stages[stage_id].fixed_ps
@@ -308,7 +319,7 @@ def compute_skb_thread_cpu_time_ps(
 
 
 def start_skb_write(
-    run: RunState, transfer_id: int, size_bytes: int, gso_bytes: int, *, is_split_tail: bool
+    run: RunState, transfer_id: TransferId, size_bytes: int, gso_bytes: int, *, is_split_tail: bool
 ) -> None:
     """Start the CPU work with which a thread writes the next `size_bytes` of a large message.
 
@@ -336,16 +347,16 @@ def start_skb_write(
         continues_syscall=continues_skb,
     )
     if is_split_tail and not continues_skb:
-        for stage_id in range(
+        for stage_id in StageId.range(
             route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
         ):
             cost_ps += run.stages[stage_id].split_write_ps
     start_cpu_work(
-        run, transfer.writer_thread_id, cost_ps, Opcode.SKB_WRITE_DONE, transfer_id, size_bytes
+        run, transfer.writer_thread_id, cost_ps, Event.handle_skb_written(transfer_id, size_bytes)
     )
 
 
-def finish_skb_write(run: RunState, transfer_id: int, size_bytes: int) -> bool:
+def finish_skb_write(run: RunState, transfer_id: TransferId, size_bytes: int) -> bool:
     """Send the TCP segment that a thread has just written, and continue with the next one.
 
     Return False, without sending, if the connection has been closed in the meantime.
@@ -360,7 +371,7 @@ def finish_skb_write(run: RunState, transfer_id: int, size_bytes: int) -> bool:
 
 
 def send_segment(
-    run: RunState, transfer_id: int, size_bytes: int, skb_number: int, loss_count: int
+    run: RunState, transfer_id: TransferId, size_bytes: int, skb_number: int, loss_count: int
 ) -> None:
     """Create the skb for one TCP data segment, and start it on its way to the receiver.
 
@@ -395,7 +406,7 @@ def send_segment(
         run.skbs[skb_id].accounting = SKB_TRACKS_LATENCY_AND_TSQ
     window = get_sender_congestion_state(run, transfer_id)
     sent_at_ps = steps.on_send(window, run.now_ps, transfer.in_flight_bytes == size_bytes)
-    run.skbs[skb_id].sent_at_ps = sent_at_ps
+    run.skbs[skb_id].sent_at_ps = Ps(sent_at_ps)
     if steps.needs_rate_samples(window):
         append_queue_entry(
             run,
@@ -412,10 +423,10 @@ def send_segment(
 
 def update_window_on_ack(
     run: RunState,
-    transfer_id: int,
+    transfer_id: TransferId,
     size_bytes: int,
-    sent_at_ps: int,
-    rtt_ps: int,
+    sent_at_ps: Ps,
+    rtt_ps: Ps,
     *,
     was_retransmitted: bool,
 ) -> None:
@@ -447,7 +458,7 @@ def update_window_on_ack(
 
 
 def load_bbr_delivery_rate_snapshot(
-    run: RunState, window: CongestionState, sent_at_ps: int, rtt_ps: int
+    run: RunState, window: CongestionState, sent_at_ps: Ps, rtt_ps: Ps
 ) -> None:
     """Look up how much data had been delivered when a now acknowledged skb was sent.
 
@@ -471,7 +482,7 @@ def load_bbr_delivery_rate_snapshot(
 
 
 def acknowledge_segment(
-    run: RunState, transfer_id: int, size_bytes: int, transmission_id: int, sent_at_ps: int
+    run: RunState, transfer_id: TransferId, size_bytes: int, transmission_id: int, sent_at_ps: Ps
 ) -> bool:
     """Acknowledge a received TCP segment, and return whether the whole message has now arrived.
 

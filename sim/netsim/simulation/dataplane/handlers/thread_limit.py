@@ -8,8 +8,9 @@ callback, so it does not wait again.
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers import primitives, run_queue
-from netsim.simulation.dataplane.handlers.opcodes import FIRST_REQUEST_ATTEMPT_OPCODE, Opcode
+from netsim.simulation.dataplane.handlers.registry import HOLDS_ATTEMPT, Event
 from netsim.simulation.dataplane.tables import CpuThread, RunState
+from netsim.simulation.dataplane.tables.ids import ThreadId
 
 
 def applies_to(run: RunState, thread: CpuThread) -> bool:
@@ -21,12 +22,12 @@ def applies_to(run: RunState, thread: CpuThread) -> bool:
     return (
         thread.server_id != NULL_ROW_INDEX
         and run.servers[thread.server_id].max_threads > 0
-        and thread.completion_opcode != Opcode.BACKGROUND_WORK_DONE
-        and thread.completion_opcode != Opcode.HEALTH_CHECK_COMMAND_DONE
+        and thread.completion_opcode != Event.finish_background_work.opcode
+        and thread.completion_opcode != Event.finish_check_command.opcode
     )
 
 
-def admit_or_enqueue(run: RunState, thread_id: int) -> bool:
+def admit_or_enqueue(run: RunState, thread_id: ThreadId) -> bool:
     """Return whether a task's limit on concurrent CPU work lets a thread start its work now.
 
     If so, the thread is counted toward the limit (`work.threads`). Otherwise it joins the task's
@@ -37,9 +38,9 @@ def admit_or_enqueue(run: RunState, thread_id: int) -> bool:
     primitives.count_arrival_at_resource(run, server.thread_counters_id)
     is_continuation = (
         server.thread_released_at_ps == run.now_ps
-        and op >= FIRST_REQUEST_ATTEMPT_OPCODE
-        and op != Opcode.APP_WORK_DONE
-        and op != Opcode.DATAGRAM_SEND_DONE
+        and op & HOLDS_ATTEMPT
+        and op != Event.start_app_non_cpu_wait.opcode
+        and op != Event.send_datagram_into_network.opcode
     )
     is_first = is_continuation or server.waiting_threads.head == NULL_ROW_INDEX
     if is_first and server.busy_thread_count < server.max_threads:
@@ -60,7 +61,7 @@ def admit(run: RunState, thread: CpuThread) -> None:
         run, server.thread_counters_id, thread.work_started_ps, wait_ps
     )
     thread.work_started_ps = run.now_ps
-    if thread.completion_opcode >= FIRST_REQUEST_ATTEMPT_OPCODE:
+    if thread.completion_opcode & HOLDS_ATTEMPT:
         attempt_id = thread.completion_object_id
         run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_THREADS] += wait_ps
         run.attempts[attempt_id].latency_recorded_until_ps += wait_ps
@@ -81,7 +82,7 @@ def release(run: RunState, thread: CpuThread) -> None:
         run, server.thread_counters_id, run.now_ps - thread.work_ps, run.now_ps
     )
     if server.waiting_threads.head != NULL_ROW_INDEX:
-        primitives.push_operation(run, Opcode.START_WAITING_THREADS, thread.server_id)
+        primitives.push_operation(run, Event.start_waiting_threads(thread.server_id))
 
 
 def drop(run: RunState, thread: CpuThread) -> None:

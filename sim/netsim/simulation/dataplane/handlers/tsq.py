@@ -7,21 +7,22 @@ net/ipv4/tcp_output.c).
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.congestion.window import CongestionState
-from netsim.simulation.dataplane.handlers.opcodes import Opcode
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
     pop_linked_queue_front,
     schedule_event,
 )
+from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
 from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY, RunState
+from netsim.simulation.dataplane.tables.ids import Ps, SkbId, TransferId
 
 
-def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
+def pause_transfer(run: RunState, transfer_id: TransferId, until_ps: Ps) -> None:
     """Stop sending a TCP message until `until_ps`, as pacing or TCP small queues require.
 
     A pause that is already in effect is not changed.
@@ -36,12 +37,11 @@ def pause_transfer(run: RunState, transfer_id: int, until_ps: int) -> None:
             until_ps,
             SimultaneousEventPriority.TIMEOUT,
             key,
-            Opcode.RESUME_TRANSFER,
-            transfer_id,
+            Event.resume_transfer(transfer_id),
         )
 
 
-def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -> None:
+def resume_when_skb_reaches_nic(run: RunState, transfer_id: TransferId, time_ps: Ps) -> None:
     """Let a TCP sender continue at `time_ps` if it was waiting for its packets to reach the NIC.
 
     TCP small queues (TSQ) blocks a sender that has too much data queued inside its own host.
@@ -53,7 +53,7 @@ def resume_when_skb_reaches_nic(run: RunState, transfer_id: int, time_ps: int) -
 
 
 def is_throttled_by_tsq(
-    run: RunState, transfer_id: int, window: CongestionState, size_bytes: int, mss_bytes: int
+    run: RunState, transfer_id: TransferId, window: CongestionState, size_bytes: int, mss_bytes: int
 ) -> bool:
     """Return whether a transfer must wait because too much of its data is queued in its own host.
 
@@ -86,7 +86,7 @@ def is_throttled_by_tsq(
     return True
 
 
-def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
+def record_nic_departure(run: RunState, skb_id: SkbId, time_ps: Ps) -> None:
     """Note that a packet buffer (skb) in its sender's NIC queue will have left at `time_ps`.
 
     From then on, it no longer counts toward the limit of TCP small queues (TSQ).
@@ -99,7 +99,7 @@ def record_nic_departure(run: RunState, skb_id: int, time_ps: int) -> None:
     resume_when_skb_reaches_nic(run, transfer_id, time_ps)
 
 
-def uncharge_dropped_skb_from_tsq(run: RunState, skb_id: int) -> None:
+def uncharge_dropped_skb_from_tsq(run: RunState, skb_id: SkbId) -> None:
     """Stop counting a dropped skb toward its sender's TCP small queues (TSQ) limit."""
     skb = run.skbs[skb_id]
     transfer_id = skb.owner_id

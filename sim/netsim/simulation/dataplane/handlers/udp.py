@@ -47,7 +47,6 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
 from netsim.simulation.dataplane.handlers.opcodes import (
     DisconnectFlag,
     DropCause,
-    Opcode,
     PacketKind,
     ServerRequestPhase,
 )
@@ -58,6 +57,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     pop_linked_queue_front,
     push_operation,
 )
+from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import (
     create_bulk_or_datagram_attempt,
     end_attempt,
@@ -84,14 +84,24 @@ from netsim.simulation.dataplane.tables import (
     UdpSocket,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ConnectionId,
+    RequestId,
+    RouteId,
+    SkbId,
+    ThreadId,
+    WorkloadId,
+)
 
 
-def get_socket(run: RunState, attempt_id: int) -> UdpSocket:
+def get_socket(run: RunState, attempt_id: AttemptId) -> UdpSocket:
     """Return the UDP socket that sends the datagram whose record has the ID `attempt_id`."""
     return run.udp_sockets[run.attempts[attempt_id].socket_id]
 
 
-def create_datagram(run: RunState, workload_id: int, index: int) -> int:
+@event(unit="udp")
+def create_datagram(run: RunState, workload_id: WorkloadId, index: int) -> RequestId:
     """Create a UDP workload's datagram number `index`, and queue it at its socket.
 
     Return its request ID, or `NULL_ROW_INDEX` if the sender is not running.
@@ -108,7 +118,7 @@ def create_datagram(run: RunState, workload_id: int, index: int) -> int:
     run.attempts[attempt_id].socket_id = socket_id
     append_queue_entry(run, socket.unsent_datagrams, attempt_id)
     if socket.unsent_datagrams.head == socket.unsent_datagrams.tail:
-        push_operation(run, Opcode.SEND_DATAGRAM, attempt_id)
+        push_operation(run, Event.start_datagram_send(attempt_id))
     return run.attempts[attempt_id].request_id
 
 
@@ -117,11 +127,11 @@ def send_next_datagram(run: RunState, socket: UdpSocket) -> None:
     pop_linked_queue_front(run, socket.unsent_datagrams)
     if socket.unsent_datagrams.head != NULL_ROW_INDEX:
         push_operation(
-            run, Opcode.SEND_DATAGRAM, run.queue_entries[socket.unsent_datagrams.head].first
+            run, Event.start_datagram_send(run.queue_entries[socket.unsent_datagrams.head].first)
         )
 
 
-def has_external_lb_removed_flow_target(run: RunState, conn_id: int) -> bool:
+def has_external_lb_removed_flow_target(run: RunState, conn_id: ConnectionId) -> bool:
     """Return whether the external load balancer has stopped using a flow's node or host port."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
@@ -145,7 +155,7 @@ def has_external_lb_removed_flow_target(run: RunState, conn_id: int) -> bool:
     )
 
 
-def pass_datagram_through_conntrack_and_ipvs(run: RunState, conn_id: int) -> int:
+def pass_datagram_through_conntrack_and_ipvs(run: RunState, conn_id: ConnectionId) -> int:
     """Pass a datagram through conntrack and IPVS, and create the entries for a new flow.
 
     Returns:
@@ -200,7 +210,8 @@ def add_conntrack_entry_without_nat(run: RunState, conn: ConnectionRow) -> None:
         )
 
 
-def choose_datagram_backend(run: RunState, skb_id: int) -> int:
+@event(unit="udp")
+def choose_datagram_backend(run: RunState, skb_id: SkbId) -> int:
     """Let IPVS on the ingress node choose a datagram's backend, and send it there.
 
     Returns:
@@ -226,7 +237,7 @@ def choose_datagram_backend(run: RunState, skb_id: int) -> int:
     return verdict
 
 
-def open_udp_flow(run: RunState, attempt_id: int) -> None:
+def open_udp_flow(run: RunState, attempt_id: AttemptId) -> None:
     """Resolve a UDP socket's target, and allocate its source port and conntrack flow."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     client, slot = run.clients[socket.client_id], run.pool_slots[socket.slot_id]
@@ -247,7 +258,8 @@ def open_udp_flow(run: RunState, attempt_id: int) -> None:
         conn.bypasses_nat_until_ps = -NEVER
 
 
-def start_datagram_send(run: RunState, attempt_id: int) -> None:
+@event(unit="udp")
+def start_datagram_send(run: RunState, attempt_id: AttemptId) -> None:
     """Start to send the oldest unsent datagram of a socket."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
@@ -291,7 +303,9 @@ def start_datagram_send(run: RunState, attempt_id: int) -> None:
     )
 
 
-def start_send_syscall(run: RunState, attempt_id: int, thread_id: int, route_id: int) -> None:
+def start_send_syscall(
+    run: RunState, attempt_id: AttemptId, thread_id: ThreadId, route_id: RouteId
+) -> None:
     """Start the CPU work of a `sendmsg` call. An external client sends without any delay."""
     if thread_id == NULL_ROW_INDEX:
         send_datagram_into_network(run, attempt_id, route_id)
@@ -300,10 +314,11 @@ def start_send_syscall(run: RunState, attempt_id: int, thread_id: int, route_id:
     cost_ps = compute_and_record_stage_costs_ps(
         run, attempt_id, route, route.first_send_stage_id, route.send_stage_count, size_bytes
     )
-    start_cpu_work(run, thread_id, cost_ps, Opcode.DATAGRAM_SEND_DONE, attempt_id, route_id)
+    start_cpu_work(run, thread_id, cost_ps, Event.send_datagram_into_network(attempt_id, route_id))
 
 
-def send_datagram_into_network(run: RunState, attempt_id: int, route_id: int) -> None:
+@event(unit="udp")
+def send_datagram_into_network(run: RunState, attempt_id: AttemptId, route_id: RouteId) -> None:
     """Send a UDP datagram into the network, and start to send its socket's next queued datagram."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     add_cpu_wait_to_latency(run, attempt_id)
@@ -322,7 +337,8 @@ def send_datagram_into_network(run: RunState, attempt_id: int, route_id: int) ->
     send_next_datagram(run, socket)
 
 
-def receive_datagram(run: RunState, skb_id: int) -> None:
+@event(unit="udp")
+def receive_datagram(run: RunState, skb_id: SkbId) -> None:
     """Put an arriving UDP datagram in the receiver's socket buffer.
 
     The datagram is lost if the receiver is unreachable, its port is closed or its buffer is full.
@@ -361,14 +377,15 @@ def receive_datagram(run: RunState, skb_id: int) -> None:
         server.udp_buffered_bytes += size_bytes
         attempt.truesize_bytes = size_bytes
         attempt.receiver_process_epoch = server.process_epoch
-        push_operation(run, Opcode.ACQUIRE_WORKER, attempt_id)
+        push_operation(run, Event.receive_request(attempt_id))
     else:
         count_arrival_at_resource(run, server.resource_counters_id)
         count_drop_at_resource(run, server.resource_counters_id)
         end_attempt(run, attempt_id, RequestOutcome.BUFFER_FULL)
 
 
-def fail_dropped_datagram(run: RunState, skb_id: int, cause: int) -> None:
+@event(unit="udp")
+def fail_dropped_datagram(run: RunState, skb_id: SkbId, cause: int) -> None:
     """Count a dropped datagram as failed, with an error that says where it was lost."""
     skb = run.skbs[skb_id]
     attempt_id = skb.owner_id

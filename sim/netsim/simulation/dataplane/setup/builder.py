@@ -35,7 +35,6 @@ from netsim.simulation.dataplane.setup.connection_managers import (
 )
 from netsim.simulation.dataplane.setup.health_checks import add_health_check
 from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
-from netsim.simulation.dataplane.setup.packet_stream import PacketStream
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.route_templates import RouteTemplateBuilder
 from netsim.simulation.dataplane.setup.row_buffer import (
@@ -66,7 +65,7 @@ class TableBuilder:
     names to row IDs.
     """
 
-    def __init__(self, topology: Topology, streams: Sequence[PacketStream] = ()) -> None:
+    def __init__(self, topology: Topology) -> None:
         self.topology = topology
         self.resources = RowBuffer(tables.ResourceCounters)
         self.links = RowBuffer(tables.LinkTransmitQueue)
@@ -101,7 +100,6 @@ class TableBuilder:
         self.server_templates: dict[tuple[str, int, int], Int64RowValues] = {}
         self.cpu_quotas = RowBuffer(tables.CpuQuota)
         self.workloads = RowBuffer(tables.WorkloadRow)
-        self.packet_streams = RowBuffer(tables.PacketStreamRow)
         self.udp_sockets = RowBuffer(tables.UdpSocket)
         self.session_groups = RowBuffer(WorkloadSessionSettings)
         self.sessions = RowBuffer(SessionRow)
@@ -136,14 +134,6 @@ class TableBuilder:
         add_links(self)
         add_nodes(self)
         self._add_servers(list(topology.servers.values()))
-        for stream in streams:
-            self.packet_streams.add(
-                route_id=self.route_tables.add_route(stream.route),
-                payload_bytes=stream.payload_bytes,
-                gap_ps=stream.gap_ps,
-                entity_key=hash_name(stream.name),
-                end_ps=stream.until_ps,
-            )
         self.workload_sources = WorkloadSenders(proxy(self))
         add_sessions(self)
         self._add_rows_for_shared_dns_names()

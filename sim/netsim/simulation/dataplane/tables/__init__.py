@@ -13,7 +13,7 @@ period starts at 0. An `entity_key` identifies its row for random draws and tie-
 # ruff: noqa: F401
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Any
 
 from netsim.core.jit.records import (
     INT64_WORDS_PER_CACHE_LINE,
@@ -51,7 +51,6 @@ from netsim.simulation.dataplane.tables.applications import (
     HealthCheckRow,
     HealthCheckStep,
     MessageQueue,
-    PacketStreamRow,
     ServerRow,
     ServerWorker,
     TaskConnectionAndDnsLimits,
@@ -76,6 +75,45 @@ from netsim.simulation.dataplane.tables.hosts import (
     ReceiveRing,
     ResourceCounters,
     SwitchBufferRow,
+)
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    BackendPolicyId,
+    ClientId,
+    ConnectionId,
+    ConnectionManagerId,
+    ConnectionRoutesId,
+    CoreId,
+    DnsCostId,
+    EventId,
+    HealthCheckId,
+    HopId,
+    LinkId,
+    NodeId,
+    Ps,
+    QueueId,
+    QuotaId,
+    RequestId,
+    ResourceId,
+    RingId,
+    RouteId,
+    ServerId,
+    SessionGroupId,
+    SessionId,
+    SkbId,
+    SlotId,
+    SocketId,
+    StageId,
+    SubchannelId,
+    SwitchBufferId,
+    TaskLimitsId,
+    TemplateId,
+    ThreadId,
+    TimeoutQueueId,
+    TransferId,
+    UrlRouteId,
+    WorkerId,
+    WorkloadId,
 )
 from netsim.simulation.dataplane.tables.in_flight import (
     INTERLEAVED_FLOW_COUNT_BITS,
@@ -108,9 +146,9 @@ from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSess
 #: The constants of Linux's TCP. The compiler inlines them.
 TCP = load_tcp_constants()
 #: A time that is never reached. Its negative stands for "long ago".
-NEVER = 1 << 62
+NEVER = Ps(1 << 62)
 #: The value of a limit or duration field that is not set.
-UNSET = -1
+UNSET: Any = -1
 #: The cells in a latency breakdown: one per latency component, padded to whole cache lines.
 LATENCY_BREAKDOWN_INT64_COUNT = (
     -(-COMPONENT_COUNT // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
@@ -123,9 +161,11 @@ MAX_PENDING_HISTOGRAM_CELLS = 1 << 13
 STAGE_SUM_CACHE_SIZE = 1 << 9
 SIMD_WIDTH = 8  # Integers that one SIMD comparison handles.
 #: The values of `RunState.floating_vip_node_id` that are not a node.
-NO_FLOATING_VIP, VIP_UNASSIGNED = -2, -1
+NO_FLOATING_VIP, VIP_UNASSIGNED = NodeId(-2), NodeId(-1)
 #: The values of `QueuedEvent.location`.
 EVENT_NOT_QUEUED, EVENT_IN_WHEEL, EVENT_IN_HEAP, EVENT_IN_SIMULTANEOUS_BATCH = range(4)
+#: A call of a handler: its opcode and three arguments. See `handlers.registry`.
+Operation = tuple[int, int, int, int]
 
 
 class QueueEntry(Row, line=False):
@@ -134,21 +174,17 @@ class QueueEntry(Row, line=False):
     The meaning of the values depends on the queue, and is documented where the queue is declared.
     """
 
-    first: int
-    second: int
-    third: int
+    first: Any
+    second: Any
+    third: Any
     next_id: int
 
 
 class PendingOperation(Row, line=False):
-    """A handler call that is waiting to run, stored as four integers.
-
-    `opcode` selects the handler, and `operated_on_row_id` is the object that it acts on, such as a
-    packet or a request. `handlers.opcodes.Opcode` documents the two operands.
-    """
+    """An `Operation` that is waiting to run. `subject_id` is the row that it acts on."""
 
     opcode: int
-    operated_on_row_id: int
+    subject_id: Any
     first_operand: int
     second_operand: int
 
@@ -156,9 +192,9 @@ class PendingOperation(Row, line=False):
 class QueuedEvent(PendingOperation):
     """An entry of the event queue: a handler call and the simulation time at which it is due."""
 
-    time_ps: int
+    time_ps: Ps
     tiebreak_order: int  # Orders simultaneous events; see `events.queue.make_event_tiebreak_order`.
-    next_id: int  # The next event in the same wheel bucket, or in the free list.
+    next_id: EventId  # The next event in the same wheel bucket, or in the free list.
     location: int  # The structure that holds the event, such as `EVENT_IN_WHEEL`.
 
 
@@ -173,29 +209,43 @@ class PendingRowPrefetch(Row, line=False):
     operand: int
 
 
+class UnitAddresses(Row, line=False):
+    """The address of each unit of code that is compiled on demand, or 0 while it is not needed."""
+
+    bulk: int
+    link_faults: int
+    udp: int
+    route_choice: int
+    queues: int
+    sessions: int
+    prefetch: int
+    health_checks: int
+    channels: int
+
+
 class RunState(Row):
     """All state of one simulation run: its clock, settings, counters and tables of objects.
 
     Every event handler receives it as `run`, and finds objects by ID, as in `run.nodes[node_id]`.
     """
 
-    now_ps: int
+    now_ps: Ps
     event_heap_size: int
     handled_resource_event_count: int  # Events that resources have handled so far.
     operation_stack_depth: int
     spare_rows: int  # A lower bound for each table's free rows. Every allocation decrements it.
-    front_event_id: int  # The head of the front list; see `events.queue`.
-    front_list_end_ps: int
-    duration_ps: int  # The length of the measured period, which starts at time 0.
+    front_event_id: EventId  # The head of the front list; see `events.queue`.
+    front_list_end_ps: Ps
+    duration_ps: Ps  # The length of the measured period, which starts at time 0.
 
     # The measured period is divided into equal time slices for the timeline.
-    slice_ps: int
+    slice_ps: Ps
     timeline_slice_count: int
     current_timeline_slice_index: int
-    timeline_slice_start_ps: int
-    timeline_slice_end_ps: int
+    timeline_slice_start_ps: Ps
+    timeline_slice_end_ps: Ps
 
-    advance_until_ps: int  # The time that the current call of `advance` runs to.
+    advance_until_ps: Ps  # The time that the current call of `advance` runs to.
     unfinished_request_count: int  # Measured requests that have not finished.
     started_request_count: int
     finished_request_count: int  # Used rows of `finished_requests`.
@@ -205,7 +255,7 @@ class RunState(Row):
     latency_breakdown_sampling_mask: int
 
     # The routes that are missing when the loop returns `LoopStatus.NEEDS_PACKET_ROUTES_BUILT`.
-    missing_route_client_id: int
+    missing_route_client_id: ClientId
     uncached_route_ingress_index: int
     uncached_route_backend_index: int
 
@@ -213,7 +263,7 @@ class RunState(Row):
     external_lb_policy: int  # An `ExternalLbPolicy`.
     external_lb_connection_count: int
     external_lb_random_key: int
-    floating_vip_node_id: int  # The node that has its floating (VRRP) address.
+    floating_vip_node_id: NodeId  # The node that has its floating (VRRP) address.
     nodes_out_of_lb_rotation_count: int
 
     # The probabilities for each packet from an external client, in units of
@@ -225,7 +275,7 @@ class RunState(Row):
     external_send_window_bytes: int  # As in `NodeRow`, for hosts outside the swarm.
     external_receive_window_bytes: int
     simulates_fin_packets: int  # False if closing a connection costs no CPU time on any node.
-    dns_retry_ps: int
+    dns_retry_ps: Ps
     max_dns_attempts: int
     max_call_depth: int  # Cuts off endless cycles of asynchronous calls. 0: no limit.
     path_mtu_cache_offset: int  # In `int_lists`; see `handlers.mesh_mtu`.
@@ -237,16 +287,7 @@ class RunState(Row):
     wait_histograms_address: int
     float_parameters_array_address: int
 
-    # The addresses of the code in `handlers.lazy_units`, or 0 if the scenario does not need it.
-    bulk_flow_handler_address: int
-    link_fault_handler_address: int
-    udp_handler_address: int
-    request_decision_handler_address: int
-    message_queue_handler_address: int
-    session_handler_address: int
-    prefetch_handler_address: int
-    health_check_handler_address: int
-    connection_manager_handler_address: int
+    units: UnitAddresses
     # A function that is called before each step of an attempt, or 0. See `request_tracer`.
     request_tracer_callback_address: int
 
@@ -254,78 +295,81 @@ class RunState(Row):
     wheel_bucket_width_ps_log2: int
     occupied_wheel_bucket_count: int
     events_until_wheel_resize: int
-    wheel_resized_at_ps: int
+    wheel_resized_at_ps: Ps
     next_simultaneous_event_index: int  # The index of the next event in the sorted batch of ties.
     tied_event_count: int
-    simultaneous_events_time_ps: int
+    simultaneous_events_time_ps: Ps
 
-    prefetched_until_ps: int
+    prefetched_until_ps: Ps
     queued_prefetch_count: int  # The tail and the head of `prefetch_queue`, before wrapping around.
     finished_prefetch_count: int
     link_or_cpu_speed_change_count: int
     pending_histogram_cell_count: int
 
-    resources: Table[ResourceCounters]
-    busy_ps_by_time_slice: Table[Annotated[IntView, 1]]  # `timeline_slice_count` rows per resource.
-    links: Table[LinkTransmitQueue]
-    cores: Table[CpuCore]
-    nodes: Table[NodeRow]
-    rings: Table[ReceiveRing]
-    routes: Table[RouteRow]
-    hops: Table[HopRow]
-    stages: Table[StageRow]
-    stage_sum_cache: Table[StageSumCacheEntry]
-    connection_routes_table: Table[ConnectionRoutesRow]
-    route_templates: Table[RouteTemplate]
-    route_cache: Table[RouteCacheEntry]
-    clients: Table[ClientRow]
-    backend_policies: Table[BackendPolicy]
-    connection_managers: Table[ConnectionManager]
-    int_lists: Table[int]  # Variable-length lists. Fields named `*_offset` point into it.
-    dns_costs: Table[DnsCostRow]
-    servers: Table[ServerRow]
-    task_limits: Table[TaskConnectionAndDnsLimits]
-    health_checks: Table[HealthCheckRow]
-    url_route_handlers: Table[UrlRouteHandlerRow]
-    message_queues: Table[MessageQueue]
-    workers: Table[ServerWorker]
-    cpu_quotas: Table[CpuQuota]
-    workloads: Table[WorkloadRow]
-    timeout_queues: Table[TimeoutQueue]
-    packet_streams: Table[PacketStreamRow]
-    udp_sockets: Table[UdpSocket]
-    session_groups: Table[WorkloadSessionSettings]
-    sessions: Table[SessionRow]
-    switch_buffers: Table[SwitchBufferRow]
+    resources: Table[ResourceId, ResourceCounters]
+    busy_ps_by_time_slice: Table[
+        int, Annotated[IntView, 1]
+    ]  # `timeline_slice_count` rows per resource.
+    links: Table[LinkId, LinkTransmitQueue]
+    cores: Table[CoreId, CpuCore]
+    nodes: Table[NodeId, NodeRow]
+    rings: Table[RingId, ReceiveRing]
+    routes: Table[RouteId, RouteRow]
+    hops: Table[HopId, HopRow]
+    stages: Table[StageId, StageRow]
+    stage_sum_cache: Table[int, StageSumCacheEntry]
+    connection_routes_table: Table[ConnectionRoutesId, ConnectionRoutesRow]
+    route_templates: Table[TemplateId, RouteTemplate]
+    route_cache: Table[int, RouteCacheEntry]
+    clients: Table[ClientId, ClientRow]
+    backend_policies: Table[BackendPolicyId, BackendPolicy]
+    connection_managers: Table[ConnectionManagerId, ConnectionManager]
+    int_lists: Table[int, Any]  # Variable-length lists. Fields named `*_offset` point into it.
+    dns_costs: Table[DnsCostId, DnsCostRow]
+    servers: Table[ServerId, ServerRow]
+    task_limits: Table[TaskLimitsId, TaskConnectionAndDnsLimits]
+    health_checks: Table[HealthCheckId, HealthCheckRow]
+    url_route_handlers: Table[UrlRouteId, UrlRouteHandlerRow]
+    message_queues: Table[QueueId, MessageQueue]
+    workers: Table[WorkerId, ServerWorker]
+    cpu_quotas: Table[QuotaId, CpuQuota]
+    workloads: Table[WorkloadId, WorkloadRow]
+    timeout_queues: Table[TimeoutQueueId, TimeoutQueue]
+    udp_sockets: Table[SocketId, UdpSocket]
+    session_groups: Table[SessionGroupId, WorkloadSessionSettings]
+    sessions: Table[SessionId, SessionRow]
+    switch_buffers: Table[SwitchBufferId, SwitchBufferRow]
     # For each link and flow slot, when the flow's last packet leaves.
-    flow_departures_ps: Table[Annotated[IntView, CONCURRENT_FLOW_HASH_BUCKETS]]
+    flow_departures_ps: Table[int, Annotated[IntView, CONCURRENT_FLOW_HASH_BUCKETS]]
     fq_codel_departure_times_ps: Table[
-        Annotated[IntView, 1]
+        int, Annotated[IntView, 1]
     ]  # The same for each fq_codel flow queue.
-    skbs: Table[Skb]
-    skb_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
-    attempts: Table[RequestAttempt]
-    attempt_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
-    requests: Table[RequestRow]
-    request_breakdowns: Table[Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
-    transfers: Table[TcpTransfer]
-    connections: Table[ConnectionRow]
-    pool_slots: Table[ConnectionPoolSlot]
-    subchannels: Table[Subchannel]
-    threads: Table[CpuThread]
-    queue_entries: Table[QueueEntry]
-    events: Table[QueuedEvent]
-    event_heap: Table[Annotated[IntView, INTS_PER_EVENT_HEAP_ENTRY]]
-    timing_wheel_buckets: Table[Annotated[IntView, 1]]  # The first event of each bucket.
+    skbs: Table[SkbId, Skb]
+    skb_breakdowns: Table[SkbId, Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
+    attempts: Table[AttemptId, RequestAttempt]
+    attempt_breakdowns: Table[AttemptId, Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
+    requests: Table[RequestId, RequestRow]
+    request_breakdowns: Table[RequestId, Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
+    transfers: Table[TransferId, TcpTransfer]
+    connections: Table[ConnectionId, ConnectionRow]
+    pool_slots: Table[SlotId, ConnectionPoolSlot]
+    subchannels: Table[SubchannelId, Subchannel]
+    threads: Table[ThreadId, CpuThread]
+    queue_entries: Table[int, QueueEntry]
+    events: Table[EventId, QueuedEvent]
+    event_heap: Table[int, Annotated[IntView, INTS_PER_EVENT_HEAP_ENTRY]]
+    timing_wheel_buckets: Table[int, Annotated[IntView, 1]]  # The first event of each bucket.
     occupied_wheel_buckets_bitmap: Table[
-        Annotated[IntView, 1]
+        int, Annotated[IntView, 1]
     ]  # One bit for each bucket that has events.
-    simultaneous_events_buffer: Table[Annotated[IntView, 1]]
-    prefetch_queue: Table[PendingRowPrefetch]
-    pending_histogram_cells: Table[Annotated[IntView, 1]]  # See `primitives.flush_wait_histograms`.
-    operation_stack: Table[PendingOperation]  # Runs before the next event, at the same time.
+    simultaneous_events_buffer: Table[int, Annotated[IntView, 1]]
+    prefetch_queue: Table[int, PendingRowPrefetch]
+    pending_histogram_cells: Table[
+        int, Annotated[IntView, 1]
+    ]  # See `primitives.flush_wait_histograms`.
+    operation_stack: Table[int, PendingOperation]  # Runs before the next event, at the same time.
     finished_requests: Table[
-        Annotated[IntView, REQUEST_ROW_COLUMN_COUNT]
+        int, Annotated[IntView, REQUEST_ROW_COLUMN_COUNT]
     ]  # Not yet added to the statistics.
 
 

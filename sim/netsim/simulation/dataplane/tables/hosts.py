@@ -2,7 +2,21 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
+from netsim.simulation.dataplane.tables.ids import (
+    CoreId,
+    LinkId,
+    NodeId,
+    Ps,
+    QuotaId,
+    ResourceId,
+    RingId,
+    ServerId,
+    SwitchBufferId,
+    ThreadId,
+)
 
 # The bits of `LinkTransmitQueue.feature_flags`.
 HAS_PACKET_RATE_LIMIT = 1
@@ -15,21 +29,20 @@ HAS_FAIR_QUEUEING = 16
 class ResourceCounters(Row):
     """The busy time, waits and drops of one CPU core, link, NIC ring, worker pool or queue."""
 
-    busy_ps: int  # This field and the next two cover the measured period.
-    wait_sum_ps: int
+    busy_ps: Ps  # This field and the next two cover the measured period.
+    wait_sum_ps: Ps
     wait_count: int
     arrival_count: int  # Since the start of the warm-up, like the next field.
     served_count: int
     sent_bytes: int  # In the measured period, like the next field.
     sent_packet_count: int
     wait_latency_component: int  # The latency component that waiting here is attributed to.
-    busy_ps_already_in_time_series: (
-        int  # The part of `busy_ps` that the time slices already contain.
-    )
+    # The part of `busy_ps` that the time slices already contain.
+    busy_ps_already_in_time_series: Ps
     drop_count_after_warmup: int
     total_drop_count: int
-    background_cpu_ps: int  # For a core: the time of tasks' background threads.
-    dockerd_cpu_ps: int
+    background_cpu_ps: Ps  # For a core: the time of tasks' background threads.
+    dockerd_cpu_ps: Ps
 
 
 class LinkTransmitQueue(Row):
@@ -39,31 +52,31 @@ class LinkTransmitQueue(Row):
     needs no separate queue entry. The most frequently read fields come first.
     """
 
-    resource_counters_id: int
+    resource_counters_id: ResourceId
     feature_flags: int  # If 0, the fields from `min_packet_interval_ps` on are not read.
     buffer_bytes: int  # Or `UNSET`.
     ring_packets: int  # Or `UNSET`.
-    busy_until_ps: int  # When the newest skb has left.
+    busy_until_ps: Ps  # When the newest skb has left.
     backlog_bytes: int  # Waiting or being sent.
     backlog_packets: int
     newest_skb_packet_count: int  # 0 once the newest skb has left.
     newest_skb_bytes: int
-    byte_transmit_ps: int  # The time to send one byte, rounded down. 0: not computed yet.
+    byte_transmit_ps: Ps  # The time to send one byte, rounded down. 0: not computed yet.
     older_queued_skbs: LinkedQueueHeadAndTail  # Entries: departure time, bytes, packets.
     rate_bps: int  # 0: unlimited.
-    fault_delay_ps: int
-    node_id: int
+    fault_delay_ps: Ps
+    node_id: NodeId
     is_switch_port: int
     is_down: int
     loss_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     has_partition_or_drop_rules: int  # Whether a partition or a drop rule can apply to its packets.
-    min_packet_interval_ps: int
+    min_packet_interval_ps: Ps
     baseline_bytes_per_s: int  # The rate without burst credit.
     max_burst_credit_microbytes: int
     burst_credit_microbytes: int
-    burst_credit_updated_at_ps: int
-    credit_exhausted_at_ps: int  # When an skb first had to wait for credit.
-    switch_buffer_id: int
+    burst_credit_updated_at_ps: Ps
+    credit_exhausted_at_ps: Ps  # When an skb first had to wait for credit.
+    switch_buffer_id: SwitchBufferId
     active_parallel_link_count: int  # For the first of several parallel links: how many are used.
     # The parallel link that carries the flows hashed to this one.
     bond_failover_link_offset: int
@@ -71,7 +84,7 @@ class LinkTransmitQueue(Row):
     max_interleaved_flows: int
     first_fq_codel_queue_id: int  # A row of `RunState.fq_codel_departure_times_ps`.
     flow_queue_count: int
-    fq_codel_new_flows_sent_at_ps: int  # When the skbs of sparse flows, which go first, have left.
+    fq_codel_new_flows_sent_at_ps: Ps  # When the skbs of sparse flows, which go first, have left.
 
 
 class SwitchBufferRow(Row, line=False):
@@ -88,36 +101,37 @@ class CpuCore(Row):
     """The scheduler state of one CPU core: its running thread, run queue and softirq work."""
 
     entity_key: int
-    resource_counters_id: int
-    softirq_until_ps: int  # When all softirq work accepted so far is done.
-    first_waiting_thread_id: int
-    last_waiting_thread_id: int
+    resource_counters_id: ResourceId
+    softirq_until_ps: Ps  # When all softirq work accepted so far is done.
+    first_waiting_thread_id: ThreadId
+    last_waiting_thread_id: ThreadId
     waiting_thread_count: int
-    running_thread_id: int
-    running_thread_allotted_cpu_ps: int  # The CPU time that the running thread gets in this turn.
-    running_thread_stop_at_ps: int
+    running_thread_id: ThreadId
+    running_thread_allotted_cpu_ps: Ps  # The CPU time that the running thread gets in this turn.
+    running_thread_stop_at_ps: Ps
     scheduling_decision_count: int  # An end-of-turn event with another number is stale.
-    last_finished_thread_id: int  # The last thread that finished before its time slice was over.
-    last_thread_finished_at_ps: int
+    # The last thread that finished before its time slice was over.
+    last_finished_thread_id: ThreadId
+    last_thread_finished_at_ps: Ps
     runnable_thread_count: int  # Running and waiting threads.
-    base_vruntime_ps: int
-    vruntime_sum_ps: int  # Of the runnable threads, relative to `base_vruntime_ps`.
-    no_preempt_until_vruntime_ps: int  # A wakeup cannot preempt before this vruntime.
+    base_vruntime_ps: Ps
+    vruntime_sum_ps: Ps  # Of the runnable threads, relative to `base_vruntime_ps`.
+    no_preempt_until_vruntime_ps: Ps  # A wakeup cannot preempt before this vruntime.
 
 
 class NodeRow(Row):
     """A node's cores, receive rings, links and kernel limits."""
 
-    first_core_id: int  # Of the physical machine.
+    first_core_id: CoreId  # Of the physical machine.
     core_count: int
     first_core_index_in_machine: int  # The position of its first core among the machine's.
     machine_core_count: int
     speed_with_busy_sibling_ppm: int  # 0 without simultaneous multithreading.
     cpu_steal_ppm: int
     uses_rfs: int
-    softirq_until_ps: int  # The maximum over its cores.
+    softirq_until_ps: Ps  # The maximum over its cores.
     is_down: int
-    first_ring_id: int
+    first_ring_id: RingId
     rx_queue_count: int  # The NIC's rings. Any further rings are per-core RPS backlogs.
     may_have_waiting_threads: int  # Spares idle cores the search, like Linux's `rd->overloaded`.
     conntrack_node_id: int
@@ -127,31 +141,29 @@ class NodeRow(Row):
     # Most packets on an open connection without TLS read only the two cache lines above.
     shares_cores_with_other_vms: int  # Whether other VMs run on the same cores.
     ring_count: int
-    accept_cpu_ps: int
-    time_slice_ps: int
-    tls_handshake_cpu_ps: int  # CPU time for one side.
-    tls_cpu_per_message_ps: int  # CPU time to encrypt or decrypt a message, plus the next field.
+    accept_cpu_ps: Ps
+    time_slice_ps: Ps
+    tls_handshake_cpu_ps: Ps  # CPU time for one side.
+    tls_cpu_per_message_ps: Ps  # CPU time to encrypt or decrypt a message, plus the next field.
     tls_per_byte_fs: int
     entity_key: int
     non_container_thread_count: int  # Threads of processes that run outside any container.
     partition_index: int  # The side of a network partition. Negative: reaches all sides.
     is_out_of_external_lb_rotation: int  # Whether the external load balancer skips it.
-    cpu_per_used_port_tried_ps: (
-        int  # What connect() spends on each source port that it finds in use.
-    )
-    identical_hardware_group_id: (
-        int  # Nodes of one class differ only in name, location and hypervisor.
-    )
+    # What connect() spends on each source port that it finds in use.
+    cpu_per_used_port_tried_ps: Ps
+    # Nodes of one class differ only in name, location and hypervisor.
+    identical_hardware_group_id: int
     rack_and_site_index: int  # Identifies the rack and site.
     hypervisor_index: int
     # The links, in the order of `setup.route_templates.NODE_ROW_LINK_FIELD_NAMES`.
-    nic_link_id: int
-    switch_port_link_id: int
-    rack_uplink_id: int
-    rack_downlink_id: int
-    wan_link_id: int
-    hypervisor_nic_link_id: int
-    hypervisor_port_link_id: int
+    nic_link_id: LinkId
+    switch_port_link_id: LinkId
+    rack_uplink_id: LinkId
+    rack_downlink_id: LinkId
+    wan_link_id: LinkId
+    hypervisor_nic_link_id: LinkId
+    hypervisor_port_link_id: LinkId
     conntrack_max: int
     can_reuse_time_wait_nat_ports: int
     marks_late_duplicates_invalid: int  # Whether conntrack marks late duplicates as invalid.
@@ -166,21 +178,21 @@ class ReceiveRing(Row):
     It is either a NIC receive ring or the per-core backlog of Receive Packet Steering (RPS).
     """
 
-    resource_counters_id: int
+    resource_counters_id: ResourceId
     size_packets: int
     core_index: int  # The core of the node that polls it.
     backlog_packets: int
     # Entries: finish time, packets, interleave slot of the flow.
     waiting_skbs: LinkedQueueHeadAndTail
-    last_interrupt_ps: int
-    interrupt_moderation_ps: int
+    last_interrupt_ps: Ps
+    interrupt_moderation_ps: Ps
 
 
 class CpuQuota(Row, line=False):
     """The CFS bandwidth limit of a task: its CPU time in each 100 ms period."""
 
-    budget_ps: int
-    remaining_ps: int
+    budget_ps: Ps
+    remaining_ps: Ps
     period_index: int
     throttled_core_mask: int  # The cores on which it is throttled in this period.
     throttled_threads: LinkedQueueHeadAndTail  # Linked by `CpuThread.next_waiting_thread_id`.
@@ -188,25 +200,25 @@ class CpuQuota(Row, line=False):
     # As nr_periods, nr_throttled and throttled_usec in cpu.stat, for the measured period.
     active_period_count: int
     throttled_period_count: int
-    throttled_ps: int
+    throttled_ps: Ps
 
 
 class CpuThread(Row):
     """A simulated thread: its remaining CPU work, and the handler to call when that is done."""
 
     entity_key: int
-    quota_id: int
+    quota_id: QuotaId
     core_index: int  # The core that it last ran on, or `NULL_ROW_INDEX`.
-    remaining_ps: int
-    work_ps: int
-    work_started_ps: int
+    remaining_ps: Ps
+    work_ps: Ps
+    work_started_ps: Ps
     completion_opcode: int
-    completion_object_id: int
+    completion_object_id: Any
     completion_operand: int
-    next_waiting_thread_id: int
-    node_id: int
-    server_id: int  # `NULL_ROW_INDEX` for a thread outside any container.
-    vruntime_ps: int
-    deadline_ps: int
-    lag_ps: int  # The CPU time that it was owed when it went to sleep.
-    time_slice_ps: int
+    next_waiting_thread_id: ThreadId
+    node_id: NodeId
+    server_id: ServerId  # `NULL_ROW_INDEX` for a thread outside any container.
+    vruntime_ps: Ps
+    deadline_ps: Ps
+    lag_ps: Ps  # The CPU time that it was owed when it went to sleep.
+    time_slice_ps: Ps

@@ -2,8 +2,27 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 from netsim.network.linux.congestion.window import CongestionState
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ClientId,
+    ConnectionId,
+    ConnectionRoutesId,
+    Ps,
+    RequestId,
+    RouteId,
+    ServerId,
+    SlotId,
+    SocketId,
+    SubchannelId,
+    ThreadId,
+    TransferId,
+    WorkerId,
+    WorkloadId,
+)
 
 # The values of `Skb.accounting`: nothing, its latency breakdown, or also its bytes in the sender's
 # TCP small queues limit.
@@ -27,20 +46,20 @@ class AttemptKind:
 class Skb(Row):
     """A socket buffer in transit: up to 64 KiB that travel as one or more wire packets."""
 
-    route_id: int
+    route_id: RouteId
     next_hop_index: int
     payload_bytes: int
     packet_count: int
     entity_key: int
     flow_hash: int
-    last_packet_arrival_ps: int  # When its last packet reaches the next hop.
-    latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
+    last_packet_arrival_ps: Ps  # When its last packet reaches the next hop.
+    latency_recorded_until_ps: Ps  # The end of the time in its latency breakdown.
     kind: int  # A `PacketKind`, which also determines the table of `owner_id`.
-    owner_id: int
+    owner_id: Any
     data_or_acked_bytes: int  # The bytes of a transfer that it carries or acknowledges.
     transmission_id: int  # Distinguishes it from its owner's other skbs of the same kind.
     accounting: int
-    sent_at_ps: int  # Unique within the connection; see `congestion.steps.on_send`.
+    sent_at_ps: Ps  # Unique within the connection; see `congestion.steps.on_send`.
     # The packet spacing at the slowest link so far, and the number of flows interleaved there.
     interleaving: int
     skb_count_after_gro: int  # The number of skbs that GRO merged its packets into.
@@ -52,50 +71,51 @@ class RequestAttempt(Row):
     Bulk flows and UDP datagrams use the same kind of row.
     """
 
-    request_id: int
+    request_id: RequestId
     entity_key: int
     skips_latency_breakdown: int  # As in its `RequestRow`.
-    latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
-    slot_id: int
-    connection_id: int
+    latency_recorded_until_ps: Ps  # The end of the time in its latency breakdown.
+    slot_id: SlotId
+    connection_id: ConnectionId
     is_finished: int  # Whether the client has stopped waiting.
     response_outcome: int  # What the response will tell the client.
-    worker_id: int
+    worker_id: WorkerId
     next_call_index: int
     downstream_calls_outcome: int  # The result of its downstream calls so far.
     url_route_index: int
-    worker_wait_started_at_ps: int  # When it started to wait for a worker.
-    pending_cpu_work_ps: int  # Already in its breakdown, but not yet spent by a thread.
-    client_id: int
+    worker_wait_started_at_ps: Ps  # When it started to wait for a worker.
+    pending_cpu_work_ps: Ps  # Already in its breakdown, but not yet spent by a thread.
+    client_id: ClientId
     reference_count: int
-    abandoned_pool_slot_id: int  # Freed together with this row.
+    abandoned_pool_slot_id: SlotId  # Freed together with this row.
     has_deadline: int
     kind: int  # An `AttemptKind`.
     deferred_outcome: int  # Applied once the caller's thread is off the CPU, or `UNSET`.
     call_depth: int
-    server_arrived_at_ps: int
+    server_arrived_at_ps: Ps
     request_bytes: int  # Calls of different sizes can share the pool `client_id`.
     response_bytes: int
     # A request on an open connection without a timeout reads only the fields above.
-    deadline_ps: int
+    deadline_ps: Ps
     timeout_tiebreak_key: int
-    previous_attempt_in_timeout_queue_id: int  # Its neighbors in the `TimeoutQueue`.
-    next_attempt_in_timeout_queue_id: int
-    syn_sent_at_ps: int
+    previous_attempt_in_timeout_queue_id: AttemptId  # Its neighbors in the `TimeoutQueue`.
+    next_attempt_in_timeout_queue_id: AttemptId
+    syn_sent_at_ps: Ps
     pending_call_count: int  # Parallel calls that have not finished.
     is_connecting: int
     is_resolving: int
     dns_record_count: int
     is_dns_query_forwarded: int  # Whether dockerd has passed the query upstream.
     is_dns_query_refused: int
-    workload_id: int  # For a bulk flow, like the next field.
+    workload_id: WorkloadId  # For a bulk flow, like the next field.
     bulk_bytes: int
-    connection_routes_id: int  # For a datagram, like the next three fields.
-    socket_id: int
+    connection_routes_id: ConnectionRoutesId  # For a datagram, like the next three fields.
+    socket_id: SocketId
     truesize_bytes: int
     # The server's `process_epoch` when it took the datagram, or `UNSET`.
     receiver_process_epoch: int
-    subchannel_id: int  # For an attempt to connect, until it has ended or is no longer wanted.
+    # For an attempt to connect, until it has ended or is no longer wanted.
+    subchannel_id: SubchannelId
     is_ping_answered: int
 
 
@@ -105,19 +125,18 @@ class RequestRow(Row):
     A request is started by a workload, by a call to another service or by a queue delivery.
     """
 
-    client_id: int
+    client_id: ClientId
     entity_key: int
-    parent_attempt_id: int  # The attempt that waits for this call.
+    parent_attempt_id: AttemptId  # The attempt that waits for this call.
     call_index: int  # Its position among the parent's calls.
     call_repetition_index: int  # For a call that is made several times.
-    workload_id: int
+    workload_id: WorkloadId
     user_index: int  # For a closed-loop workload. Otherwise `UNSET`.
     sequence_number: int  # Within its workload, user or message queue.
-    latency_recorded_until_ps: int  # The end of the time in its latency breakdown.
-    skips_latency_breakdown: (
-        int  # Whether it is outside the sample whose latency is split by cause.
-    )
-    start_ps: int
+    latency_recorded_until_ps: Ps  # The end of the time in its latency breakdown.
+    # Whether it is outside the sample whose latency is split by cause.
+    skips_latency_breakdown: int
+    start_ps: Ps
     attempt_count: int
     is_measured: int  # Whether it started in the measured period.
     request_index_after_warmup: int
@@ -125,50 +144,50 @@ class RequestRow(Row):
     url_route_index: int
     call_depth: int
     # With API discovery: the client row of the last backend tried.
-    last_tried_backend_client_id: int
-    published_at_ps: int  # For a queue message, like the next two fields.
+    last_tried_backend_client_id: ClientId
+    published_at_ps: Ps  # For a queue message, like the next two fields.
     redelivery_count: int
     is_awaited: int  # Whether a SimPy process waits for its outcome.
     consumer_process_epoch: int
-    delivered_at_ps: int  # When the broker handed the message to the consumer.
+    delivered_at_ps: Ps  # When the broker handed the message to the consumer.
 
 
 class ConnectionRow(Row):
     """The state of one TCP connection at both ends, or of the flow of one UDP socket."""
 
-    connection_routes_id: int
+    connection_routes_id: ConnectionRoutesId
     flow_hash: int
-    last_used_ps: int
+    last_used_ps: Ps
     is_closed: int
-    server_id: int
+    server_id: ServerId
     server_process_epoch: int  # The server's `process_epoch` at the handshake.
     server_socket_state: int  # A `ServerSocketState`.
-    client_id: int  # The client row of the network that it uses.
+    client_id: ClientId  # The client row of the network that it uses.
     request_count: int
     is_accepted: int
     flow_id: int  # Its record in the conntrack and IPVS tables. Negative: none.
     reference_count: int
-    attempt_id: int  # The attempt that is using it.
+    attempt_id: AttemptId  # The attempt that is using it.
     server_request_phase: int  # A `ServerRequestPhase`.
     # A request on an open connection reads only the fields above, and the congestion states.
-    handshake_rtt_ps: int
+    handshake_rtt_ps: Ps
     found_listen_backlog_full: int
     ingress_node_index: int
     entity_key: int
     last_conntrack_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
-    blocked_response_transfer_id: int  # A large response that occupies a worker.
+    blocked_response_transfer_id: TransferId  # A large response that occupies a worker.
     exceeded_mtu: int
     backend_index: int
-    port_search_cpu_ps: int  # What connect() spends on the search for a source port.
-    bypasses_nat_until_ps: int  # For UDP: how long a conntrack entry without NAT diverts the flow.
+    port_search_cpu_ps: Ps  # What connect() spends on the search for a source port.
+    bypasses_nat_until_ps: Ps  # For UDP: how long a conntrack entry without NAT diverts the flow.
     client_congestion_state: CongestionState
     server_congestion_state: CongestionState
     is_in_accept_queue: int
-    retransmit_at_ps: int  # The client's next retransmission after a timeout.
-    opened_at_ps: int  # For a client with a `ConnectionManager`, like the next field.
-    expires_at_ps: int
+    retransmit_at_ps: Ps  # The client's next retransmission after a timeout.
+    opened_at_ps: Ps  # For a client with a `ConnectionManager`, like the next field.
+    expires_at_ps: Ps
     is_shared: int  # Whether it belongs to a channel. Otherwise the next fields are not used.
-    subchannel_id: int  # `NULL_ROW_INDEX` once it takes no new streams.
+    subchannel_id: SubchannelId  # `NULL_ROW_INDEX` once it takes no new streams.
     stream_count: int
     streams: LinkedQueueHeadAndTail  # Entries: attempt ID. Some of the attempts may have ended.
 
@@ -176,38 +195,37 @@ class ConnectionRow(Row):
 class TcpTransfer(Row):
     """One message that is being sent over a TCP connection."""
 
-    connection_id: int
+    connection_id: ConnectionId
     is_server_to_client: int
     size_bytes: int
     entity_key: int
     kind: int  # A `MessageKind`.
-    attempt_id: int
+    attempt_id: AttemptId
     sent_bytes: int  # Not counting retransmissions.
     in_flight_bytes: int
     arrived_bytes: int
     skb_count: int
     reference_count: int
-    writer_thread_id: int  # `NULL_ROW_INDEX` if the kernel already has the whole message.
+    writer_thread_id: ThreadId  # `NULL_ROW_INDEX` if the kernel already has the whole message.
     is_writing: int  # Whether the writer thread is preparing an skb.
     skb_number_being_written: int
     blocks_server_worker: int
-    reader_thread_id: int  # For a bulk flow.
+    reader_thread_id: ThreadId  # For a bulk flow.
     unread_skbs: LinkedQueueHeadAndTail  # Entries: size and GRO skb count, segment ID, send time.
     undetected_losses: LinkedQueueHeadAndTail  # Entries: bytes, segment ID, send time.
     retransmit_queue: LinkedQueueHeadAndTail  # Entries: bytes, segment ID.
     lost_unretransmitted_bytes: int  # Lost and not yet retransmitted.
-    timer_at_ps: int
+    timer_at_ps: Ps
     retransmit_timer_sequence_number: int  # A timer event with another number is stale.
     is_paused: int  # Whether a resume event is scheduled.
     pause_count: int
     current_gso_skb_bytes_left: int  # The rest of the skb that the writer has already paid for.
     write_bytes: int  # The size of each write call. 0: at least one full skb.
-    last_ack_at_ps: int
-    last_tail_loss_probe_at_ps: int
+    last_ack_at_ps: Ps
+    last_tail_loss_probe_at_ps: Ps
     consecutive_rto_count: int  # Timeouts since the last ACK.
-    tcp_user_timeout_deadline_ps: (
-        int  # When `TCP_USER_TIMEOUT` expires. Valid after the first of those timeouts.
-    )
+    # When `TCP_USER_TIMEOUT` expires. Valid after the first of those timeouts.
+    tcp_user_timeout_deadline_ps: Ps
     tsq_limit_bytes: int  # 0: TCP small queues does not apply.
     tsq_queued_bytes: int  # In the queues of the sender's own host.
     tsq_pending_skb_departures: LinkedQueueHeadAndTail  # Entries: departure time, bytes.

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from netsim.core.jit.records import Row
+from netsim.simulation.dataplane.tables.ids import Ps, RouteId, ServerId, StageId, TemplateId
 
 # The values of `RouteTemplate.nat_port_pool_id`: no source NAT, a port space for each destination,
 # or `FIRST_PER_NODE_SNAT_POOL_CODE` plus the role of the node whose address is used.
@@ -18,9 +21,9 @@ class RouteRow(Row):
 
     hop_count: int
     mss_bytes: int
-    first_send_stage_id: int  # The stages that run on the sending thread.
+    first_send_stage_id: StageId  # The stages that run on the sending thread.
     send_stage_count: int
-    first_receive_stage_id: int  # The stages that run on the receiving thread.
+    first_receive_stage_id: StageId  # The stages that run on the receiving thread.
     receive_stage_count: int
     bulk_flow_packets_per_batch: int  # Packets of a bulk flow that travel together. 0: a whole skb.
     tsq_limit_bytes: int
@@ -30,19 +33,19 @@ class HopRow(Row):
     """One step of a packet's route: a link, a fixed delay, or softirq processing on one core."""
 
     context: int  # A `StageExecutionContext`: a link, softirq or a pure delay.
-    link_or_node_id: int  # A link or a node, depending on `context`.
+    link_or_node_id: Any  # A link or a node, depending on `context`.
     parallel_link_count: int  # Parallel links, as in a bond.
     overhead_bytes: int  # Headers and framing of each packet.
     max_payload_bytes: int  # A larger skb is dropped at a NIC, or fragmented on a link.
     has_contention_cost: int
-    first_stage_id: int
+    first_stage_id: StageId
     stage_count: int
     # Links and delays rarely read the second cache line, which starts here.
     selects_backend: int
-    interrupt_ps: int
+    interrupt_ps: Ps
     fragment_count: int
     rps_mode: int  # 0 without RPS; 1 to queue whole skbs, 2 to queue single packets.
-    cost_per_extra_skb_ps: int  # The cost of each further skb if GRO cannot merge all packets.
+    cost_per_extra_skb_ps: Ps  # The cost of each further skb if GRO cannot merge all packets.
     traffic_kind: int  # On a link; see `PacketStage.traffic_kind`.
     # The traffic through a hop on a node's CPUs in the measured period, for `device_counters`.
     passed_packet_count: int
@@ -53,49 +56,49 @@ class StageRow(Row):
     """The cost model of one processing stage, such as VXLAN encapsulation."""
 
     component: int  # The latency component that its time is attributed to.
-    fixed_ps: int
-    per_packet_ps: int
+    fixed_ps: Ps
+    per_packet_ps: Ps
     per_byte_fs: int
     per_core_slowdown_per_mille: int  # The slowdown for each other core that is in softirq.
-    conntrack_collision_cost_ps: int  # For each entry visited in a hash chain.
+    conntrack_collision_cost_ps: Ps  # For each entry visited in a hash chain.
     skip_up_to_payload_bytes: int  # Smaller payloads skip the stage.
-    cold_start_ps: int  # Once per message, because the thread's caches are cold.
-    split_write_ps: int  # When the end of a write is split over two skbs.
+    cold_start_ps: Ps  # Once per message, because the thread's caches are cold.
+    split_write_ps: Ps  # When the end of a write is split over two skbs.
 
 
 class StageSumCacheEntry(Row):
     """The summed costs of consecutive stages for one skb size; see `skb.sum_stage_costs`."""
 
-    first_stage_id: int
+    first_stage_id: StageId
     stage_count: int
     payload_bytes: int
     packet_count: int
-    processing_time_ps: int
-    cold_start_ps: int
+    processing_time_ps: Ps
+    cold_start_ps: Ps
     contended_stage_mask: int  # Bit i: contention affects stage i. A hop has about 20 at most.
 
 
 class RouteIdsByPacketKind(Row, line=False):
     """The IDs of the network paths that a connection's SYN, SYN-ACK, data and ACKs each take."""
 
-    syn_route_id: int
-    syn_ack_route_id: int
-    request_route_id: int
-    response_route_id: int
-    request_ack_route_id: int
-    response_ack_route_id: int
+    syn_route_id: RouteId
+    syn_ack_route_id: RouteId
+    request_route_id: RouteId
+    response_route_id: RouteId
+    request_ack_route_id: RouteId
+    response_ack_route_id: RouteId
 
 
 class ConnectionRoutesRow(RouteIdsByPacketKind):
     """The packet routes and NAT settings for connections from one source to one backend."""
 
-    server_id: int
+    server_id: ServerId
     conntrack_namespace_list_id: int  # A record of the flow tables.
     nat_port_pool_id: int  # Identifies the set of ports that source NAT allocates from.
     destination_hash: int  # Ephemeral ports are unique for each destination.
     crosses_nic: int
     esp_flow_hash: int  # Shared by all connections if IPsec hides their ports. Otherwise 0.
-    template_id: int
+    template_id: TemplateId
 
 
 class RouteTemplate(RouteIdsByPacketKind, behind=7):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
+from netsim.simulation.dataplane.tables.ids import ClientId, Ps, SessionGroupId
 
 # The values of `WorkloadSessionSettings.stop_condition`.
 STOP_NEVER, STOP_ON_ERROR_STATUS, STOP_ON_DISCONNECT = range(3)
@@ -24,16 +25,16 @@ class WorkloadSessionSettings(Row, line=False):
     The row also records the sessions' outages and reconnection attempts.
     """
 
-    client_id: int
-    ping_interval_ps: int  # 0: no pings.
-    ping_timeout_ps: int
+    client_id: ClientId
+    ping_interval_ps: Ps  # 0: no pings.
+    ping_timeout_ps: Ps
     uses_tcp_keepalive: int
     client_sends_pings: int
     stop_condition: int
     reconnect_delay_distribution: int
     first_backoff_distribution: int  # Or `UNSET`.
-    backoff_ps: int
-    max_backoff_ps: int
+    backoff_ps: Ps
+    max_backoff_ps: Ps
     backoff_parameters_offset: int  # Locates two floats: the multiplier and the jitter.
     outages: LinkedQueueHeadAndTail  # Entries: the times of the loss, its detection and the end.
     attempts: LinkedQueueHeadAndTail  # Entries: time bucket, number of attempts to reconnect.
@@ -42,16 +43,16 @@ class WorkloadSessionSettings(Row, line=False):
 class SessionRow(Row, line=False):
     """The state of one long-lived connection, such as a WebSocket, which its client restores."""
 
-    group_id: int
+    group_id: SessionGroupId
     entity_key: int
     state: int  # A `SessionState`.
     hops: LinkedQueueHeadAndTail  # Entries: connection ID, from the backend to the client.
     attempt_count: int
     failure_count: int  # Since it was last connected.
     got_error_status: int
-    lost_at_ps: int  # `NEVER` while it is served.
-    detected_at_ps: int
-    timer_at_ps: int  # A timer event for another time is stale.
-    deadline_ps: int  # When the client or a proxy gives up on a broken session.
-    next_ping_at_ps: int  # When the client next sends a packet on a broken session.
-    ping_retransmit_interval_ps: int
+    lost_at_ps: Ps  # `NEVER` while it is served.
+    detected_at_ps: Ps
+    timer_at_ps: Ps  # A timer event for another time is stale.
+    deadline_ps: Ps  # When the client or a proxy gives up on a broken session.
+    next_ping_at_ps: Ps  # When the client next sends a packet on a broken session.
+    ping_retransmit_interval_ps: Ps

@@ -1,0 +1,53 @@
+"""Generates the dispatch from the `@event` functions: one jump table for each unit of code."""
+
+from __future__ import annotations
+
+from types import FunctionType
+
+from netsim.core.jit.compiled import LazilyCompiledFunction
+from netsim.core.jit.jump_table import JumpTable
+
+# Importing these modules, and those that they import, registers all events.
+from netsim.simulation.dataplane.handlers import (  # noqa: F401
+    arrivals,
+    connection_manager,
+    health_checks,
+    link_faults,
+    message_queues,
+    packets,
+    route_choice,
+    sessions,
+    timeouts,
+    udp,
+)
+from netsim.simulation.dataplane.handlers.registry import HANDLER_MASK, assign_opcodes
+from netsim.simulation.dataplane.tables import RunState, UnitAddresses
+
+EVENT_KINDS = assign_opcodes()
+
+
+def _build_jump_table(unit: str | None) -> JumpTable:
+    return JumpTable(
+        {kind.opcode & HANDLER_MASK: kind.handler for kind in EVENT_KINDS if kind.unit == unit}
+    )
+
+
+#: The handlers that are compiled into the event loop.
+call_handler = _build_jump_table(None)
+
+
+def _enter_unit(run: RunState, op: int, subject_id: int, operand: int) -> int:
+    return call_handler(op & HANDLER_MASK, run, subject_id, operand)
+
+
+def _build_unit(unit: str) -> LazilyCompiledFunction:
+    """Return a copy of `_enter_unit` that calls the handlers of one unit."""
+    entry = FunctionType(
+        _enter_unit.__code__, globals() | {"call_handler": _build_jump_table(unit)}
+    )
+    entry.__qualname__ = unit  # Tells the copies apart in the code cache.
+    return LazilyCompiledFunction(entry, RunState)
+
+
+#: The code that is compiled on demand, by its field in `UnitAddresses`.
+UNITS = {unit: _build_unit(unit) for unit in UnitAddresses.FIELDS}

@@ -1,0 +1,74 @@
+"""The events of a packet on its way: it reaches a link, a node or its socket, or it is lost."""
+
+from netsim.network.linux.conntrack.layout import RESULT_ACCEPTED, RESULT_NO_DESTINATION
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.simulation.dataplane.handlers import messages
+from netsim.simulation.dataplane.handlers.bulk import is_bulk_flow_data_skb
+from netsim.simulation.dataplane.handlers.nic_rx import receive_skb
+from netsim.simulation.dataplane.handlers.nic_tx import transmit_skb_over_link
+from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
+from netsim.simulation.dataplane.handlers.primitives import call_unit
+from netsim.simulation.dataplane.handlers.registry import Event, event
+from netsim.simulation.dataplane.handlers.skb import add_elapsed_time_to_skb_latency, get_next_hop
+from netsim.simulation.dataplane.handlers.tcp_handshake import (
+    VERDICT_ROUTES_NOT_CACHED,
+    choose_backend_and_reroute_syn,
+)
+from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.dataplane.tables.ids import HopId, SkbId
+
+
+@event()
+def handle_link_arrival(run: RunState, skb_id: SkbId, hop_id: HopId) -> None:
+    """Transmit an skb that has reached a link, and handle its loss if the link drops it."""
+    if run.link_fault_count:
+        cause = call_unit(run, Event.transmit_with_faults(skb_id, hop_id))
+    else:
+        cause = transmit_skb_over_link(run, skb_id, hop_id, 0)
+    if cause != DropCause.NONE:
+        messages.handle_dropped_skb(run, skb_id, cause)
+
+
+@event()
+def handle_rx_ring_arrival(run: RunState, skb_id: SkbId, hop_id: HopId) -> None:
+    """Receive an skb on a node. If it opens a connection, IPVS may pick its backend here."""
+    skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], RESULT_ACCEPTED
+    if run.nodes[hop.link_or_node_id].is_down:
+        messages.handle_dropped_skb(run, skb_id, DropCause.SILENT)
+        return
+    if hop.selects_backend and skb.kind in (PacketKind.SYN, PacketKind.UDP):
+        if skb.kind == PacketKind.SYN:
+            verdict = choose_backend_and_reroute_syn(run, skb)
+        else:
+            verdict = call_unit(run, Event.choose_datagram_backend(skb_id))
+        if verdict == VERDICT_ROUTES_NOT_CACHED:
+            return
+        hop = get_next_hop(run, skb)
+    run.handled_resource_event_count += 1
+    if verdict < 0:
+        cause = (
+            DropCause.NO_BACKEND
+            if verdict == RESULT_NO_DESTINATION
+            else DropCause.CONNTRACK_OR_IPVS
+        )
+        messages.handle_dropped_skb(run, skb_id, cause)
+    elif not receive_skb(run, skb_id, hop):
+        messages.handle_dropped_skb(run, skb_id, DropCause.RESOURCE)
+
+
+@event()
+def deliver_skb(run: RunState, skb_id: SkbId) -> None:
+    """Pass a packet buffer (skb) that has reached its destination host to TCP or UDP."""
+    add_elapsed_time_to_skb_latency(
+        run, skb_id, LatencyComponent.WIRE, run.skbs[skb_id].last_packet_arrival_ps
+    )
+    if is_bulk_flow_data_skb(run, skb_id):
+        call_unit(run, Event.receive_bulk_skb(skb_id))
+    else:
+        messages.handle_arrived_skb(run, skb_id)
+
+
+@event()
+def lose_skb(run: RunState, skb_id: SkbId) -> None:
+    """Drop an skb that was inside a node when the node lost power."""
+    messages.handle_dropped_skb(run, skb_id, DropCause.SILENT)
