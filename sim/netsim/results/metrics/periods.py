@@ -11,7 +11,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 
 #: Gossip, load balancers and TCP need a few seconds to follow a change of the swarm.
-MIN_TIME_AFTER_RECOVERY_PS = 10 * PS_PER_S
+MIN_CALM_PERIOD_PS = 10 * PS_PER_S
 
 
 class Period(NamedTuple):
@@ -29,14 +29,19 @@ class Period(NamedTuple):
 
 
 def list_calm_periods(scenario: Scenario, records: Sequence[RunRecord]) -> list[Period]:
-    """Return the time before the first fault or operation, and the time after the last recovery."""
+    """Return the time before the first fault or operation, and the time after the last recovery.
+
+    If the run ends too soon after that recovery, all of it stands in as an unsettled period.
+    """
     end_ps = min(run.duration_ps for run in records)
     periods = (
         [Period(0, min(end_ps, scenario.undisturbed_ps))] if scenario.undisturbed_ps > 0 else []
     )
     changes_ps = [get_swarm_recovery_time_ps(event) for run in records for event in run.failovers]
     changes_ps += [fault.at + (fault.for_ or 0) for fault in scenario.faults]
-    if (since_ps := max(0, max(changes_ps, default=end_ps))) + MIN_TIME_AFTER_RECOVERY_PS <= end_ps:
+    if (since_ps := max(0, max(changes_ps, default=end_ps))) + MIN_CALM_PERIOD_PS <= end_ps:
         is_settled = all(outcome.state for run in records for outcome in run.outcomes)
         periods.append(Period(since_ps, end_ps, is_settled))
+    elif changes_ps:
+        periods.append(Period(0, end_ps, is_settled=False))
     return periods

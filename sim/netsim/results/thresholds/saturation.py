@@ -10,6 +10,7 @@ from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.demand import compute_demand
 from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
+from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.thresholds import ThresholdResult
@@ -43,7 +44,10 @@ def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         and max(load.start, load.rate.points[-1][0]) < scenario.undisturbed_ps
         for load in scenario.load.values()
     )
-    if scenario.load and is_lasting and not any(s.autoscale for s in scenario.services.values()):
+    may_grow = any(spec.autoscale for spec in scenario.services.values()) or any(
+        operation.at < MIN_CALM_PERIOD_PS for operation in scenario.operations
+    )
+    if scenario.load and is_lasting and not may_grow:
         for name, kind, demand in compute_demand(metrics.model).limiting[:1]:
             # Ports, conntrack tables and CPU credits have checks of their own.
             if demand > 1 and kind in ("cpu", *BOTTLENECK_RESOURCE_KINDS):
@@ -66,10 +70,15 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         )
 
     for since_ps, until_ps, _ in metrics.calm_periods if open_endpoints - elastic else ():
+        if until_ps < min(MIN_CALM_PERIOD_PS, model.scenario.duration):
+            continue
         for name, samples in resources.iter_utilization_by_run(since_ps, until_ps):
             if has_only_open_load(name):
                 # The part before or after an event is often too short for a useful interval.
-                is_whole, mean = until_ps - since_ps == model.scenario.duration, fmean(samples)
+                is_whole, mean = (
+                    until_ps - since_ps == model.scenario.duration,
+                    min(1.0, fmean(samples)),
+                )
                 high = _estimate_utilization(samples).high if is_whole else mean
                 reason = message("implicit.saturated", resource=name, utilization=mean)
                 yield build_condition_verdict(
