@@ -34,6 +34,13 @@ EXIT_CODES_WITH_RESULT = (0, 98, 99)
 #: Two defaults have changed since the reference: a call used all its 64 connections in turn, and a
 #: database request was assumed to take 1 ms of CPU time.
 REFERENCE_POOL, REFERENCE_DATABASE_CPU = "{pool: 64, min_size: 64}", "db=1ms"
+REFERENCE_SPELLINGS = {
+    "--runs": "--replications",
+    "thresholds:": "expect:",
+    "rate: {": "arrivals: {",
+    "request_size:": "request:",
+    "response_size:": "response:",
+}
 
 
 class Usage(NamedTuple):
@@ -57,6 +64,12 @@ class Checkout:
 
     root: Path
 
+    def translate(self, text: str) -> str:
+        """Return a scenario or an option in the spelling that this version reads."""
+        for new, old in REFERENCE_SPELLINGS.items() if self.root != REPOSITORY_ROOT else ():
+            text = text.replace(new, old)
+        return text
+
     def measure(self, command: str, file: str, *options: str) -> Usage:
         """Run a command once in a new process."""
         environment = {
@@ -66,7 +79,10 @@ class Checkout:
         }
         environment |= {"PYTHONPATH": str(self.root / "sim"), "PYTHONDONTWRITEBYTECODE": ""}
         with tempfile.TemporaryDirectory() as out:
-            arguments = [command, str(SCENARIOS / file), *options, "--out", out]
+            path = Path(out, file)
+            text = (SCENARIOS / file).read_text(encoding="utf-8")
+            path.write_text(self.translate(text), encoding="utf-8")
+            arguments = [command, str(path), *map(self.translate, options), "--out", out]
             start_s, shown_s = time.perf_counter(), None
             with subprocess.Popen(
                 [sys.executable, "-m", "netsim", *arguments],
@@ -90,7 +106,7 @@ class Checkout:
 
     def measure_loop_us_per_request(self) -> float:
         """Return the CPU time that one more completed request of the busy swarm takes."""
-        options = ("--advice", "none", "--replications", "1", "--set")
+        options = ("--advice", "none", "--runs", "1", "--set")
         short, long = (
             self.measure("run", "busy-swarm.yaml", *options, f"duration={duration}")
             for duration in LOOP_DURATIONS
@@ -105,7 +121,7 @@ class Checkout:
         """Fill the code cache and the bytecode cache."""
         self.measure("run", "small-shop.yaml")
         self.measure("run", "first-stack.yml")
-        short = ("--set", "duration=200ms", "--set", "warmup=0s", "--replications", "1")
+        short = ("--set", "duration=200ms", "--set", "warmup=0s", "--runs", "1")
         self.measure("run", "busy-swarm.yaml", "--advice", "none", *short)
 
 

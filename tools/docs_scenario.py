@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from netsim.core.units import BIT_RATE_UNITS, DURATION_UNITS, SIZE_UNITS
-from netsim.scenario.renamed_keys import RENAMED_KEYS
 from netsim.scenario.schema.distributions import DistributionForm
 from netsim.scenario.schema.load import ArrivalsForm
 from netsim.scenario.schema.root import Scenario
@@ -288,12 +287,6 @@ def render_page() -> str:
             forms = (models[name], *models[name].get("anyOf", ()))
             model = next(form for form in forms if form.get("properties"))
             blocks += [f"### {heading}", model["description"], "\n".join(_iter_table_lines(model))]
-    renamed = dict.fromkeys(pair for names in RENAMED_KEYS.values() for pair in names.items())
-    blocks += [
-        "## Deprecated spellings",
-        "These names still work, with a warning. Giving both spellings of a key is an error.",
-        "| Old | New |\n|---|---|\n" + "\n".join(f"| `{old}` | `{new}` |" for old, new in renamed),
-    ]
     return "\n\n".join(blocks) + "\n"
 
 

@@ -65,13 +65,6 @@ def test_seed_and_runs_override_the_scenario_and_appear_in_the_command(engine: F
     assert "--seed 7 --runs 2" in result.manifest.command.format_for_shell()
 
 
-def test_replications_is_a_deprecated_alias_of_runs(engine: FakeEngine) -> None:
-    with pytest.warns(DeprecationWarning, match="runs="):
-        netsim.run(make_scenario(), replications=2)
-
-    assert len(engine.calls) == 2
-
-
 @pytest.mark.parametrize(
     "option",
     [

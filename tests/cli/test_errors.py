@@ -118,18 +118,6 @@ def test_threshold_on_unknown_resource_exits_3(command: str) -> None:
     assert invoke(f"{command} tiny.yaml --set '{threshold}'").exit_code == 3
 
 
-@pytest.mark.parametrize(
-    "command", ["run {}", "check {}", "trace {} outside web:8080", "compare {} tiny.yaml"]
-)
-def test_old_scenario_key_gives_one_warning(simulator: FakeSimulator, command: str) -> None:
-    Path("old.yaml").write_text(Path("tiny.yaml").read_text().replace("runs:", "replications:"))
-
-    result = invoke(command.format("old.yaml"))
-
-    assert result.exit_code == 0
-    assert result.stderr.count("warning: old.yaml") == 1
-
-
 def test_every_optional_feature_has_a_test() -> None:
     project = tomllib.loads((REPO_ROOT / "pyproject.toml").read_text())["project"]
 

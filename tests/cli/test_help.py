@@ -11,9 +11,8 @@ import pytest
 from syrupy.assertion import SnapshotAssertion
 from typer.main import get_command
 
-from netsim.cli.base import RENAMED_OPTIONS
 from netsim.cli.main import app, main
-from tests.cli.helpers import FakeSimulator, invoke
+from tests.cli.helpers import invoke
 
 COMMANDS = get_command(app).commands
 
@@ -45,26 +44,6 @@ def test_examples_use_only_existing_options(command: str) -> None:
 @pytest.mark.parametrize("command", sorted(COMMANDS.keys() - {"serve", "warmup"}))
 def test_command_with_output_has_short_out_option(command: str) -> None:
     assert {"-o", "--out"} <= list_options(command)
-
-
-def test_every_renamed_option_has_an_existing_replacement() -> None:
-    options = set().union(*map(list_options, COMMANDS))
-
-    assert set(RENAMED_OPTIONS.values()) <= options
-    assert options.isdisjoint(RENAMED_OPTIONS)
-
-
-@pytest.mark.parametrize("option", ["--replications 2", "--replications=2"])
-def test_old_option_name_works_with_one_warning(simulator: FakeSimulator, option: str) -> None:
-    result = invoke(f"run tiny.yaml -q {option}")
-
-    (warning,) = result.stderr.splitlines()
-    assert "--runs" in warning
-    assert len(simulator.calls) == 2
-
-
-def test_old_option_name_of_another_command_is_rejected() -> None:
-    assert invoke("check tiny.yaml --replications 2").exit_code == 2
 
 
 @pytest.mark.parametrize(

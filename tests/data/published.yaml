@@ -55,7 +55,7 @@ scenarios:
   cil-enc-1500:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 16, nic: {rate: 100Gbit, mtu: 1500}}
     networks: {nw: {driver: overlay, attachable: true, encrypted: true}}
@@ -63,11 +63,11 @@ scenarios:
       a: {node: n-1, networks: [nw]}
       b: {node: n-2, networks: [nw]}
     load:
-      x: {from: a, to: b, bulk: 1TB, write: 128KiB}
+      x: {from: a, to: b, bulk: 1TB, write_size: 128KiB}
   cil-enc-9000:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 16, nic: {rate: 100Gbit, mtu: 9000}}
     networks: {nw: {driver: overlay, attachable: true, encrypted: true}}
@@ -75,275 +75,275 @@ scenarios:
       a: {node: n-1, networks: [nw]}
       b: {node: n-2, networks: [nw]}
     load:
-      x: {from: a, to: b, bulk: 1TB, write: 128KiB}
+      x: {from: a, to: b, bulk: 1TB, write_size: 128KiB}
   graft-host-recv-1:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 1, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 1, write_size: 128KiB}
   graft-host-recv-12:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 12, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 12, write_size: 128KiB}
   graft-host-recv-2:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 2, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 2, write_size: 128KiB}
   graft-host-recv-20:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 20, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 20, write_size: 128KiB}
   graft-host-recv-4:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 4, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 4, write_size: 128KiB}
   graft-host-recv-8:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 8, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 8, write_size: 128KiB}
   graft-host-send-1:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 1, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 1, write_size: 128KiB}
   graft-host-send-12:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 12, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 12, write_size: 128KiB}
   graft-host-send-2:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 2, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 2, write_size: 128KiB}
   graft-host-send-20:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 20, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 20, write_size: 128KiB}
   graft-host-send-4:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 4, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 4, write_size: 128KiB}
   graft-host-send-8:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso, lro]}}
     containers:
       mine: {node: h-1, networks: [host], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 8, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 8, write_size: 128KiB}
   graft-nat-recv-1:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 1, write: 128KiB}
+      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 1, write_size: 128KiB}
   graft-nat-recv-12:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 12, write: 128KiB}
+      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 12, write_size: 128KiB}
   graft-nat-recv-2:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 2, write: 128KiB}
+      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 2, write_size: 128KiB}
   graft-nat-recv-20:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 20, write: 128KiB}
+      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 20, write_size: 128KiB}
   graft-nat-recv-4:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 4, write: 128KiB}
+      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 4, write_size: 128KiB}
   graft-nat-recv-8:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 8, write: 128KiB}
+      x: {from: h-2, to: "mine:5201", bulk: 100GB, flows: 8, write_size: 128KiB}
   graft-nat-send-1:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 1, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 1, write_size: 128KiB}
   graft-nat-send-12:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 12, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 12, write_size: 128KiB}
   graft-nat-send-2:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 2, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 2, write_size: 128KiB}
   graft-nat-send-20:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 20, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 20, write_size: 128KiB}
   graft-nat-send-4:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 4, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 4, write_size: 128KiB}
   graft-nat-send-8:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     containers:
       mine: {node: h-1, networks: [bridge], ports: ["5201:5201"], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [host], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 8, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 8, write_size: 128KiB}
   graft-vxlan-recv-1:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -351,11 +351,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 1, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 1, write_size: 128KiB}
   graft-vxlan-recv-12:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -363,11 +363,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 12, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 12, write_size: 128KiB}
   graft-vxlan-recv-2:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -375,11 +375,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 2, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 2, write_size: 128KiB}
   graft-vxlan-recv-20:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -387,11 +387,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 20, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 20, write_size: 128KiB}
   graft-vxlan-recv-4:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -399,11 +399,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 4, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 4, write_size: 128KiB}
   graft-vxlan-recv-8:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -411,11 +411,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: other, to: mine, bulk: 100GB, flows: 8, write: 128KiB}
+      x: {from: other, to: mine, bulk: 100GB, flows: 8, write_size: 128KiB}
   graft-vxlan-send-1:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -423,11 +423,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 1, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 1, write_size: 128KiB}
   graft-vxlan-send-12:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -435,11 +435,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 12, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 12, write_size: 128KiB}
   graft-vxlan-send-2:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -447,11 +447,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 2, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 2, write_size: 128KiB}
   graft-vxlan-send-20:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -459,11 +459,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 20, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 20, write_size: 128KiB}
   graft-vxlan-send-4:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -471,11 +471,11 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 4, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 4, write_size: 128KiB}
   graft-vxlan-send-8:
     duration: 300ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, nic: {rate: 40Gbit, mtu: 1500, offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -483,113 +483,113 @@ scenarios:
       mine: {node: h-1, networks: [ov], resources: {limits: {cpus: 1}}}
       other: {node: h-2, networks: [ov], resources: {limits: {cpus: 1}}}
     load:
-      x: {from: mine, to: other, bulk: 100GB, flows: 8, write: 128KiB}
+      x: {from: mine, to: other, bulk: 100GB, flows: 8, write_size: 128KiB}
   graftngx-host-1048576-1:
     duration: 1s
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       web: {node: h-2, networks: [host], work: {cpu: 20us, workers: 8}}
     load:
-      x: {from: h-1, to: web, users: 1, request: 150B, response: 1048576B, connection: new, dns: {cache: true}}
+      x: {from: h-1, to: web, users: 1, request_size: 150B, response_size: 1048576B, connection: new, dns: {cache: true}}
   graftngx-host-4096-1:
     duration: 100ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       web: {node: h-2, networks: [host], work: {cpu: 20us, workers: 8}}
     load:
-      x: {from: h-1, to: web, users: 1, request: 150B, response: 4096B, connection: new, dns: {cache: true}}
+      x: {from: h-1, to: web, users: 1, request_size: 150B, response_size: 4096B, connection: new, dns: {cache: true}}
   graftngx-host-64-1:
     duration: 100ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       web: {node: h-2, networks: [host], work: {cpu: 20us, workers: 8}}
     load:
-      x: {from: h-1, to: web, users: 1, request: 150B, response: 64B, connection: new, dns: {cache: true}}
+      x: {from: h-1, to: web, users: 1, request_size: 150B, response_size: 64B, connection: new, dns: {cache: true}}
   graftngx-host-65536-1:
     duration: 100ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       web: {node: h-2, networks: [host], work: {cpu: 20us, workers: 8}}
     load:
-      x: {from: h-1, to: web, users: 1, request: 150B, response: 65536B, connection: new, dns: {cache: true}}
+      x: {from: h-1, to: web, users: 1, request_size: 150B, response_size: 65536B, connection: new, dns: {cache: true}}
   graftngx-nat-1048576-1:
     duration: 1s
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       web: {node: h-2, networks: [bridge], ports: ["80:80"], work: {cpu: 20us, workers: 8}}
     load:
-      x: {from: h-1, to: "web:80", users: 1, request: 150B, response: 1048576B, connection: new, dns: {cache: true}}
+      x: {from: h-1, to: "web:80", users: 1, request_size: 150B, response_size: 1048576B, connection: new, dns: {cache: true}}
   graftngx-nat-4096-1:
     duration: 100ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       web: {node: h-2, networks: [bridge], ports: ["80:80"], work: {cpu: 20us, workers: 8}}
     load:
-      x: {from: h-1, to: "web:80", users: 1, request: 150B, response: 4096B, connection: new, dns: {cache: true}}
+      x: {from: h-1, to: "web:80", users: 1, request_size: 150B, response_size: 4096B, connection: new, dns: {cache: true}}
   graftngx-nat-64-1:
     duration: 100ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       web: {node: h-2, networks: [bridge], ports: ["80:80"], work: {cpu: 20us, workers: 8}}
     load:
-      x: {from: h-1, to: "web:80", users: 1, request: 150B, response: 64B, connection: new, dns: {cache: true}}
+      x: {from: h-1, to: "web:80", users: 1, request_size: 150B, response_size: 64B, connection: new, dns: {cache: true}}
   graftngx-nat-65536-1:
     duration: 100ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       web: {node: h-2, networks: [bridge], ports: ["80:80"], work: {cpu: 20us, workers: 8}}
     load:
-      x: {from: h-1, to: "web:80", users: 1, request: 150B, response: 65536B, connection: new, dns: {cache: true}}
+      x: {from: h-1, to: "web:80", users: 1, request_size: 150B, response_size: 65536B, connection: new, dns: {cache: true}}
   graftpp-host:
     duration: 50ms
     warmup: 20ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       mine: {node: h-1, networks: [host]}
       other: {node: h-2, networks: [host], work: {cpu: 0s}}
     load:
-      x: {from: mine, to: other, users: 1, request: 14B, response: 14B, connection: {pool: 1}, dns: {cache: true}}
+      x: {from: mine, to: other, users: 1, request_size: 14B, response_size: 14B, connection: {pool: 1}, dns: {cache: true}}
   graftpp-nat:
     duration: 50ms
     warmup: 20ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     containers:
       mine: {node: h-1, networks: [bridge]}
       other: {node: h-2, networks: [host], work: {cpu: 0s}}
     load:
-      x: {from: mine, to: other, users: 1, request: 14B, response: 14B, connection: {pool: 1}, dns: {cache: true}}
+      x: {from: mine, to: other, users: 1, request_size: 14B, response_size: 14B, connection: {pool: 1}, dns: {cache: true}}
   graftpp-vxlan:
     duration: 50ms
     warmup: 20ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 2, role: manager, cores: 8, profile: tuned, nic: {rate: 40Gbit}}
     networks: {ov: {driver: overlay, attachable: true, mtu: 1376}}
@@ -597,11 +597,11 @@ scenarios:
       mine: {node: h-1, networks: [ov]}
       other: {node: h-2, networks: [ov], work: {cpu: 0s}}
     load:
-      x: {from: mine, to: other, users: 1, request: 14B, response: 14B, connection: {pool: 1}, dns: {cache: true}}
+      x: {from: mine, to: other, users: 1, request_size: 14B, response_size: 14B, connection: {pool: 1}, dns: {cache: true}}
   graftudp-1472:
     duration: 50ms
     warmup: 20ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 1, role: manager, cores: 8}
     networks: {br: {driver: bridge}}
@@ -609,11 +609,11 @@ scenarios:
       a: {node: h-1, networks: [br]}
       b: {node: h-1, networks: [br], work: {workers: 1}}
     load:
-      x: {from: a, to: b, arrivals: {constant: 1000000/s}, datagram: 1472B}
+      x: {from: a, to: b, rate: {constant: 1000000/s}, datagram: 1472B}
   graftudp-64:
     duration: 50ms
     warmup: 20ms
-    replications: 1
+    runs: 1
     nodes:
       h: {count: 1, role: manager, cores: 8}
     networks: {br: {driver: bridge}}
@@ -621,11 +621,11 @@ scenarios:
       a: {node: h-1, networks: [br]}
       b: {node: h-1, networks: [br], work: {workers: 1}}
     load:
-      x: {from: a, to: b, arrivals: {constant: 1000000/s}, datagram: 64B}
+      x: {from: a, to: b, rate: {constant: 1000000/s}, datagram: 64B}
   knb-ipsec8924-tcp:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 8, smt: 0.6, nic: {rate: 10Gbit, mtu: 9000}}
     networks:
@@ -634,11 +634,11 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], work: {workers: 1}}
     load:
-      x: {from: client, to: server, bulk: 100GB, write: 128KiB}
+      x: {from: client, to: server, bulk: 100GB, write_size: 128KiB}
   knb-ipsec8924-udpflood:
     duration: 60ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 8, smt: 0.6, nic: {rate: 10Gbit, mtu: 9000}}
     networks:
@@ -647,11 +647,11 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], work: {workers: 1}}
     load:
-      x: {from: client, to: server, arrivals: {constant: 400000/s}, datagram: 8872B}
+      x: {from: client, to: server, rate: {constant: 400000/s}, datagram: 8872B}
   knb-routed1500-tcp:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 8, smt: 0.6, nic: {rate: 10Gbit, mtu: 9000}}
     networks:
@@ -660,11 +660,11 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], ports: ["5201:5201"], work: {workers: 1}}
     load:
-      x: {from: n-1, to: "server:5201", bulk: 100GB, write: 128KiB}
+      x: {from: n-1, to: "server:5201", bulk: 100GB, write_size: 128KiB}
   knb-routed1500-udpflood:
     duration: 60ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 8, smt: 0.6, nic: {rate: 10Gbit, mtu: 9000}}
     networks:
@@ -673,11 +673,11 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], ports: ["5201:5201/udp"], work: {workers: 1}}
     load:
-      x: {from: n-1, to: "server:5201", arrivals: {constant: 1500000/s}, datagram: 1448B}
+      x: {from: n-1, to: "server:5201", rate: {constant: 1500000/s}, datagram: 1448B}
   knb-vxlan1450-tcp:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 8, smt: 0.6, nic: {rate: 10Gbit, mtu: 9000}}
     networks:
@@ -686,11 +686,11 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], work: {workers: 1}}
     load:
-      x: {from: client, to: server, bulk: 100GB, write: 128KiB}
+      x: {from: client, to: server, bulk: 100GB, write_size: 128KiB}
   knb-vxlan1450-udpflood:
     duration: 60ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 8, smt: 0.6, nic: {rate: 10Gbit, mtu: 9000}}
     networks:
@@ -699,11 +699,11 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], work: {workers: 1}}
     load:
-      x: {from: client, to: server, arrivals: {constant: 1200000/s}, datagram: 1398B}
+      x: {from: client, to: server, rate: {constant: 1200000/s}, datagram: 1398B}
   knb-vxlan8950-tcp:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 8, smt: 0.6, nic: {rate: 10Gbit, mtu: 9000}}
     networks:
@@ -712,11 +712,11 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], work: {workers: 1}}
     load:
-      x: {from: client, to: server, bulk: 100GB, write: 128KiB}
+      x: {from: client, to: server, bulk: 100GB, write_size: 128KiB}
   knb-vxlan8950-udpflood:
     duration: 60ms
     warmup: 30ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 8, smt: 0.6, nic: {rate: 10Gbit, mtu: 9000}}
     networks:
@@ -725,11 +725,11 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], work: {workers: 1}}
     load:
-      x: {from: client, to: server, arrivals: {constant: 400000/s}, datagram: 8898B}
+      x: {from: client, to: server, rate: {constant: 400000/s}, datagram: 8898B}
   ln1330-1450:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 16, nic: {rate: 10Gbit, mtu: 9000, offloads: [tso, gso, gro, rx-checksum, tx-checksum]}}
     networks: {nw: {driver: overlay, attachable: true, mtu: 1450}}
@@ -737,11 +737,11 @@ scenarios:
       a: {node: n-1, networks: [nw]}
       b: {node: n-2, networks: [nw]}
     load:
-      x: {from: a, to: b, bulk: 1TB, write: 128KiB}
+      x: {from: a, to: b, bulk: 1TB, write_size: 128KiB}
   ln1330-8950:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 16, nic: {rate: 10Gbit, mtu: 9000, offloads: [tso, gso, gro, rx-checksum, tx-checksum]}}
     networks: {nw: {driver: overlay, attachable: true, mtu: 8950}}
@@ -749,26 +749,26 @@ scenarios:
       a: {node: n-1, networks: [nw]}
       b: {node: n-2, networks: [nw]}
     load:
-      x: {from: a, to: b, bulk: 1TB, write: 128KiB}
+      x: {from: a, to: b, bulk: 1TB, write_size: 128KiB}
   moby33115-container:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 16, nic: {rate: 10Gbit, mtu: 1500}}
     containers:
       a: {node: n-1, networks: [bridge]}
       b: {node: n-2, networks: [host]}
     load:
-      x: {from: a, to: b, bulk: 1TB, write: 128KiB}
+      x: {from: a, to: b, bulk: 1TB, write_size: 128KiB}
   moby33115-host:
     duration: 200ms
     warmup: 100ms
-    replications: 1
+    runs: 1
     nodes:
       n: {count: 2, role: manager, cores: 16, nic: {rate: 10Gbit, mtu: 1500}}
     containers:
       a: {node: n-1, networks: [host]}
       b: {node: n-2, networks: [host]}
     load:
-      x: {from: a, to: b, bulk: 1TB, write: 128KiB}
+      x: {from: a, to: b, bulk: 1TB, write_size: 128KiB}

@@ -13,7 +13,6 @@ from typer.main import get_command
 
 import netsim
 from netsim.analysis.advice.root_cause import BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS
-from netsim.cli.base import RENAMED_OPTIONS
 from netsim.cli.errors import ExitCode
 from netsim.cli.main import app
 from netsim.results.io import build_json_schema
@@ -25,7 +24,6 @@ from tools import docs_scenario
 
 OPTIONS_BY_COMMAND = {
     name: {option for param in command.params for option in param.opts if option.startswith("--")}
-    - RENAMED_OPTIONS.keys()
     for name, command in get_command(app).commands.items()
 }
 
@@ -79,7 +77,7 @@ def test_threshold_examples_parse() -> None:
 
     for example in yaml.safe_load(block.text)["thresholds"]:
         text = example if isinstance(example, str) else f"baseline: {example['baseline']}"
-        assert not thresholds.parse_threshold(text, ["users"], ["worker-1"]).renamed
+        thresholds.parse_threshold(text, ["users"], ["worker-1"])
 
 
 def test_threshold_reference_lists_every_metric() -> None:

@@ -41,7 +41,7 @@ _SCENARIOS = {
     "fault": (_CLUSTER + _LOAD + _THRESHOLDS + _CRASH, "none"),
     "no_advice": (_CLUSTER + _LOAD, "none"),
     "no_load": (_CLUSTER.replace("duration: 6s", "duration: 40s") + _CRASH, "none"),
-    "no_responses": (_CLUSTER.replace("cpu: 1ms", "wait: 1h") + _LOAD, "quick"),
+    "no_responses": (_CLUSTER.replace("cpu: 1ms", "io_wait: 1h") + _LOAD, "quick"),
     "bulk": (_CLUSTER + "load: {backup: {from: web, to: db, bulk: 2MiB}}\n", "none"),
     "udp": (
         _CLUSTER + "load: {metrics: {from: web, to: db, datagram: 300B, rate: {poisson: 99/s}}}\n",

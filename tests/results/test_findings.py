@@ -35,7 +35,7 @@ nodes: {vps: {role: manager}}
 services:
   proxy: {ports: [{published: 443, target: 443, mode: host}]}
 load:
-  clients: {from: outside, to: "proxy:443", users: 1500, think: 5s, connection: {pool: 1500}}
+  clients: {from: outside, to: "proxy:443", users: 1500, think_time: 5s, connection: {pool: 1500}}
 """
 
 
@@ -85,7 +85,7 @@ def test_every_code_has_a_current_page() -> None:
 
 
 def test_json_has_the_text_and_a_fix_for_every_source(tmp_path: Path) -> None:
-    check_stack(tmp_path, STACK, "replications: 2\noutside: {load_balancer: {nodes: [node-1]}}")
+    check_stack(tmp_path, STACK, "runs: 2\noutside: {load_balancer: {nodes: [node-1]}}")
 
     findings = netsim.check(tmp_path / "swarm.yaml").to_dict()["findings"]
 
@@ -94,7 +94,6 @@ def test_json_has_the_text_and_a_fix_for_every_source(tmp_path: Path) -> None:
         ("warning", "update-downtime", "stack.yml", 2),
         ("warning", "single-point.entry", "swarm.yaml", 5),
         ("note", "ignored-setting", "stack.yml", 4),
-        ("note", "deprecated-key", "swarm.yaml", 4),
     ]
     assert all(finding["text"] and finding["fix"].endswith(".") for finding in findings)
 

@@ -27,12 +27,10 @@ def test_page_matches_its_generator(name: str) -> None:
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=range(len(EXAMPLES)))
-def test_example_builds_without_warnings(example: str) -> None:
+def test_example_builds(example: str) -> None:
     scenario = loads(example)
 
     build_model(scenario)
-
-    assert scenario.warnings == ()
 
 
 def test_every_model_has_table() -> None:

@@ -115,7 +115,8 @@ fabric: {buffer: 12MiB}
 outside: {load_balancer: {nodes: [w-1]}}
 services: {web: {ports: ['8080:80'], placement: {constraints: [node.role == worker]}}}
 load:
-  users: {from: outside, to: 'web:8080', rate: {constant: 150/s}, request: 10KB, connection: new}
+  users: {from: outside, to: 'web:8080', rate: {constant: 150/s}, request_size: 10KB,
+    connection: new}
 """
     run = build_run(source, tmp_path)
     run.env.run(until=2)

@@ -9,12 +9,11 @@ from pydantic import Field, computed_field
 
 from netsim.analysis.loading import load
 from netsim.analysis.result_base import AnalysisModel, get_hostnames
-from netsim.core.messages import Message
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, check_limits
 from netsim.network.model.required_ports import RequiredPort, list_required_ports
 from netsim.results.findings import collect_findings
-from netsim.scenario.findings import FINDING_DEPRECATED_KEY, FINDING_WILL_NOT_DEPLOY, Finding
+from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -70,11 +69,6 @@ class CheckData(AnalysisModel):
             for limit in self.limits
             if limit.status == "exceeded" and limit.detail in reported
         ]
-
-    @property
-    def warnings(self) -> tuple[Message, ...]:
-        """One warning for each deprecated key in the scenario."""
-        return tuple(each.detail for each in self.findings if each.code == FINDING_DEPRECATED_KEY)
 
 
 def check(

@@ -9,7 +9,6 @@ from pydantic import Field
 
 from netsim.analysis.loading import load
 from netsim.analysis.result_base import AnalysisModel, get_hostnames
-from netsim.core.messages import Message
 from netsim.network.build import build_model
 from netsim.network.path import trace as path_trace
 from netsim.scenario.overrides import Overrides
@@ -48,7 +47,6 @@ class TraceData(AnalysisModel):
         request: The stages from the source to the backend.
         reply: The stages from the backend to the source.
         total_ns: The round-trip time without application work, in nanoseconds.
-        warnings: Deprecated keys in the scenario.
         hostnames: The user's hostnames by node name.
     """
 
@@ -62,7 +60,6 @@ class TraceData(AnalysisModel):
     request: tuple[TraceStage, ...]
     reply: tuple[TraceStage, ...]
     total_ns: float
-    warnings: tuple[Message, ...] = ()
     hostnames: dict[str, str] = Field(default_factory=dict)
 
     @property
@@ -82,4 +79,4 @@ def trace(
     if not isinstance(scenario, Scenario):
         scenario = load(scenario, overrides)
     path = path_trace.trace(build_model(scenario), source, target, payload_bytes)
-    return TraceData(**path, warnings=scenario.warnings, hostnames=get_hostnames(scenario))
+    return TraceData(**path, hostnames=get_hostnames(scenario))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import warnings
 
 from netsim.analysis import run as analysis
 from netsim.analysis.run import Execution, ProgressCallbacks, Stopping
@@ -25,7 +24,6 @@ def run(
     stopping: Stopping | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
-    replications: int | None = None,
 ) -> Result:
     """Simulate a scenario and return its metrics with 95% confidence intervals.
 
@@ -44,7 +42,6 @@ def run(
         execution: The number of threads or a Dask address. By default, all cores are used.
             This does not affect the results.
         progress: Functions that receive progress updates.
-        replications: Deprecated name of `runs`.
 
     Returns:
         The result. After Ctrl-C it holds the completed runs, and `Result.interrupted` is true.
@@ -64,12 +61,10 @@ def run(
         >>> result.workloads.index.tolist()
         ['users']
     """
-    if replications is not None:
-        warnings.warn("replications= is deprecated; use runs=", DeprecationWarning, stacklevel=2)
     result = analysis.run(
         scenario,
         seed=seed,
-        runs=replications if runs is None else runs,
+        runs=runs,
         engine=engine,
         advice=advice,
         failure_matrix=failure_matrix,

@@ -1,4 +1,4 @@
-"""The behavior that all commands share: help layout, old option names and error handling."""
+"""The behavior that all commands share: help layout and error handling."""
 
 from __future__ import annotations
 
@@ -8,19 +8,7 @@ from typing import Any
 import typer
 from typer.core import TyperCommand
 
-from netsim.cli.errors import print_warning, report_error
-
-#: Old option names and their replacements. They keep working, with a warning.
-RENAMED_OPTIONS = {
-    "--for": "--duration",
-    "--keep": "--threshold",
-    "--max-replications": "--max-runs",
-    "--of": "--metric",
-    "--override": "--write-override",
-    "--replications": "--runs",
-    "--size": "--samples",
-    "--within": "--tolerance",
-}
+from netsim.cli.errors import report_error
 
 
 class NetsimCommand(TyperCommand):
@@ -36,17 +24,6 @@ class NetsimCommand(TyperCommand):
         super().__init__(*args, **kwargs)
         self.help, _, self._examples = (self.help or "").partition("\nExamples:\n")
         self.short_help = self.help.partition("\n")[0]  # Click would truncate it.
-
-    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Replace old option names, then parse the arguments."""
-        known = {name for param in self.params for name in param.opts}
-        args = list(args)
-        for index, arg in enumerate(args[: args.index("--") if "--" in args else None]):
-            old = arg.partition("=")[0]
-            if (new := RENAMED_OPTIONS.get(old)) in known:
-                print_warning(f"{old} is deprecated; use {new}")
-                args[index] = arg.replace(old, new, 1)
-        return super().parse_args(ctx, args)
 
     def invoke(self, ctx: Any) -> Any:
         """Run the command, and turn any exception into a message and an exit code."""

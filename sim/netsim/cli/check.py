@@ -7,7 +7,7 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import ExitCode, print_stderr
 from netsim.cli.options import OutputFormat
-from netsim.cli.output import print_result, print_warnings
+from netsim.cli.output import print_result
 
 
 def check_scenario(
@@ -43,7 +43,6 @@ def check_scenario(
     is_text = output_format is OutputFormat.TEXT
     if report.problems and is_text:
         raise ScenarioError(report.problems)
-    print_warnings(report.warnings)
     print_result(
         report.to_json,
         lambda: render_check(report, str(file), verbose=verbose),

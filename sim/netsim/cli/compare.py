@@ -12,7 +12,7 @@ from netsim.cli import options
 from netsim.cli.ci import write_summary
 from netsim.cli.errors import ExitCode
 from netsim.cli.options import OutputFormat, declare_option
-from netsim.cli.output import create_output_directory, print_result, print_warnings, save_report
+from netsim.cli.output import create_output_directory, print_result, save_report
 from netsim.cli.progress import show_progress
 
 
@@ -100,7 +100,6 @@ def compare_scenarios(
     write_summary(lambda: render_comparison_markdown(comparison), summary_file)
     report_path = save_report(comparison, out)
     is_gate = fail_on is FailCondition.REGRESSION
-    print_warnings(comparison.warnings)
     print_result(
         comparison.to_json,
         lambda: render_comparison_text(comparison, report_path, is_gate=is_gate, verbose=verbose),

@@ -15,7 +15,6 @@ from netsim.cli.output import (
     create_output_directory,
     prepare_report_in_background,
     print_result,
-    print_warnings,
     save_report,
 )
 from netsim.cli.progress import CompileProgress, show_search_progress
@@ -177,7 +176,6 @@ def plan_capacity(
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),
         )
     report_path = save_report(result, out)
-    print_warnings(result.warnings)
     print_result(
         result.to_json,
         lambda: render_plan_text(result, report_path, verbose=verbose),

@@ -172,7 +172,6 @@ def run_scenario(
     scenario = load(
         str(file), options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
     )
-    print_warnings(scenario.warnings)
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
     stack = None if override_file is None else _read_stack(scenario)
     model = _build_model_within_limits(scenario, ignore_limits=ignore_limits)

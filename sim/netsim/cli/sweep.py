@@ -14,7 +14,6 @@ from netsim.cli.output import (
     convert_write_errors_to_usage_errors,
     create_output_directory,
     print_result,
-    print_warnings,
 )
 from netsim.cli.progress import show_progress
 
@@ -121,7 +120,6 @@ def run_sweep(
     if out is not None:
         with convert_write_errors_to_usage_errors(out):
             report_path = result.save(out, parquet=parquet)[-1]
-    print_warnings(result.warnings)
     print_result(
         result.to_json,
         lambda: render_sweep_text(result, report_path, verbose=verbose),

@@ -8,7 +8,7 @@ import typer
 
 from netsim.cli import options
 from netsim.cli.options import OutputFormat
-from netsim.cli.output import print_result, print_warnings
+from netsim.cli.output import print_result
 
 
 def trace_request(
@@ -44,7 +44,6 @@ def trace_request(
     from netsim.report.text.trace import render_trace
 
     result = trace(file, source, target, overrides=options.parse_overrides(set_values, add_values))
-    print_warnings(result.warnings)
     print_result(
         result.to_json,
         lambda: render_trace(result, verbose=verbose),

@@ -11,7 +11,7 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import ExitCode
 from netsim.cli.options import OutputFormat, declare_option
-from netsim.cli.output import create_output_directory, print_result, print_warnings, save_report
+from netsim.cli.output import create_output_directory, print_result, save_report
 
 VERIFICATION_HELP_HEADING = "Verification options"
 
@@ -67,7 +67,6 @@ def verify_scenario(
     max_error = options.parse_quantity("--tolerance", tolerance, parse_fraction)
     create_output_directory(out)
     recording, scenario = read_recording(against), load(file, options.parse_overrides(set_values))
-    print_warnings(scenario.warnings)
     execution = Execution(jobs=jobs)
     simulate = partial(run, seed=seed, runs=runs, engine=engine, advice="none", execution=execution)
     result = Verification.wrap(

@@ -149,11 +149,6 @@ scenario:
     title: Service name looks misspelled
     why: The scenario defines a service whose name is close to one in the stack file. netsim simulates both.
     fix: Use the name from the stack file.
-  deprecated-key:
-    title: Key is deprecated
-    severity: note
-    why: The key was renamed. The old spelling still works and has the same meaning.
-    fix: Use the new spelling.
   invalid-ignore:
     title: Invalid x-netsim setting
     why: An entry of `x-netsim` is not a known code or not in the expected form, so it silences nothing.

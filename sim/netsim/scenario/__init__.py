@@ -4,8 +4,8 @@ Read a file with `netsim.analysis.loading.load` (public as `netsim.load`). To le
 start with `schema.root.Scenario`, then follow `loader.parse_scenario` through its steps:
 
 1. `yaml_tree` parses the text into a tree in which every value knows its line and column.
-2. `renamed_keys`, `key_paths`, `load_series` and `hostnames` edit the tree: they translate old
-   spellings, apply overrides, read CSV files and resolve hostnames.
+2. `key_paths`, `load_series` and `hostnames` edit the tree: they apply overrides, read CSV files
+   and resolve hostnames.
 3. The models in `schema` check the type, unit and range of each value.
 4. `queues`, `aliases` and `default_network` resolve names, and `validation` checks the values
    against each other. Every error is a `problems.Problem`.

@@ -1,6 +1,6 @@
 """Findings: everything that netsim has to say about an input that it can simulate.
 
-Stack file checks, limits, deprecated keys and simulation warnings all become a `Finding`. Settings
+Stack file checks, limits and simulation warnings all become a `Finding`. Settings
 that are not modeled do too, but results list them separately. `data/findings.yaml` is the registry
 of codes.
 """
@@ -32,7 +32,6 @@ SourceLocation = YamlNode | tuple[str, int]
 FINDING_REFUSED_BY_DOCKER = "deploy-error"
 #: Code of the one finding that summarizes all `FINDING_REFUSED_BY_DOCKER` findings.
 FINDING_WILL_NOT_DEPLOY = "stack-rejected"
-FINDING_DEPRECATED_KEY = "deprecated-key"
 #: The message parameters that name what a finding is about, in order of preference.
 _FINDING_SUBJECT_PARAMETER_NAMES = ("service", "caller", "services", "workload")
 

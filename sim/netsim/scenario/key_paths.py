@@ -17,7 +17,6 @@ from netsim.scenario.problems import (
     format_key_path,
     format_yaml_value,
 )
-from netsim.scenario.renamed_keys import DeprecatedKeyRenamer, resolve_deprecated_spelling
 from netsim.scenario.schema.introspection import list_valid_keys_at_path
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, parse_yaml
 
@@ -35,20 +34,20 @@ def select_override_path_problems(error: ScenarioError) -> list[Problem]:
     ]
 
 
-def apply_overrides(tree: YamlNode, overrides: Overrides, renamer: DeprecatedKeyRenamer) -> None:
+def apply_overrides(tree: YamlNode, overrides: Overrides, problems: list[Problem]) -> None:
     """Write overrides into the tree: first the additions, then the replacements.
 
     Args:
         tree: The root node, which is modified in place.
         overrides: The overrides, with their values as YAML text.
-        renamer: Translates old spellings in paths and values, and receives the problems.
+        problems: Receives the problems.
     """
     for option, values in (("--add", overrides.add), ("--set", overrides.set)):
         for path, text in values.items():
             try:
-                _OverrideWriter(tree, option, path, renamer).write_value_at_path(str(text))
+                _OverrideWriter(tree, option, path, problems).write_value_at_path(str(text))
             except ScenarioError as error:
-                renamer.problems += error.problems
+                problems += error.problems
 
 
 @dataclass(slots=True)
@@ -58,7 +57,7 @@ class _OverrideWriter:
     tree: YamlNode
     option: str
     path: str
-    renamer: DeprecatedKeyRenamer
+    problems: list[Problem]
 
     @property
     def origin(self) -> str:
@@ -87,8 +86,7 @@ class _OverrideWriter:
             parent = child
         value = None
         if text.strip() not in ("null", "~"):
-            value = parse_yaml(text, self.origin, self.renamer.problems)
-            self.renamer.translate(value, path, is_override=True)
+            value = parse_yaml(text, self.origin, self.problems)
         _set_child(parent, path[-1], value)
 
     def _abort(self, text: str, help: str | None = None) -> NoReturn:
@@ -126,8 +124,7 @@ class _OverrideWriter:
 
         Returns the key and the number of parts that it consists of.
         """
-        key = resolve_deprecated_spelling(parent, parts[0])
-        self.renamer.warn(parts[0], key, self.origin, 0)
+        key = parts[0]
         for count in range(len(parts), 0, -1):  # A key can contain dots: net.core.somaxconn.
             if (dotted_key := ".".join([key, *parts[1:count]])) in entries:
                 return dotted_key, count

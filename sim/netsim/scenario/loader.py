@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Literal, Protocol, cast
+from typing import Literal, Protocol
 
 from pydantic import ValidationError
 
@@ -15,7 +15,7 @@ from netsim.scenario.call_graph import resolve_node_port_targets
 from netsim.scenario.clients import find_misleading_client_defaults
 from netsim.scenario.default_network import attach_default_network
 from netsim.scenario.engine_versions import convert_float_to_release_string
-from netsim.scenario.findings import FINDING_DEPRECATED_KEY, Finding, make_finding
+from netsim.scenario.findings import Finding
 from netsim.scenario.hostnames import replace_hostnames_with_node_names
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings, read_ignore_rules
 from netsim.scenario.key_paths import apply_overrides
@@ -28,7 +28,6 @@ from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
 from netsim.scenario.queues import find_delivery_risks, point_publish_calls_at_brokers
-from netsim.scenario.renamed_keys import DeprecatedKeyRenamer
 from netsim.scenario.replica_sets import (
     find_calls_that_bypass_replica_sets,
     find_unused_sentinels,
@@ -36,7 +35,6 @@ from netsim.scenario.replica_sets import (
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
-from netsim.scenario.thresholds import parse_thresholds
 from netsim.scenario.validation.collector import DriverCheckerFactory
 from netsim.scenario.validation.partial import (
     UNKNOWN_NAME_ERROR_CODES,
@@ -112,13 +110,11 @@ def parse_scenario(
     problems: list[Problem] = []
     text = decode_text(text.encode("utf-8", "surrogatepass"), file)
     tree = parse_yaml(text, file, problems)
-    renamer = DeprecatedKeyRenamer(problems)
-    renamer.translate(tree)
     overrides = Overrides.coerce(overrides).convert_to_yaml(problems)
-    apply_overrides(tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES), renamer)
+    apply_overrides(tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES), problems)
     stack = include(tree, text, source or file, problems) if include else None
     apply_overrides(
-        tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), renamer
+        tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), problems
     )
     stack = stack and stack.update_assumptions(tree, is_load_given=overrides.load_rps is not None)
     csv_text = inline_csv_rates(tree, problems)
@@ -131,10 +127,6 @@ def parse_scenario(
     scenario._tree = tree
     scenario = apply_presets(resolve_node_port_targets(scenario))
     scenario = scenario.with_workloads(scenario.load)
-    for index, threshold in enumerate(parse_thresholds(scenario)):
-        origin, line, _ = tree.get_position(("thresholds", index))
-        for old, new in threshold.renamed:
-            renamer.warn(old, new, origin, line if origin == file else 0)
 
     all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()
     scenario._sha256 = hashlib.sha256(all_text.encode("utf-8", "surrogatepass")).hexdigest()
@@ -150,9 +142,6 @@ def parse_scenario(
         *find_unused_sentinels(scenario),
         *find_misleading_client_defaults(scenario),
     ]
-    for warning in renamer.warnings.values():
-        location = str(warning.params["file"]), cast("int", warning.params["line"])
-        findings.append(make_finding(FINDING_DEPRECATED_KEY, location, warning))
     if stack is not None:
         scenario._assumptions = stack.assumptions
         rules, findings = [*stack.ignore_rules, *rules], [*stack.findings, *findings]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 
 from netsim.core import units
@@ -22,7 +22,6 @@ from netsim.scenario.problems import (
     suggest_closest_name,
     suggest_valid_names,
 )
-from netsim.scenario.renamed_keys import resolve_deprecated_spelling
 from netsim.scenario.schema.root import Scenario
 
 #: The names that can follow a workload's name.
@@ -95,7 +94,6 @@ class Threshold:
         op: "<", "<=", ">" or ">=".
         limit: The limit in seconds, requests per second, bit/s, or as a fraction or a count.
         relative: Whether the limit is a change from the baseline, where 0.05 means 5% more.
-        renamed: The (old, new) pairs of the deprecated spellings in the text.
     """
 
     text: str
@@ -106,7 +104,6 @@ class Threshold:
     op: str
     limit: float
     relative: bool = False
-    renamed: tuple[tuple[str, str], ...] = field(default=(), compare=False)
 
     def filter_matching_names(self, names: Iterable[str]) -> list[str]:
         """Return the workload, resource or node names to which this threshold applies.
@@ -120,10 +117,7 @@ class Threshold:
 
     @property
     def path(self) -> str:
-        """The dotted name of the checked metric, such as `users.latency.p99`.
-
-        Deprecated spellings are replaced by the current ones.
-        """
+        """The dotted name of the checked metric, such as `users.latency.p99`."""
         section = {
             "resource": "resources",
             "node": "nodes",
@@ -220,8 +214,7 @@ def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str])
     if kind == "failure_matrix" and match["op"].startswith(">"):
         reason = f"{match['metric']} takes an upper limit"
         raise ThresholdSyntaxError("BAD_EXPECTATION", reason, "use < or <=", match.start("op") + 1)
-    renamed = tuple(parser.renamed)
-    return Threshold(text, kind, name, metric, detail, match["op"], value, bool(relative), renamed)
+    return Threshold(text, kind, name, metric, detail, match["op"], value, bool(relative))
 
 
 def _parse_percent_change(text: str, column: int) -> float:
@@ -245,12 +238,11 @@ class _MetricNameParser:
         self.parts = text.split(".")
         self.column = column
         self.end_column = column + len(text)
-        self.renamed: list[tuple[str, str]] = []
 
     def parse(self, workloads: list[str], nodes: list[str]) -> tuple[str, str, str, str]:
         """Split the metric name into the `kind`, `name`, `metric` and `detail` of a `Threshold`."""
-        head, detail = self.parts[0], ".".join(self.parts[2:])
-        if any(fnmatchcase(workload, head) for workload in workloads):
+        section, detail = self.parts[0], ".".join(self.parts[2:])
+        if any(fnmatchcase(workload, section) for workload in workloads):
             metric = self._read_metric(1, "workload", WORKLOAD_METRIC_NAMES)
             if metric == "latency":
                 self._require_valid_name_part(2, detail, LATENCY_STATISTICS)
@@ -259,12 +251,14 @@ class _MetricNameParser:
             elif detail:
                 reason, hint = f'"{metric}" has no statistics', f'remove ".{detail}"'
                 raise ThresholdSyntaxError("BAD_THRESHOLD", reason, hint, self._get_column(2))
-            return "workload", head, metric, detail
-        section = self._rename_deprecated_part(head)
+            return "workload", section, metric, detail
         if section not in _METRICS_BY_SECTION:
-            help = suggest_valid_names(head, [*workloads, *_METRICS_BY_SECTION])
+            help = suggest_valid_names(section, [*workloads, *_METRICS_BY_SECTION])
             raise ThresholdSyntaxError(
-                "UNKNOWN_WORKLOAD", f'unknown workload or metric group "{head}"', help, self.column
+                "UNKNOWN_WORKLOAD",
+                f'unknown workload or metric group "{section}"',
+                help,
+                self.column,
             )
         if section in ("bottleneck", "failover"):
             metric = self._read_metric(1, section, _METRICS_BY_SECTION[section])
@@ -288,16 +282,9 @@ class _MetricNameParser:
             )
         return section.removesuffix("s"), name, metric, ""
 
-    def _rename_deprecated_part(self, name: str, *parent: str) -> str:
-        if (current := resolve_deprecated_spelling(("metric", *parent), name)) != name:
-            self.renamed.append((name, current))
-        return current
-
     def _read_metric(self, index: int, section: str, options: Collection[str]) -> str:
         name = "".join(self.parts[index : index + 1])
-        metric = self._rename_deprecated_part(
-            name.removesuffix("_s") if section.startswith("fail") else name, section
-        )
+        metric = name.removesuffix("_s") if section.startswith("fail") else name
         self._require_valid_name_part(index, metric, options)
         return metric
 

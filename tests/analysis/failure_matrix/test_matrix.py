@@ -224,7 +224,7 @@ def test_faults_of_the_scenario_are_no_part_of_the_matrix() -> None:
 @pytest.mark.slow
 def test_too_few_remaining_tasks_are_named_as_overload() -> None:
     """Each web task serves 8.3 req/s, so two cannot serve 20 req/s."""
-    slow = {"services.web.work": "{wait: 120ms, workers: 1}", "load.users.timeout": "2s"}
+    slow = {"services.web.work": "{io_wait: 120ms, workers: 1}", "load.users.timeout": "2s"}
     starting = {
         "services.web.image.startup_time": "20s",
         "services.web.healthcheck": "{interval: 5s, start_period: 1m}",

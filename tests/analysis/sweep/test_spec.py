@@ -97,13 +97,6 @@ def test_all_problems_are_reported_with_their_positions(write_sweep: WriteSweep)
     ]
 
 
-def test_old_keys_still_work_and_give_warnings(write_sweep: WriteSweep) -> None:
-    spec = read_sweep_file(write_sweep("vary: {load.users.arrivals: [1/s]}, replications: 7"))
-
-    assert spec.runs == 7
-    assert [warning.params["new"] for warning in spec.warnings] == ["runs", "load.users.rate"]
-
-
 @pytest.mark.parametrize(
     "file", sorted((REPO_ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda file: file.stem
 )
@@ -111,6 +104,5 @@ def test_shipped_sweep_has_only_valid_points_and_current_keys(file: Path) -> Non
     spec = read_sweep_file(file)
 
     assert matches_schema(file)
-    assert spec.warnings == ()
     for values in spec.list_parameter_combinations():
         load(spec.scenario, values)

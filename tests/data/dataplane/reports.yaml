@@ -53,8 +53,8 @@ private-network-of-1450:
       proxy: {networks: [shop], placement: {constraints: [node.hostname == box-1]}}
       web: {networks: [shop], work: {cpu: 1ms}, placement: {constraints: [node.hostname == box-2]}}
     load:
-      small: {from: proxy, to: web, arrivals: {constant: 50/s}, response: 500B, timeout: 300ms}
-      pages: {from: proxy, to: web, arrivals: {constant: 50/s}, response: 60kB, timeout: 300ms}
+      small: {from: proxy, to: web, rate: {constant: 50/s}, response_size: 500B, timeout: 300ms}
+      pages: {from: proxy, to: web, rate: {constant: 50/s}, response_size: 60kB, timeout: 300ms}
 kept-beyond-ports:
   asks: "A client keeps 1,500 connections to one server, and has 1,000 local ports."
   source: "moby#32356"
@@ -70,7 +70,7 @@ kept-beyond-ports:
       server: {node: box-1, networks: [host], work: {cpu: 10us, workers: 64}}
       first: {node: box-2}
     load:
-      first: {from: first, to: server, arrivals: {constant: 1000/s}, connection: {pool: 1500, idle: 1h}, timeout: 5s}
+      first: {from: first, to: server, rate: {constant: 1000/s}, connection: {pool: 1500, idle: 1h}, timeout: 5s}
 many-clients-one-address:
   asks: "Two containers on one machine each open 40,000 connections to one server elsewhere and keep them. How many get through?"
   source: "moby#32356"
@@ -86,8 +86,8 @@ many-clients-one-address:
       first: {node: box-2}
       second: {node: box-2}
     load:
-      first: {from: first, to: server, arrivals: {constant: 5000/s}, connection: {pool: 40000}, timeout: 5s}
-      second: {from: second, to: server, arrivals: {constant: 5000/s}, connection: {pool: 40000}, timeout: 5s}
+      first: {from: first, to: server, rate: {constant: 5000/s}, connection: {pool: 40000}, timeout: 5s}
+      second: {from: second, to: server, rate: {constant: 5000/s}, connection: {pool: 40000}, timeout: 5s}
 datagrams-before-the-service:
   asks: "A router started sending logs to UDP port 514 of the swarm before the collector was deployed. Do they arrive once the collector runs?"
   source: "moby#35135"
@@ -103,7 +103,7 @@ datagrams-before-the-service:
     services:
       collector: {replicas: VARIANT, networks: [logs], ports: ["514:514/udp"], work: {cpu: 50us}}
     load:
-      log: {from: outside, to: "collector:514", arrivals: {constant: 20/s}, datagram: 300B, flows: 1}
+      log: {from: outside, to: "collector:514", rate: {constant: 20/s}, datagram: 300B, flows: 1}
     operations:
       - {at: 10s, scale: {collector: 1}}
 names-outside:
@@ -119,7 +119,7 @@ names-outside:
     networks: {jobs: {}}
     services: {crawler: {networks: [jobs], work: {cpu: 10us}}}
     load:
-      fetch: {from: crawler, to: outside, arrivals: {constant: 3000/s}, request: 200B, response: 500B, connection: new, timeout: 10s}
+      fetch: {from: crawler, to: outside, rate: {constant: 3000/s}, request_size: 200B, response_size: 500B, connection: new, timeout: 10s}
 thousand-on-a-bridge:
   asks: "1,023 containers on one bridge: 22 of them are unreachable."
   source: "moby#44973, #34098"
@@ -141,13 +141,13 @@ download-resets:
     duration: 10s
     warmup: 0s
     nodes: {box: {role: manager, cores: 4, nic: {rate: 10Gbit}, profile: kernel.yaml}}
-    outside: {clients: 10, rtt: 10ms, late: 0.1%}
+    outside: {clients: 10, rtt: 10ms, reorder: 0.1%}
     containers:
       job: {node: box-1}
       host: {node: box-1, networks: [host]}
     load:
-      job: {from: job, to: outside, arrivals: {constant: 10/s}, response: 3MB, connection: new, timeout: 60s}
-      host: {from: host, to: outside, arrivals: {constant: 10/s}, response: 3MB, connection: new, timeout: 60s}
+      job: {from: job, to: outside, rate: {constant: 10/s}, response_size: 3MB, connection: new, timeout: 60s}
+      host: {from: host, to: outside, rate: {constant: 10/s}, response_size: 3MB, connection: new, timeout: 60s}
 port-of-a-node-without-a-task:
   asks: "A service with a port in mode host has no task yet. Is that valid?"
   variants:
@@ -161,4 +161,4 @@ port-of-a-node-without-a-task:
     services:
       one: {replicas: VARIANT, networks: [shop], ports: [{published: 9000, target: 80, mode: host}]}
     load:
-      users: {from: outside, to: "one:9000", arrivals: {constant: 20/s}, timeout: 1s}
+      users: {from: outside, to: "one:9000", rate: {constant: 20/s}, timeout: 1s}

@@ -17,12 +17,12 @@ health-kills-slow-start:
         networks: [app]
         ports: ["8080:8080"]
         work: {cpu: 1ms}
-        image: {name: "api:1", start: 40s, stop: 1s}
+        image: {name: "api:1", startup_time: 40s, shutdown_time: 1s}
         healthcheck: {interval: 5s, timeout: 3s, retries: 3}
     load:
-      users: {from: outside, to: "api:8080", arrivals: 20/s, timeout: 2s, connection: new}
+      users: {from: outside, to: "api:8080", rate: 20/s, timeout: 2s, connection: new}
     operations:
-      - {at: 10s, update: {api: {image: {name: "api:2", start: 40s, stop: 1s}}}}
+      - {at: 10s, update: {api: {image: {name: "api:2", startup_time: 40s, shutdown_time: 1s}}}}
 full-cluster-start-first:
   asks: "All CPUs on both workers are reserved. Can a start-first update make progress?"
   source: "moby#36699, #25069"
@@ -116,7 +116,7 @@ scale-beyond-subnet:
       page: {replicas: 10, networks: [front], placement: {constraints: [node.role == worker]}}
     operations:
       - {at: 10s, scale: {page: 300}}
-    expect:
+    thresholds:
       - failover.replaced < 120s
 frozen-vm:
   asks: "A VM freezes for 25 s (snapshot, live migration). Do the managers mark it as down and reschedule its tasks?"
@@ -133,7 +133,7 @@ frozen-vm:
     services:
       web: {replicas: 6, networks: [app], ports: ["8080:80"], work: {cpu: 1ms}, placement: {constraints: [node.role == worker]}}
     load:
-      users: {from: outside, to: "web:8080", arrivals: 50/s, timeout: 2s, connection: new}
+      users: {from: outside, to: "web:8080", rate: 50/s, timeout: 2s, connection: new}
     faults:
       - {at: 10s, steal: worker-1, share: 1, for: 25s}
 memory-reserved:
@@ -167,10 +167,10 @@ reboot-on-failure:
         replicas: 1
         networks: [app]
         ports: ["8080:80"]
-        image: {name: "web:1", stop: 1s}
+        image: {name: "web:1", shutdown_time: 1s}
         restart_policy: {condition: on-failure}
     load:
-      users: {from: outside, to: "web:8080", arrivals: 10/s, timeout: 2s, connection: new}
+      users: {from: outside, to: "web:8080", rate: 10/s, timeout: 2s, connection: new}
     faults:
       - {at: 10s, reboot: node-1}
 autolock:
@@ -212,12 +212,12 @@ one-replica-big-image:
         networks: [app]
         ports: ["8080:80"]
         placement: {constraints: [node.role == worker]}
-        image: {name: "portal:1", stop: 1s}
+        image: {name: "portal:1", shutdown_time: 1s}
         work: {cpu: 1ms}
     load:
-      users: {from: outside, to: "portal:8080", arrivals: 20/s, timeout: 2s, connection: new}
+      users: {from: outside, to: "portal:8080", rate: 20/s, timeout: 2s, connection: new}
     operations:
-      - {at: 10s, update: {portal: {image: {name: "portal:2", size: 2GB, stop: 1s}}}}
+      - {at: 10s, update: {portal: {image: {name: "portal:2", size: 2GB, shutdown_time: 1s}}}}
 fix-start-first:
   asks: "The fix for one-replica-big-image: the update order is start-first."
   ends:
@@ -235,13 +235,13 @@ fix-start-first:
         networks: [app]
         ports: ["8080:80"]
         placement: {constraints: [node.role == worker]}
-        image: {name: "portal:1", stop: 1s}
+        image: {name: "portal:1", shutdown_time: 1s}
         update_config: {order: start-first}
         work: {cpu: 1ms}
     load:
-      users: {from: outside, to: "portal:8080", arrivals: 20/s, timeout: 2s, connection: new}
+      users: {from: outside, to: "portal:8080", rate: 20/s, timeout: 2s, connection: new}
     operations:
-      - {at: 10s, update: {portal: {image: {name: "portal:2", size: 2GB, stop: 1s}}}}
+      - {at: 10s, update: {portal: {image: {name: "portal:2", size: 2GB, shutdown_time: 1s}}}}
 long-requests-update:
   asks: "Two replicas serve requests that take a minute. Does a rolling update with the default grace period of 10 s drop requests in flight?"
   ends:
@@ -257,14 +257,14 @@ long-requests-update:
         replicas: 2
         networks: [app]
         ports: ["8080:8080"]
-        work: {wait: 60s, workers: 200}
-        image: {name: "slow:1", stop: 60s}
+        work: {io_wait: 60s, workers: 200}
+        image: {name: "slow:1", shutdown_time: 60s}
         healthcheck: {interval: 2s, timeout: 5s, retries: 3}
         update_config: {parallelism: 1, delay: 10s}
     load:
-      users: {from: outside, to: "slow:8080", arrivals: 1/s, timeout: 90s, connection: new}
+      users: {from: outside, to: "slow:8080", rate: 1/s, timeout: 90s, connection: new}
     operations:
-      - {at: 20s, update: {slow: {image: {name: "slow:2", stop: 60s}}}}
+      - {at: 20s, update: {slow: {image: {name: "slow:2", shutdown_time: 60s}}}}
 fix-grace:
   asks: "The fix for long-requests-update: the stop grace period is 90 s."
   ends:
@@ -280,15 +280,15 @@ fix-grace:
         replicas: 2
         networks: [app]
         ports: ["8080:8080"]
-        work: {wait: 60s, workers: 200}
-        image: {name: "slow:1", stop: 60s}
+        work: {io_wait: 60s, workers: 200}
+        image: {name: "slow:1", shutdown_time: 60s}
         healthcheck: {interval: 2s, timeout: 5s, retries: 3}
         update_config: {parallelism: 1, delay: 10s}
         stop_grace_period: 90s
     load:
-      users: {from: outside, to: "slow:8080", arrivals: 1/s, timeout: 90s, connection: new}
+      users: {from: outside, to: "slow:8080", rate: 1/s, timeout: 90s, connection: new}
     operations:
-      - {at: 20s, update: {slow: {image: {name: "slow:2", stop: 60s}}}}
+      - {at: 20s, update: {slow: {image: {name: "slow:2", shutdown_time: 60s}}}}
 drain-after-drain:
   asks: "Two workers are drained in turn for patching. By the time the second is drained, it runs all replicas."
   ends:
@@ -307,11 +307,11 @@ drain-after-drain:
         networks: [app]
         ports: ["8080:80"]
         placement: {constraints: [node.role == worker]}
-        image: {start: 8s, stop: 1s}
+        image: {startup_time: 8s, shutdown_time: 1s}
         healthcheck: {interval: 5s}
         work: {cpu: 1ms}
     load:
-      users: {from: outside, to: "web:8080", arrivals: 50/s, timeout: 2s, connection: new}
+      users: {from: outside, to: "web:8080", rate: 50/s, timeout: 2s, connection: new}
     operations:
       - {at: 10s, drain: worker-1}
       - {at: 60s, activate: worker-1}
@@ -335,13 +335,13 @@ fix-update-between:
         networks: [app]
         ports: ["8080:80"]
         placement: {constraints: [node.role == worker]}
-        image: {start: 8s, stop: 1s}
+        image: {startup_time: 8s, shutdown_time: 1s}
         healthcheck: {interval: 5s}
         work: {cpu: 1ms}
     load:
-      users: {from: outside, to: "web:8080", arrivals: 50/s, timeout: 2s, connection: new}
+      users: {from: outside, to: "web:8080", rate: 50/s, timeout: 2s, connection: new}
     operations:
       - {at: 10s, drain: worker-1}
       - {at: 60s, activate: worker-1}
-      - {at: 62s, update: {web: {image: {name: again, start: 8s, stop: 1s}}}}
+      - {at: 62s, update: {web: {image: {name: again, startup_time: 8s, shutdown_time: 1s}}}}
       - {at: 130s, drain: worker-2}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections import defaultdict
 from pathlib import Path
 from typing import Any
@@ -12,7 +11,6 @@ import numpy as np
 import pytest
 
 from netsim.importers.logs.columns import get_timestamp_resolution_s
-from netsim.importers.logs.fast_reader import split_log_block_into_fields
 from netsim.importers.logs.formats import LogFormatError, LogReadError
 from netsim.importers.logs.reader import AccessLog, read_log
 from netsim.importers.logs.traffic import summarize_log
@@ -175,40 +173,3 @@ def test_parallel_reading_equals_serial_reading(
     )
     for name in ("arrival_s", "route", "status"):
         assert getattr(several.columns, name).tolist() == getattr(alone.columns, name).tolist()
-
-
-@pytest.mark.parametrize("name", FORMAT_NAMES)
-def test_pandas_parser_matches_regex_parser(
-    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Read real lines with both parsers, with and without a truncated line at the end."""
-    log_format = get_format_option(name)
-    lines = [f"{item['line']}\n" for item in RECORDED_LINES[name]]
-    quick = 0
-    for k, text in enumerate(
-        ("".join(lines), "".join([*lines, lines[0][: len(lines[0]) // 2], "\n"]))
-    ):
-        (tmp_path / f"{k}.log").write_text(text)
-        with monkeypatch.context() as patch:
-            actual = read_log(tmp_path / f"{k}.log", log_format)
-            patch.setattr(
-                "netsim.importers.logs.reader.split_log_block_into_fields", lambda *_: None
-            )
-            expected = read_log(tmp_path / f"{k}.log", log_format)
-        assert (actual.line_count, actual.unparsed_lines) == (
-            expected.line_count,
-            expected.unparsed_lines,
-        )
-        for column in expected.columns.__slots__:
-            if column != "route":
-                np.testing.assert_allclose(
-                    getattr(actual.columns, column),
-                    getattr(expected.columns, column),
-                    rtol=0,
-                    atol=1e-6,
-                )
-        assert [actual.routes[k] for k in actual.columns.route] == [
-            expected.routes[k] for k in expected.columns.route
-        ]
-        quick += split_log_block_into_fields(text.encode(), actual.log_format) is not None
-    assert quick or not re.match("(nginx|apache|gunicorn): (combined|common|default)", name)

@@ -259,7 +259,7 @@ def measured_source(case: str, name: str) -> Callable[[str], list[float]]:
 COMPARISONS = {
     "blip": ReleaseComparison(
         "DNS recovery on the last node after an 8 s link failure",
-        *dns_recovery_sources("blip8", "cut: worker-2", 8),
+        *dns_recovery_sources("blip8", "link_down: worker-2", 8),
     ),
     "switch40": ReleaseComparison(
         "DNS recovery after a 40 s switch failure",

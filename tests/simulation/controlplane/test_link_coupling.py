@@ -237,7 +237,7 @@ networks: {shop: {}}
 services:
   web: {networks: [shop], ports: ['8080:80'], work: {cpu: 100us},
     placement: {constraints: [node.role == worker]}, update_config: {order: start-first}}
-load: {users: {from: outside, to: 'web:8080', rate: {constant: 40/s}, request: SIZE,
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 40/s}, request_size: SIZE,
   response_size: 1KiB, connection: {pool: 10}}}
 operations: [{at: 5s, update: {web: {image: {name: two, size: 100MB}}}}]
 """

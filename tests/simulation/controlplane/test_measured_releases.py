@@ -100,7 +100,7 @@ def test_short_link_failure_leaves_stale_node_only_on_released_engines() -> None
 @pytest.mark.parametrize("engine", [*MEASURED_RELEASES, "next"])
 @pytest.mark.parametrize(
     ("case", "fault", "outage_s"),
-    [("blip8", "cut: worker-2", 8), ("switch40", "switch_down: true", 40)],
+    [("blip8", "link_down: worker-2", 8), ("switch40", "switch_down: true", 40)],
 )
 def test_dns_recovery_after_outage_matches_measurement(
     case: str, fault: str, outage_s: int, engine: str

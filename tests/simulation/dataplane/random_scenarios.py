@@ -83,7 +83,7 @@ def generate_calls(rng: ScenarioRandom, targets: Sequence[str]) -> str:
 
 
 def generate_service(rng: ScenarioRandom, name: str, targets: Sequence[str]) -> str:
-    work = f"cpu: {rng.pick(*DURATIONS, *DISTRIBUTIONS)}, wait: {rng.pick(*DURATIONS)}"
+    work = f"cpu: {rng.pick(*DURATIONS, *DISTRIBUTIONS)}, io_wait: {rng.pick(*DURATIONS)}"
     work += f", workers: {rng.pick(1, 2, 3, 4, 10_000)}"
     work += f", blocking: {rng.pick('true', 'false')}, backlog: {rng.pick(1, 3, 4096)}"
     work += rng.pick_or_omit(

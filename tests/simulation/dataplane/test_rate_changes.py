@@ -18,7 +18,7 @@ warmup: 0s
 nodes: {node: {role: manager, cores: 1, profile: zero.yaml, nic: {rate: 80Mbit}}}
 networks: {app: {}}
 services: {web: {networks: [app], ports: ["8080:80"], work: {cpu: WORK}}}
-load: {users: {from: outside, to: "web:8080", users: 1, think_time: 1s, response: SIZE,
+load: {users: {from: outside, to: "web:8080", users: 1, think_time: 1s, response_size: SIZE,
   connection: new, timeout: 60s}}
 """
 

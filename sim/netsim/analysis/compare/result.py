@@ -100,7 +100,6 @@ class ComparisonData(AnalysisModel):
         new_failures: The thresholds that only the second result fails, and the node failures and
             updates from which only the first recovers.
         new_findings: The errors and warnings that only the second result has.
-        warnings: Deprecated keys in the scenarios.
         results: The two results. They are not part of the JSON.
     """
 
@@ -116,7 +115,6 @@ class ComparisonData(AnalysisModel):
     differences: tuple[MetricChange, ...]
     new_failures: tuple[Message, ...] = ()
     new_findings: tuple[Finding, ...] = ()
-    warnings: tuple[Message, ...] = ()
     results: tuple[ResultData, ResultData] = Field(exclude=True, repr=False)
 
     @property

@@ -77,9 +77,7 @@ def compare(
         first = simulate(first, second, 0)
     if isinstance(second, Scenario):
         second = simulate(second, first, len(scenarios) - 1)
-    comparison = compare_results(first, second, names if names[0] != names[1] else None)
-    warnings = dict.fromkeys(warning for scenario in scenarios for warning in scenario.warnings)
-    return comparison.model_copy(update={"warnings": tuple(warnings)})
+    return compare_results(first, second, names if names[0] != names[1] else None)
 
 
 def _get_input_name(side: ComparisonInput) -> str:

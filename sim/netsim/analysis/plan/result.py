@@ -173,7 +173,6 @@ class PlanData(AnalysisModel):
             search assumes that there are none.
         points: All evaluated points in ascending order.
         notes: Caveats about the answer.
-        warnings: Deprecated keys in the scenario.
         hostnames: The user's hostnames by node name.
     """
 
@@ -195,7 +194,6 @@ class PlanData(AnalysisModel):
     contradictions: tuple[tuple[float, float], ...] = ()
     points: tuple[PlanPoint, ...] = ()
     notes: tuple[Message, ...] = ()
-    warnings: tuple[Message, ...] = ()
     hostnames: dict[str, str] = Field(default_factory=dict)
     manifest: PlanManifest
 

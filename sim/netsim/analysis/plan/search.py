@@ -119,7 +119,6 @@ def plan(
         contradictions=tuple(planner.non_monotonic_pairs),
         points=tuple(sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)),
         notes=(*planner.notes, *catalog_notes),
-        warnings=original.warnings,
         hostnames=get_hostnames(scenario),
         manifest=PlanManifest(
             seed=seed,

@@ -110,7 +110,6 @@ class SweepData(AnalysisModel):
         interrupted: Whether some points were not run because of Ctrl-C.
         sensitivity: The ranking, if a sensitivity analysis was requested and completed.
         points: The points in the order of the design.
-        warnings: Deprecated keys in the sweep file or the scenario.
     """
 
     schema_version: int = Field(default=2, serialization_alias="schema")
@@ -120,7 +119,6 @@ class SweepData(AnalysisModel):
     interrupted: bool = False
     sensitivity: SensitivityRanking | None = None
     points: tuple[SweepPoint, ...]
-    warnings: tuple[Message, ...] = ()
 
     @property
     def has_comparable_prices(self) -> bool:

@@ -103,7 +103,6 @@ def sweep(
         varied=tuple(spec.axes),
         interrupted=any(point.status == "not run" for point in points),
         points=tuple(points),
-        warnings=spec.warnings,
     )
     if sensitivity is None or result.interrupted:
         return result

@@ -6,7 +6,6 @@ from collections import defaultdict
 
 from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.analysis.sweep.result import PRICE_METRIC, SweepData, SweepPoint
-from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 
 #: Workload keys that set the demand. All other keys are choices, like the node count.
 LOAD_DEFINING_WORKLOAD_KEYS = (
@@ -54,5 +53,5 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
 
 
 def _is_offered_load_setting(path: str) -> bool:
-    keys = rename_deprecated_keys_in_path(path).split(".")
+    keys = path.split(".")
     return keys[0] == "load" and len(keys) > 2 and keys[2] in LOAD_DEFINING_WORKLOAD_KEYS

@@ -18,7 +18,6 @@ from netsim.analysis.sweep.axes import (
     parse_axis,
 )
 from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
-from netsim.core.messages import Message, message
 from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.key_paths import select_override_path_problems
 from netsim.scenario.problems import (
@@ -30,12 +29,9 @@ from netsim.scenario.problems import (
     shorten_text,
     suggest_valid_names,
 )
-from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
 SWEEP_FILE_KEYS = ("scenario", "vary", "design", "points", "seed", "where", "runs")
-#: Old keys and their replacements. They keep working, with a warning.
-RENAMED_SWEEP_KEYS = {"replications": "runs"}
 MAX_RUNS = 10_000
 MAX_SEED = 2**31 - 1
 
@@ -52,7 +48,6 @@ class SweepSpec:
         seed: Random seed for sampling points. It does not affect the simulation.
         constraints: Conditions that every point must satisfy.
         runs: Runs per point, or None for the scenario's setting.
-        warnings: Deprecated keys in the sweep file or the scenario.
     """
 
     scenario: Path
@@ -62,7 +57,6 @@ class SweepSpec:
     seed: int = 1
     constraints: list[SweepConstraint] = field(default_factory=list)
     runs: int | None = None
-    warnings: tuple[Message, ...] = ()
 
     def list_parameter_combinations(self) -> list[dict[str, str]]:
         """Return the combinations of parameter values to simulate, filtered by the constraints."""
@@ -95,7 +89,6 @@ class _SweepReader:
     def __init__(self, tree: YamlNode, problems: list[Problem]) -> None:
         self._tree, self._problems = tree, problems
         self._settings: dict[str, Any] = {}
-        self._warnings: list[Message] = []
 
     def read(self, directory: Path) -> SweepSpec | None:
         """Validate the sweep file and convert it to a `SweepSpec`.
@@ -113,12 +106,8 @@ class _SweepReader:
             text = 'a sweep file has only the top-level key "sweep"'
             self._problems.append(Problem(*location, "UNKNOWN_KEY", shorten_text(key), text))
         self._settings = root["sweep"]
-        runs_key = "runs"
         for key in self._settings:
-            if key in RENAMED_SWEEP_KEYS and RENAMED_SWEEP_KEYS[key] not in self._settings:
-                self._warn_about_renamed_key((key,), key, RENAMED_SWEEP_KEYS[key])
-                runs_key = key
-            elif key not in SWEEP_FILE_KEYS:
+            if key not in SWEEP_FILE_KEYS:
                 hint = suggest_valid_names(key, SWEEP_FILE_KEYS, "keys")
                 self._report_problem(
                     (key,),
@@ -130,7 +119,7 @@ class _SweepReader:
         axes = self._read_axes()
         design, sample_count = self._read_sampling_design(axes)
         seed = self._read_integer("seed", 0, MAX_SEED)
-        runs = self._read_integer(runs_key, 1, MAX_RUNS)
+        runs = self._read_integer("runs", 1, MAX_RUNS)
         constraints = self._read_constraints(axes)
         if not isinstance(self._settings.get("scenario"), str):
             self._report_problem(
@@ -140,9 +129,7 @@ class _SweepReader:
         scenario = directory / self._settings["scenario"]
         self._check_scenario(scenario, axes)
         seed = 1 if seed is None else seed
-        return SweepSpec(
-            scenario, axes, design, sample_count, seed, constraints, runs, tuple(self._warnings)
-        )
+        return SweepSpec(scenario, axes, design, sample_count, seed, constraints, runs)
 
     def _report_problem(
         self,
@@ -161,10 +148,6 @@ class _SweepReader:
             Problem(file, line, column + column_offset, code, format_key_path(path), text, help)
         )
 
-    def _warn_about_renamed_key(self, path: PathTuple, old: str, new: str) -> None:
-        file, line, _ = self._tree.get_position(("sweep", *path), of_key=True)
-        self._warnings.append(message("scenario.renamed", file=file, line=line, old=old, new=new))
-
     def _read_integer(self, key: str, low: int, high: int) -> int | None:
         value = self._settings.get(key)
         if value is None or (type(value) is int and low <= value <= high):
@@ -182,10 +165,6 @@ class _SweepReader:
             return {}
         axes = {}
         for path, values in varied.items():
-            if rename_deprecated_keys_in_path(path) != path:
-                self._warn_about_renamed_key(
-                    ("vary", path), path, rename_deprecated_keys_in_path(path)
-                )
             try:
                 axes[path] = parse_axis(convert_float_releases_at_path(path, values))
             except AxisError as error:
@@ -233,7 +212,7 @@ class _SweepReader:
     def _check_scenario(self, scenario: Path, axes: dict[str, SweepAxis]) -> None:
         """Record a problem if the sweep's scenario is invalid or lacks a key to be varied."""
         try:
-            self._warnings += load(scenario).warnings
+            load(scenario)
         except ScenarioError as error:
             self._problems += error.problems
             return

@@ -11,7 +11,6 @@ from statistics import fmean
 from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.analysis.sweep.result import PRICE_METRIC, UTILIZATION_METRIC, SweepData, SweepPoint
 from netsim.core.grouping import group_by_key
-from netsim.scenario.renamed_keys import rename_deprecated_keys_in_path
 
 P99_METRIC_SUFFIX = ".latency.p99"
 _HEADLINE_METRIC_SUFFIXES = (P99_METRIC_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
@@ -168,7 +167,7 @@ def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
     curves = []
     changing = [path for path in sweep.varied if len({p.values[path] for p in sweep.points}) > 1]
     for path in changing:
-        keys = rename_deprecated_keys_in_path(path).split(".")
+        keys = path.split(".")
         if len(keys) != 3 or keys[0] != "load" or keys[2] not in ("rate", "users"):
             continue
         groups = defaultdict(list)

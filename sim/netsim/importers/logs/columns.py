@@ -12,7 +12,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from netsim.core.arrays import Float64Array
-from netsim.importers.logs.fast_reader import parse_texts_to_array
 from netsim.importers.logs.formats import LogFormat
 
 _SECONDS_PER_UNIT = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
@@ -148,12 +147,10 @@ class LogFieldParser:
         if self.aborted_flags is not None and "flags" in fields:
             search = self.aborted_flags.search
             left |= (
-                parse_texts_to_array(
-                    fields["flags"], lambda text: search(text) is not None, np.bool_
-                )
+                np.fromiter((search(text) is not None for text in fields["flags"]), np.bool_)
                 & ~stream
             )
-        routes = parse_texts_to_array(fields["path"], self.routes.__getitem__, np.int64)
+        routes = np.fromiter(map(self.routes.__getitem__, fields["path"]), np.int64)
         size = parse_numbers(fields["size"]) if "size" in fields else np.full(count, np.nan)
         first = float(
             self.log_format.units.get("nth") or 0
@@ -165,7 +162,7 @@ class LogFieldParser:
         columns = RequestColumns(
             arrival, total, backend, queue, size, status, routes, left, stream, opened
         )
-        requested = parse_texts_to_array(fields["path"], bool, np.bool_)
+        requested = np.fromiter(map(bool, fields["path"]), np.bool_)
         # Squid logs a connection without a request with the method "-".
         if self.log_format.program == "squid":
             requested &= np.array(fields["method"], dtype="S8") != b"-"
@@ -181,7 +178,7 @@ class LogFieldParser:
         if name not in fields:
             return np.full(count, np.nan)
         unit = self.log_format.units[name]
-        if unit == "list" and not isinstance(fields[name], np.ndarray):
+        if unit == "list":
             return np.array([_sum_backend_times(text) for text in fields[name]])
         times = parse_numbers(fields[name]) * _SECONDS_PER_UNIT.get(unit, 1.0)
         return np.where(times < 0, np.nan, times)
@@ -202,7 +199,7 @@ class LogFieldParser:
         if unit == "s":
             times = parse_numbers(texts)
         elif unit == "clf":
-            times = parse_texts_to_array(texts, self.seconds.__getitem__, np.float64)
+            times = np.fromiter(map(self.seconds.__getitem__, texts), np.float64)
         elif unit == "haproxy":
             times = np.array([self.seconds[text[:20]] + float(text[20:] or 0) for text in texts])
         else:
@@ -221,8 +218,6 @@ class LogFieldParser:
 
 def parse_numbers(texts: Sequence[bytes]) -> Float64Array:
     """Convert texts to floats. A dash or an empty text becomes NaN."""
-    if isinstance(texts, np.ndarray):
-        return texts
     column = np.array(texts, dtype="S")
     if column.dtype.itemsize < 3:
         column = column.astype("S3")

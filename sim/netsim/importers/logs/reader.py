@@ -19,7 +19,6 @@ import numpy as np
 
 from netsim.core.process_pool import count_usable_cores, create_process_pool
 from netsim.importers.logs.columns import LogFieldParser, RequestColumns
-from netsim.importers.logs.fast_reader import split_log_block_into_fields
 from netsim.importers.logs.formats import (
     LogFormat,
     LogReadError,
@@ -143,7 +142,7 @@ def _parse_blocks(
 
 
 def _parse_block(block: bytes, log_format: LogFormat) -> _ParsedLogBlock:
-    fields, lines = _extract_fields(block, log_format, use_pandas=True)
+    fields, lines = _extract_fields(block, log_format)
     matched = len(next(iter(fields.values()), ()))
     reader = LogFieldParser(log_format)
     columns = reader.read(fields) if matched else None
@@ -218,9 +217,7 @@ def _iter_blocks(file: Any) -> Iterator[bytes]:
         yield rest
 
 
-def _extract_fields(
-    block: bytes, log_format: LogFormat, *, use_pandas: bool = False
-) -> tuple[dict[str, Sequence[bytes]], int]:
+def _extract_fields(block: bytes, log_format: LogFormat) -> tuple[dict[str, Sequence[bytes]], int]:
     """Split a block of access log lines into fields such as the status and the path.
 
     Returns the values of each field by field name, and the number of lines in the block. Lines that
@@ -234,9 +231,6 @@ def _extract_fields(
     if log_format.pattern is None:
         fields, others = extract_json_fields(_iter_json_records(block), log_format)
         return fields, lines - others
-    columns = split_log_block_into_fields(block, log_format) if use_pandas else None
-    if columns is not None:
-        return columns, lines
     rows = log_format.pattern.findall(block)
     names = list(log_format.pattern.groupindex)
     return dict(zip(names, zip(*rows, strict=True), strict=True)) if rows else {}, lines

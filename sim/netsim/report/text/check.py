@@ -14,7 +14,6 @@ from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_command_output, replace_node_names
 from netsim.scenario.findings import (
-    FINDING_DEPRECATED_KEY,
     FINDING_WILL_NOT_DEPLOY,
     Finding,
 )
@@ -35,8 +34,7 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
         format_count(getattr(report, f"{noun}s"), noun)
         for noun in ("node", "network", "service", "task", "workload", "threshold")
     )
-    # Deprecated keys are printed on standard error.
-    findings = [finding for finding in report.findings if finding.code != FINDING_DEPRECATED_KEY]
+    findings = report.findings
     others = [limit for limit in report.limits if limit.status == "ok"]
     has_limit_findings = any(finding.kind.group == "limit" for finding in findings)
     count = format_count(len(others), "other limit" if has_limit_findings else "limit")

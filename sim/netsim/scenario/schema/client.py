@@ -119,9 +119,14 @@ def merge_client_settings(preset: dict[str, Any], given: dict[str, Any]) -> dict
     """Lay the keys of a call or workload over those of a preset. Both are in YAML notation.
 
     Mappings merge key by key, and any other given value wins. A short form counts as the mapping
-    that it stands for, except that a given `connection: new` discards the preset's pool settings.
+    that it stands for, except that `connection: new` and a `pool` replace each other entirely.
     """
-    if preset.get("connection") == "new":
+    connection = given.get("connection")
+    if (
+        preset.get("connection") == "new"
+        and isinstance(connection, dict)
+        and not connection.get("pool")
+    ):
         preset = {**preset, "connection": ConnectionPolicy.expand_short_form("new")}
     retries = RetrySpec.expand_short_form(given.get("retries"))
     if isinstance(retries, dict) and "max" in retries:  # `try_all_backends` would override it.

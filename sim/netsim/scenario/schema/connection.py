@@ -172,9 +172,9 @@ class ConnectionPolicy(SchemaModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Expand the shorthand `connection: new` to `{pool: null}`."""
+        """Expand the shorthand `connection: new` to `{requests: 1}`, one request per connection."""
         if value == "new":
-            return {"pool": None}
+            return {"requests": 1}
         if not isinstance(value, dict) or set(value) == {"new"}:
             code = "BAD_VALUE" if isinstance(value, (str, dict)) else "WRONG_TYPE"
             raise make_schema_error(code, expected=cls.expected_description)
@@ -194,13 +194,17 @@ class ConnectionPolicy(SchemaModel):
                 )
                 raise make_schema_error("BAD_VALUE", text, help=help, at=(key,))
             return self.replace(pool=self.size)
-        size = self.pool if "pool" in self.model_fields_set or self.requests == 1 else default_size
+        if self.pool:
+            return self
+        size = None if self.requests == 1 else default_size
         keys = _REUSE_KEYS if self.requests == 1 else (*_REUSE_KEYS, "requests")
         if size is None and (key := self._find_changed_key(keys)):
             text = f'the key "{key}" requires a connection pool'
             help = 'add the size of the pool, such as "pool: 100"'
             raise make_schema_error("BAD_VALUE", text, help=help, at=(key,))
-        return self.model_construct(self.model_fields_set, **{**dict(self), "pool": size})
+        return self.model_construct(
+            self.model_fields_set - {"pool"}, **{**dict(self), "pool": size}
+        )
 
     def _find_changed_key(self, keys: tuple[str, ...]) -> str | None:
         fields = type(self).model_fields

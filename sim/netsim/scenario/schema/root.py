@@ -7,13 +7,12 @@ from typing import Annotated, Any, Self
 
 from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_validator
 
-from netsim.core.messages import Message
 from netsim.core.prices import Price, sum_prices
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.engine_versions import get_default_release, list_releases
-from netsim.scenario.findings import FINDING_DEPRECATED_KEY, Finding
+from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
@@ -261,11 +260,6 @@ class Scenario(SchemaModel):
         scenario = self.model_copy(update={"load": load})
         scenario._sessions = {name: each for name, each in workloads.items() if each.sessions}
         return scenario
-
-    @property
-    def warnings(self) -> tuple[Message, ...]:
-        """One warning for each deprecated spelling in the file or its overrides."""
-        return tuple(each.detail for each in self._findings if each.code == FINDING_DEPRECATED_KEY)
 
     @property
     def findings(self) -> tuple[Finding, ...]:

@@ -8,17 +8,17 @@ nodes: {m: {role: manager, count: 2, cores: 2}}
 outside: {rtt: 1ms}
 networks: {net: {attachable: true}}
 services:
-  rr: {replicas: 3, endpoint_mode: dnsrr, networks: [net], work: {cpu: 100us}, calls: [{to: tasks.db, response: 12KiB, timeout: 50ms}]}
+  rr: {replicas: 3, endpoint_mode: dnsrr, networks: [net], work: {cpu: 100us}, calls: [{to: tasks.db, response_size: 12KiB, timeout: 50ms}]}
   db: {replicas: 2, networks: [net], work: {cpu: 100us}}
   sink: {replicas: 2, networks: [net], ports: [{published: 80, target: 80}], work: {cpu: 100us}}
 containers: {a: {node: m-1, networks: [net]}, b: {node: m-2, networks: [net]}}
 load:
-  logs: {from: b, to: sink, arrivals: {constant: 500/s}, datagram: 300B, flows: 4}
-  mesh: {from: outside, to: 'sink:80', arrivals: {constant: 200/s}, connection: {pool: 4, requests: 5}, timeout: 50ms}
-  asks: {from: a, to: rr, arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
-  keeps: {from: b, to: rr, arrivals: {constant: 200/s}, connection: new, timeout: 50ms, dns: {cache: true}}
-  vip: {from: b, to: db, arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
-  one: {from: a, to: rr.2, arrivals: {constant: 100/s}, connection: new, timeout: 50ms}
+  logs: {from: b, to: sink, rate: {constant: 500/s}, datagram: 300B, flows: 4}
+  mesh: {from: outside, to: 'sink:80', rate: {constant: 200/s}, connection: {pool: 4, requests: 5}, timeout: 50ms}
+  asks: {from: a, to: rr, rate: {constant: 200/s}, connection: new, timeout: 50ms}
+  keeps: {from: b, to: rr, rate: {constant: 200/s}, connection: new, timeout: 50ms, dns: {cache: true}}
+  vip: {from: b, to: db, rate: {constant: 200/s}, connection: new, timeout: 50ms}
+  one: {from: a, to: rr.2, rate: {constant: 100/s}, connection: new, timeout: 50ms}
   bulk: {from: a, to: tasks.db, bulk: 3MB, flows: 2, start: 700ms}
 ---
 steps:

@@ -7,11 +7,11 @@ nodes: {m: {role: manager, count: 2, cores: 2, profile: stock}}
 outside: {rtt: 1ms, clients: 20}
 networks: {net: {driver: overlay, attachable: true}}
 services:
-  web: {replicas: 2, networks: [net], ports: [{published: 8080, target: 80}], work: {cpu: {exponential: {mean: 2ms}}, workers: 8, busy: 1}}
-  db: {replicas: 2, networks: [net], work: {busy: 2}, resources: {limits: {cpus: 0.7}}}
-containers: {box: {node: m-1, networks: [net], work: {busy: 1}}}
+  web: {replicas: 2, networks: [net], ports: [{published: 8080, target: 80}], work: {cpu: {exponential: {mean: 2ms}}, workers: 8, background_threads: 1}}
+  db: {replicas: 2, networks: [net], work: {background_threads: 2}, resources: {limits: {cpus: 0.7}}}
+containers: {box: {node: m-1, networks: [net], work: {background_threads: 1}}}
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {poisson: 300/s}, request: 600B, response: 12KiB, timeout: 200ms, connection: {pool: 20}}
+  users: {from: outside, to: 'web:8080', rate: {poisson: 300/s}, request_size: 600B, response_size: 12KiB, timeout: 200ms, connection: {pool: 20}}
 ---
 steps:
 - {at: 50ms, begin: db.1}

@@ -10,7 +10,7 @@ outside: {rtt: 1ms, clients: 20}
 networks: {net: {driver: overlay, attachable: true}}
 services: {web: {replicas: 4, networks: [net], ports: [{published: 8080, target: 80}], work: {cpu: 300us, workers: 8}}}
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {poisson: 200/s}, request: 600B, response: 70KiB, timeout: 300ms, connection: {pool: 20}}
+  users: {from: outside, to: 'web:8080', rate: {poisson: 200/s}, request_size: 600B, response_size: 70KiB, timeout: 300ms, connection: {pool: 20}}
   up: {from: outside, to: 'web:8080', bulk: 3MB, flows: 4}
 ---
 steps:

@@ -15,8 +15,8 @@ load:
   cubic: {from: src, to: dst, bulk: 1GB, connection: {congestion: cubic}}
   reno: {from: src, to: dst, bulk: 1GB, connection: {congestion: reno}}
   bbr: {from: src, to: dst, bulk: 1GB, connection: {congestion: bbr}}
-  kept: {from: src, to: dst, users: 2, think: 70ms, request: 300KiB, response: 300KiB, connection: {pool: 1, congestion: bbr}}
-  asks: {from: src, to: dst, users: 2, think: 300ms, request: 300KiB, response: 300KiB, connection: {pool: 2, congestion: reno}}
+  kept: {from: src, to: dst, users: 2, think_time: 70ms, request_size: 300KiB, response_size: 300KiB, connection: {pool: 1, congestion: bbr}}
+  asks: {from: src, to: dst, users: 2, think_time: 300ms, request_size: 300KiB, response_size: 300KiB, connection: {pool: 2, congestion: reno}}
 ---
 steps:
 - {at: 1500ms, LINK_STATE: m-1, link: {loss: 0.002}}

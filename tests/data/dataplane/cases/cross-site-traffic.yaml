@@ -8,10 +8,10 @@ fabric: {latency: 5us, leaf_spine: {spines: 3, uplink: 300Mbit, buffer: 100KiB},
 outside: {rtt: 1ms, clients: 20}
 networks: {net: {driver: overlay, attachable: true}}
 services:
-  web: {replicas: 2, networks: [net], ports: [{published: 8080, target: 80}], placement: {constraints: [node.labels.rack == a]}, work: {cpu: 500us, workers: 8}, calls: [{to: db, response: 70KiB, connection: {pool: 4}}]}
+  web: {replicas: 2, networks: [net], ports: [{published: 8080, target: 80}], placement: {constraints: [node.labels.rack == a]}, work: {cpu: 500us, workers: 8}, calls: [{to: db, response_size: 70KiB, connection: {pool: 4}}]}
   db: {replicas: 2, networks: [net], placement: {constraints: [node.labels.rack == b]}, work: {cpu: 300us, workers: 8}}
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {poisson: 300/s}, request: 600B, response: 12KiB, timeout: 200ms, connection: {pool: 20, requests: 9}}
+  users: {from: outside, to: 'web:8080', rate: {poisson: 300/s}, request_size: 600B, response_size: 12KiB, timeout: 200ms, connection: {pool: 20, requests: 9}}
   copy: {from: db, to: web, bulk: 20MB, flows: 4}
 ---
 steps:

@@ -6,14 +6,14 @@ warmup: 100ms
 nodes: {m: {role: manager, count: 2, cores: 2}}
 networks: {net: {attachable: true}}
 services:
-  rr: {replicas: 3, endpoint_mode: dnsrr, networks: [net], work: {cpu: 100us}, calls: [{to: tasks.db, response: 12KiB, timeout: 50ms}]}
+  rr: {replicas: 3, endpoint_mode: dnsrr, networks: [net], work: {cpu: 100us}, calls: [{to: tasks.db, response_size: 12KiB, timeout: 50ms}]}
   db: {replicas: 2, networks: [net], work: {cpu: 100us}}
 containers: {a: {node: m-1, networks: [net]}, b: {node: m-2, networks: [net]}}
 load:
-  asks: {from: a, to: rr, arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
-  keeps: {from: b, to: rr, arrivals: {constant: 200/s}, connection: new, timeout: 50ms, dns: {cache: true}}
-  vip: {from: b, to: db, arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
-  one: {from: a, to: rr.2, arrivals: {constant: 100/s}, connection: new, timeout: 50ms}
+  asks: {from: a, to: rr, rate: {constant: 200/s}, connection: new, timeout: 50ms}
+  keeps: {from: b, to: rr, rate: {constant: 200/s}, connection: new, timeout: 50ms, dns: {cache: true}}
+  vip: {from: b, to: db, rate: {constant: 200/s}, connection: new, timeout: 50ms}
+  one: {from: a, to: rr.2, rate: {constant: 100/s}, connection: new, timeout: 50ms}
   bulk: {from: a, to: tasks.db, bulk: 3MB, flows: 2, start: 700ms}
 ---
 steps:

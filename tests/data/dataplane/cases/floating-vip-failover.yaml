@@ -5,17 +5,17 @@ netsim: 1
 duration: 4s
 warmup: 0s
 nodes: {m: {role: manager, count: 3, cores: 2, nic: {rate: 1Gbit}}}
-outside: {rtt: 20ms, clients: 20, entry: {nodes: [m-1, m-2], vrrp: {priorities: {m-1: 150}}}}
+outside: {rtt: 20ms, clients: 20, load_balancer: {nodes: [m-1, m-2], vrrp: {priorities: {m-1: 150}}}}
 networks: {net: {driver: overlay, attachable: true}}
 services:
-  web: {replicas: 3, networks: [net], ports: [{published: 8080, target: 80}, {published: 53, target: 53, protocol: udp}], work: {cpu: 300us, workers: 8}, calls: [{to: db, response: 12KiB, connection: {pool: 4}}]}
+  web: {replicas: 3, networks: [net], ports: [{published: 8080, target: 80}, {published: 53, target: 53, protocol: udp}], work: {cpu: 300us, workers: 8}, calls: [{to: db, response_size: 12KiB, connection: {pool: 4}}]}
   db: {replicas: 2, networks: [net], work: {cpu: 200us, workers: 8}}
 load:
-  told: {from: outside, to: 'web:53', arrivals: {poisson: 400/s}, datagram: 500B, flows: 7}
-  kept: {from: outside, to: 'web:8080', arrivals: {poisson: 80/s}, request: 600B, response: 100KiB, timeout: 2500ms, connection: {pool: 20}}
-  anew: {from: outside, to: 'web:8080', arrivals: {poisson: 80/s}, request: 70KiB, response: 600B, timeout: 2500ms, connection: {requests: 1, tls: true}}
+  told: {from: outside, to: 'web:53', rate: {poisson: 400/s}, datagram: 500B, flows: 7}
+  kept: {from: outside, to: 'web:8080', rate: {poisson: 80/s}, request_size: 600B, response_size: 100KiB, timeout: 2500ms, connection: {pool: 20}}
+  anew: {from: outside, to: 'web:8080', rate: {poisson: 80/s}, request_size: 70KiB, response_size: 600B, timeout: 2500ms, connection: {requests: 1, tls: true}}
   up: {from: outside, to: 'web:8080', bulk: 60MB, flows: 4}
-  out: {from: web, to: outside, arrivals: {poisson: 100/s}, request: 600B, response: 70KiB, connection: {pool: 4}}
+  out: {from: web, to: outside, rate: {poisson: 100/s}, request_size: 600B, response_size: 70KiB, connection: {pool: 4}}
 ---
 steps:
 - {at: 0s, FLOATING_VIP_MOVED: m-1}

@@ -8,5 +8,5 @@ outside: {rtt: 1ms, clients: 40}
 networks: {net: {driver: overlay}}
 services: {web: {networks: [net], ports: [{published: 8080, target: 80}], work: {cpu: 20us}}}
 load:
-  kept: {from: outside, to: 'web:8080', users: 40, think: 10ms, request: 600B, response: 600B, connection: {pool: 1}}
-  anew: {from: outside, to: 'web:8080', users: 40, think: 10ms, request: 600B, response: 600B, connection: new}
+  kept: {from: outside, to: 'web:8080', users: 40, think_time: 10ms, request_size: 600B, response_size: 600B, connection: {pool: 1}}
+  anew: {from: outside, to: 'web:8080', users: 40, think_time: 10ms, request_size: 600B, response_size: 600B, connection: new}

@@ -4,15 +4,15 @@ netsim: 1
 duration: 1s
 warmup: 100ms
 nodes: {m: {role: manager, count: 3, cores: 2}}
-outside: {clients: 7, entry: {choose: round-robin}}
+outside: {clients: 7, load_balancer: {algorithm: round-robin}}
 networks: {net: {}}
 services:
   web: {replicas: 3, networks: [net], ports: [{published: 8080, target: 80, mode: host}, {published: 81, target: 81, mode: host}], work: {cpu: 100us}}
 load:
-  anew: {from: outside, to: 'web:8080', arrivals: {constant: 200/s}, connection: new, timeout: 50ms}
-  kept: {from: outside, to: 'web:81', arrivals: {constant: 200/s}, connection: {pool: 5, requests: 9}, timeout: 50ms, retries: {max: 2}}
+  anew: {from: outside, to: 'web:8080', rate: {constant: 200/s}, connection: new, timeout: 50ms}
+  kept: {from: outside, to: 'web:81', rate: {constant: 200/s}, connection: {pool: 5, requests: 9}, timeout: 50ms, retries: {max: 2}}
 ---
-variants: [{}, {outside.entry.choose: source-hash}]
+variants: [{}, {outside.load_balancer.algorithm: source-hash}]
 steps:
 - {at: 0s, HOST_PORT_REMOVE: web.1, due: 100ms}
 - {at: 0s, HOST_PORT_ADD: web.1, due: 300ms, value: 1}

@@ -18,10 +18,10 @@ load:
   two: {from: a, to: c, bulk: 1GB, flows: 2, connection: {congestion: bbr}}
   far: {from: c, to: b, bulk: 1GB, flows: 4, connection: {congestion: reno}}
   out: {from: r, to: outside, bulk: 1GB, flows: 2}
-  down: {from: outside, to: 'web:80', arrivals: {poisson: 30/s}, request: 600B, response: 300KiB, connection: {pool: 9}, timeout: 90ms}
-  asks: {from: a, to: web, arrivals: {poisson: 300/s}, request: 600B, response: 70KiB, connection: {pool: 4}}
-  names: {from: a, to: b, arrivals: {poisson: 900/s}, request: 100B, response: 20KiB, connection: new}
-  voice: {from: b, to: c, arrivals: {constant: 500/s}, datagram: 172B, flows: 9}
+  down: {from: outside, to: 'web:80', rate: {poisson: 30/s}, request_size: 600B, response_size: 300KiB, connection: {pool: 9}, timeout: 90ms}
+  asks: {from: a, to: web, rate: {poisson: 300/s}, request_size: 600B, response_size: 70KiB, connection: {pool: 4}}
+  names: {from: a, to: b, rate: {poisson: 900/s}, request_size: 100B, response_size: 20KiB, connection: new}
+  voice: {from: b, to: c, rate: {constant: 500/s}, datagram: 172B, flows: 9}
 ---
 variants: [{}, {nodes.m.nic.qdisc: fq_codel, nodes.w.nic.qdisc: fq_codel}]
 steps:

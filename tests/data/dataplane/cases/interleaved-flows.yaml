@@ -9,7 +9,7 @@ nodes:
   w: {cores: 4, profile: cores.yaml, nic: {rate: 40Gbit, rx_queues: 1, offloads: [tso, gro, rps, rx-checksum, tx-checksum]}}
   x: {cores: 2, profile: cores.yaml, nic: {rate: 10Gbit, rx_queues: 2, offloads: [gro, rx-checksum, tx-checksum, tso]}}
 fabric: {latency: 2us, buffer: 900KiB}
-outside: {rtt: 100us, clients: 30, entry: {nodes: [x-1]}}
+outside: {rtt: 100us, clients: 30, load_balancer: {nodes: [x-1]}}
 networks: {net: {driver: overlay, attachable: true}}
 services:
   web: {networks: [net], placement: {constraints: [node.hostname == w-1]}, ports: [{published: 80, target: 80}], work: {cpu: 5us, workers: 9}}
@@ -20,4 +20,4 @@ load:
   slow: {from: a, to: c, bulk: 6MB, flows: 3, connection: {congestion: bbr}}
   in: {from: outside, to: 'web:80', bulk: 6MB, flows: 5}
   out: {from: c, to: d, bulk: 6MB, flows: 6}
-  asks: {from: c, to: web, arrivals: {poisson: 9000/s}, request: 600B, response: 70KiB, connection: {pool: 9}}
+  asks: {from: c, to: web, rate: {poisson: 9000/s}, request_size: 600B, response_size: 70KiB, connection: {pool: 9}}

@@ -9,8 +9,8 @@ containers:
   a: {node: m-1, networks: [shop]}
   b: {node: m-2, networks: [shop], work: {cpu: 10us}}
 load:
-  large: {from: a, to: b, arrivals: {constant: 50/s}, request: 600B, response: 100KiB, connection: {pool: 2}}
-  small: {from: a, to: b, arrivals: {constant: 50/s}, request: 600B, response: 600B, connection: {pool: 2}}
+  large: {from: a, to: b, rate: {constant: 50/s}, request_size: 600B, response_size: 100KiB, connection: {pool: 2}}
+  small: {from: a, to: b, rate: {constant: 50/s}, request_size: 600B, response_size: 600B, connection: {pool: 2}}
   bulk: {from: a, to: b, bulk: 5MB}
 ---
 steps:

@@ -11,8 +11,8 @@ services:
   web: {replicas: 3, networks: [net], ports: [{published: 8080, target: 80}], ipvs: {persistence: 100ms}, work: {cpu: 100us}}
   api: {replicas: 3, networks: [net], ipvs: {scheduler: wlc, persistence: 1h}, work: {cpu: 100us}}
 load:
-  anew: {from: outside, to: 'web:8080', arrivals: {constant: 40/s}, request: 600B, response: 600B, connection: new, timeout: 2s}
-  kept: {from: web, to: api, arrivals: {constant: 100/s}, request: 600B, response: 600B, connection: {pool: 2, requests: 9}, timeout: 2s}
+  anew: {from: outside, to: 'web:8080', rate: {constant: 40/s}, request_size: 600B, response_size: 600B, connection: new, timeout: 2s}
+  kept: {from: web, to: api, rate: {constant: 100/s}, request_size: 600B, response_size: 600B, connection: {pool: 2, requests: 9}, timeout: 2s}
 ---
 steps:
 - {at: 400ms, BACKEND_WEIGHT: web.1}

@@ -8,9 +8,9 @@ networks: {net: {driver: overlay, attachable: true}}
 services: {web: {replicas: 2, networks: [net], work: {cpu: 100us}}}
 containers: {box: {node: m-1, networks: [net], work: {cpu: 100us}}}
 load:
-  kept: {from: web, to: box, arrivals: {constant: 100/s}, request: 600B, response: 70KiB, connection: {pool: 4}, timeout: 100ms}
-  anew: {from: web, to: box, arrivals: {constant: 100/s}, request: 600B, response: 600B, connection: new, timeout: 100ms}
-  leaver: {from: box, to: web, arrivals: {constant: 100/s}, request: 600B, response: 600B, connection: new, timeout: 100ms}
+  kept: {from: web, to: box, rate: {constant: 100/s}, request_size: 600B, response_size: 70KiB, connection: {pool: 4}, timeout: 100ms}
+  anew: {from: web, to: box, rate: {constant: 100/s}, request_size: 600B, response_size: 600B, connection: new, timeout: 100ms}
+  leaver: {from: box, to: web, rate: {constant: 100/s}, request_size: 600B, response_size: 600B, connection: new, timeout: 100ms}
 ---
 steps:
 - {at: 500ms, NETWORK_DISCONNECT: box, network: net}

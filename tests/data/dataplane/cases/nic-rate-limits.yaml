@@ -13,10 +13,10 @@ fabric: {latency: 5us, buffer: 300KiB, alpha: 0.5}
 outside: {rtt: 1ms, clients: 20}
 networks: {net: {driver: overlay, attachable: true}}
 services:
-  web: {replicas: 3, networks: [net], ports: [{published: 8080, target: 80}], work: {cpu: 300us, workers: 8}, calls: [{to: db, response: 12KiB, connection: {pool: 4}}]}
+  web: {replicas: 3, networks: [net], ports: [{published: 8080, target: 80}], work: {cpu: 300us, workers: 8}, calls: [{to: db, response_size: 12KiB, connection: {pool: 4}}]}
   db: {replicas: 3, networks: [net], work: {cpu: 200us, workers: 8}}
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {poisson: 200/s}, request: 600B, response: 70KiB, timeout: 400ms, connection: {pool: 20, requests: 9}}
+  users: {from: outside, to: 'web:8080', rate: {poisson: 200/s}, request_size: 600B, response_size: 70KiB, timeout: 400ms, connection: {pool: 20, requests: 9}}
   copy: {from: db, to: web, bulk: 5MB, flows: 4}
 ---
 steps:

@@ -19,11 +19,11 @@ containers:
   two: {node: w-1, networks: [host]}
   three: {node: x-1, networks: [net]}
 load:
-  a: {from: raw, to: one, bulk: 3MB, flows: 3, write: 130000B}
+  a: {from: raw, to: one, bulk: 3MB, flows: 3, write_size: 130000B}
   b: {from: raw, to: two, bulk: 3MB, flows: 3, connection: {congestion: bbr}}
   c: {from: src, to: three, bulk: 3MB, flows: 3, connection: {congestion: reno}}
   up: {from: outside, to: 'src:8080', bulk: 3MB, flows: 3}
-  asks: {from: three, to: src, arrivals: {poisson: 300/s}, request: 600B, response: 70KiB, connection: {pool: 4}, timeout: 30ms}
+  asks: {from: three, to: src, rate: {poisson: 300/s}, request_size: 600B, response_size: 70KiB, connection: {pool: 4}, timeout: 30ms}
 ---
 steps:
 - {at: 25ms, LINK_STATE: w-1, link: {loss: 0.003}}

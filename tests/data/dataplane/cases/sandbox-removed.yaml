@@ -8,7 +8,7 @@ networks: {net: {driver: overlay, attachable: true}}
 services: {web: {replicas: 2, networks: [net], work: {cpu: 100us}}}
 containers: {box: {node: m-1, networks: [net]}}
 load:
-  kept: {from: box, to: web, arrivals: {constant: 200/s}, request: 600B, response: 70KiB, connection: {pool: 8}, timeout: 100ms}
+  kept: {from: box, to: web, rate: {constant: 200/s}, request_size: 600B, response_size: 70KiB, connection: {pool: 8}, timeout: 100ms}
 ---
 steps:
 - {at: 500ms, SANDBOX_REMOVED: web.1}

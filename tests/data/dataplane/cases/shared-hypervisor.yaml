@@ -10,7 +10,7 @@ networks: {net: {driver: overlay, attachable: true}}
 services:
   web: {replicas: 4, networks: [net], ports: [{published: 8080, target: 80}], resources: {limits: {cpus: 0.9}}, work: {cpu: 5ms, workers: 3}}
 load:
-  users: {from: outside, to: 'web:8080', arrivals: {poisson: 400/s}, request: 600B, response: 70KiB, timeout: 150ms, connection: {pool: 10}}
+  users: {from: outside, to: 'web:8080', rate: {poisson: 400/s}, request_size: 600B, response_size: 70KiB, timeout: 150ms, connection: {pool: 10}}
   up: {from: outside, to: 'web:8080', bulk: 20MB, flows: 3}
 ---
 steps:

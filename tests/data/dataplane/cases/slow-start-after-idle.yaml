@@ -10,4 +10,4 @@ networks: {net: {driver: overlay, attachable: true}}
 services:
   web: {replicas: 1, networks: [net], ports: [{published: 8080, target: 80}], work: {cpu: 100us}}
 load:
-  rests: {from: outside, to: 'web:8080', users: 1, think: 300ms, request: 300KiB, response: 300KiB, connection: {pool: 1}}
+  rests: {from: outside, to: 'web:8080', users: 1, think_time: 300ms, request_size: 300KiB, response_size: 300KiB, connection: {pool: 1}}

@@ -10,8 +10,8 @@ services:
 containers:
   box: {node: m-1, networks: [net]}
 load:
-  w0: {from: web, to: 'box', users: 9, think: {exponential: {mean: 10ms}}, response: 3MiB, connection: {pool: 2, idle: 50ms}, timeout: 2ms}
-  w1: {from: web, to: 'box', arrivals: 50/s, response: 1MiB, connection: new, timeout: 20ms}
+  w0: {from: web, to: 'box', users: 9, think_time: {exponential: {mean: 10ms}}, response_size: 3MiB, connection: {pool: 2, idle: 50ms}, timeout: 2ms}
+  w1: {from: web, to: 'box', rate: 50/s, response_size: 1MiB, connection: new, timeout: 20ms}
 ---
 steps:
 - {at: 12ms, NETWORK_DISCONNECT: box, network: net}

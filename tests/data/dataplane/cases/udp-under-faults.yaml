@@ -6,27 +6,27 @@ netsim: 1
 duration: 500ms
 warmup: 20ms
 nodes: {m: {role: manager, count: 3, cores: 2, profile: stock, nic: {rate: 1Gbit}}}
-outside: {rtt: 4ms, clients: 7, entry: {nodes: [m-1, m-2], choose: round-robin}}
+outside: {rtt: 4ms, clients: 7, load_balancer: {nodes: [m-1, m-2], algorithm: round-robin}}
 networks: {net: {driver: overlay, attachable: true}}
 services:
   web: {replicas: 3, networks: [net], ports: [{published: 53, target: 53, protocol: udp}], work: {cpu: 100us, workers: 1}}
-  own: {replicas: 2, networks: [net], ports: [{published: 54, target: 54, protocol: udp, mode: host}], work: {cpu: 2ms, wait: 1ms, workers: 1}}
+  own: {replicas: 2, networks: [net], ports: [{published: 54, target: 54, protocol: udp, mode: host}], work: {cpu: 2ms, io_wait: 1ms, workers: 1}}
   rr: {replicas: 3, endpoint_mode: dnsrr, networks: [net], work: {cpu: 50us}, resources: {limits: {cpus: 0.1}}}
-  asks: {replicas: 2, networks: [net], work: {cpu: 20us, wait: 1ms, workers: 2}, calls: [{to: web, response: 600B, timeout: 20ms}]}
+  asks: {replicas: 2, networks: [net], work: {cpu: 20us, io_wait: 1ms, workers: 2}, calls: [{to: web, response_size: 600B, timeout: 20ms}]}
 containers: {box: {node: m-1, networks: [net], work: {cpu: 20us}}, a: {node: m-2, networks: [net]}}
 load:
-  mesh: {from: outside, to: 'web:53', arrivals: {poisson: 2000/s}, datagram: 300B, flows: 9}
-  port: {from: outside, to: 'own:54', arrivals: {poisson: 300/s}, datagram: 300B, flows: 5}
-  vip: {from: rr, to: web, arrivals: {constant: 1000/s}, datagram: 100B, flows: 7}
-  names: {from: a, to: rr, arrivals: {poisson: 500/s}, datagram: 100B, flows: 4}
-  task: {from: web, to: tasks.asks, arrivals: {poisson: 500/s}, datagram: 100B, flows: 4}
-  box: {from: web, to: box, arrivals: {poisson: 300/s}, datagram: 100B, flows: 3}
-  node: {from: m-3, to: 'web:53', arrivals: {constant: 400/s}, datagram: 100B, flows: 3}
+  mesh: {from: outside, to: 'web:53', rate: {poisson: 2000/s}, datagram: 300B, flows: 9}
+  port: {from: outside, to: 'own:54', rate: {poisson: 300/s}, datagram: 300B, flows: 5}
+  vip: {from: rr, to: web, rate: {constant: 1000/s}, datagram: 100B, flows: 7}
+  names: {from: a, to: rr, rate: {poisson: 500/s}, datagram: 100B, flows: 4}
+  task: {from: web, to: tasks.asks, rate: {poisson: 500/s}, datagram: 100B, flows: 4}
+  box: {from: web, to: box, rate: {poisson: 300/s}, datagram: 100B, flows: 3}
+  node: {from: m-3, to: 'web:53', rate: {constant: 400/s}, datagram: 100B, flows: 3}
 ---
 variants:
 - {}
-- {outside.entry.choose: source-hash, nodes.m.profile: old.yaml}
-- {outside.entry.choose: first, nodes.m.profile: lasting.yaml}
+- {outside.load_balancer.algorithm: source-hash, nodes.m.profile: old.yaml}
+- {outside.load_balancer.algorithm: first, nodes.m.profile: lasting.yaml}
 steps:
 - {at: 40ms, BACKEND_WEIGHT: web.1, times: [40ms, 50ms, 60ms]}
 - {at: 50ms, TASK_STOPPING: web.1}

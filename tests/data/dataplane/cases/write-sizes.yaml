@@ -14,12 +14,12 @@ containers:
   e: {node: m-2, networks: [br]}
   f: {node: m-2, networks: [br]}
 load:
-  near: {from: a, to: b, bulk: 1GB, write: 128KiB}
-  far: {from: a, to: c, bulk: 1GB, write: 130000B}
-  slow: {from: d, to: c, bulk: 1GB, write: 70000B}
-  small: {from: e, to: f, bulk: 1GB, write: 5000B, connection: {congestion: bbr}}
-  whole: {from: f, to: e, bulk: 3MB, write: 130320B}
-  out: {from: b, to: outside, bulk: 1GB, write: 128KiB}
+  near: {from: a, to: b, bulk: 1GB, write_size: 128KiB}
+  far: {from: a, to: c, bulk: 1GB, write_size: 130000B}
+  slow: {from: d, to: c, bulk: 1GB, write_size: 70000B}
+  small: {from: e, to: f, bulk: 1GB, write_size: 5000B, connection: {congestion: bbr}}
+  whole: {from: f, to: e, bulk: 3MB, write_size: 130320B}
+  out: {from: b, to: outside, bulk: 1GB, write_size: 128KiB}
 ---
 steps:
 - {at: 8ms, LINK_STATE: m-2, link: {loss: 0.001}}
