@@ -41,6 +41,8 @@ BOTTLENECKS: dict[str, dict[str, object]] = {
     "cpu": {WORK: f"{{cpu: {TEN_MS}}}", "nodes.node.cores": 1},
     "threads": {WORK: f"{{cpu: {TEN_MS}, threads: 1}}"},
     "cpu_limit": {WORK: f"{{cpu: {TEN_MS}}}", "services.web.resources.limits.cpus": 1},
+    # 12,000 bytes take 12,800 on the wire, with the headers of nine frames.
+    "link": {"nodes.node.nic.rate": "10.3Mbit", "load.users.response_size": "12000B"},
     "pool": {
         CALLS: "[{to: db, connection: {pool: 1}}]",
         "services.db.work": f"{{io_wait: {TEN_MS}}}",
@@ -233,3 +235,29 @@ def test_margin_is_relative_to_the_larger_number(
     value: float, op: str, limit: float, margin: float
 ) -> None:
     assert compute_margin(value, op, limit) == margin
+
+
+def test_queue_depth_is_measured_before_the_run_drains(tmp_path: Path) -> None:
+    settings = {**TEN_JOBS_PER_S, WORK: "{io_wait: 10s}", RATE: "{constant: 30/s}", "warmup": "10s"}
+
+    result = netsim.run(load_scenario_text(JOBS, tmp_path, settings), runs=1, advice="none")
+
+    assert result.queues["jobs"].depth["end"].value == pytest.approx((30 - 10) * 60, abs=5)
+
+
+@pytest.mark.slow
+def test_requests_that_hang_after_a_crash_fail_the_thresholds(tmp_path: Path) -> None:
+    settings = {
+        "nodes": "{node: {role: manager}, data: {count: 2}}",
+        "outside.load_balancer.nodes": "[node-1]",
+        "services.web.placement.constraints": "[node.role == manager]",
+        "services.db": "{endpoint_mode: dnsrr, placement: {constraints: [node.role == worker]}}",
+        CALLS: "[{to: db, client: ioredis}]",
+        "faults": "[{at: 15s, crash: data-1}]",
+        "thresholds": "[users.errors < 0.1%, users.latency.p99 < 200ms]",
+    }
+
+    checks = check(tmp_path, BASE, settings)
+
+    assert checks["users.errors"].value == pytest.approx(45 / 60, abs=0.03)
+    assert {checks[f"users.{n}"].status for n in ("errors", "latency.p99", "recovers")} == {"fail"}

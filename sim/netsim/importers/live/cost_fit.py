@@ -18,7 +18,7 @@ from netsim.core.data_files import load_data_table
 from netsim.importers.live.recording import SwarmRecording, label_load_levels
 from netsim.scenario.programs import Program
 
-SATURATED_UTILIZATION = 0.95
+MAX_UTILIZATION_TO_FIT = 0.95
 #: The number of values that are tried for the idle CPU usage and for the wake-up cost.
 CPU_FIT_GRID_SIZE = 60
 #: Idle usage or a wake-up cost below this fraction of the CPU usage counts as part of the request.
@@ -132,7 +132,7 @@ def split_into_load_levels(
     cpu_s = np.mean([np.diff(np.interp(times, *each)) for each in series], axis=0)
     labels = label_load_levels(duration_s, requests)
     # Requests that arrive at a saturated task are served later, or never.
-    has_backlog = cpu_s > SATURATED_UTILIZATION * available_cpus * duration_s
+    has_backlog = cpu_s > MAX_UTILIZATION_TO_FIT * available_cpus * duration_s
     has_backlog[1:] |= has_backlog[:-1].copy()
     if labels.any() or has_backlog.mean() > 0.5:
         labels[has_backlog] = np.inf

@@ -24,10 +24,10 @@ from netsim.report.presentation.failure_matrix import (
     list_services_that_lose_data,
 )
 from netsim.report.presentation.verdict import (
-    MIN_ERROR_RATE_IN_VERDICT,
     find_absolute_threshold_for_metric,
 )
 from netsim.report.presentation.view import EventsView, RunView
+from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.result import ResultData
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -130,7 +130,7 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
     if workload.failed or result.price is None:
         detail = f"including {name_all_events(result)}" if result.failovers else "with all nodes up"
         error_rate = workload.error_rate.value
-        is_high = error_rate and error_rate >= MIN_ERROR_RATE_IN_VERDICT
+        is_high = error_rate and error_rate >= MAX_ERROR_RATE
         tone = ("bad" if result.status == "fail" else "warning") if is_high else ""
         yield build_tile("Error rate", "errors", format_percent(error_rate), detail, tone)
 

@@ -22,12 +22,11 @@ from netsim.report.presentation.events import (
 from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.presentation.phrases import join_range
 from netsim.report.presentation.view import Verdict
+from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
 
-# A workload with at least this error rate is mentioned in the verdict.
-MIN_ERROR_RATE_IN_VERDICT = 0.01
 _RUNS_BY_QUANTILE = {0.5: "half of the runs", 0.95: "95% of runs", 1.0: "all runs"}
 _ALL_NODES_UP = "all nodes up"
 # Threshold metrics that limit failed requests.
@@ -169,7 +168,7 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
             yield f"The swarm did not recover from {refer_to_event(result, event)}."
     rates = {name: each.error_rate.value or 0.0 for name, each in result.workload_metrics.items()}
     worst = max(rates, key=rates.__getitem__, default="")
-    if rates.get(worst, 0.0) >= MIN_ERROR_RATE_IN_VERDICT:
+    if rates.get(worst, 0.0) >= MAX_ERROR_RATE:
         of_workload = f' of workload "{worst}"' if len(rates) > 1 else ""
         metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
         is_unchecked = not any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)

@@ -15,6 +15,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import STAGES_WITHOUT_CPU_TIME
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.schema.resources import ResourceMetrics
 from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
 from netsim.scenario.fan_out import count_requests_by_endpoint
@@ -27,8 +28,6 @@ _CPU_WAIT_LATENCY_COMPONENTS = ("queue:cpu", "queue:threads", "queue:nic_rx")
 _LINK_WAIT_LATENCY_COMPONENTS = ("queue:nic_tx", "queue:switch")
 #: Flows share CPUs unevenly, so a CPU that is this busy on average can limit the throughput.
 MIN_UTILIZATION_OF_LIMITING_CPU = 0.5
-#: Above this utilization, a link or the offered load is what limits the throughput.
-SATURATED_UTILIZATION = 0.95
 
 
 class NetworkStackTimeUncertainty(NamedTuple):

@@ -17,6 +17,7 @@ import numpy as np
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.metrics.dead_connections import find_dead_connection_used_after
 from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import (
@@ -28,7 +29,6 @@ from netsim.results.metrics.outage import (
 )
 from netsim.results.metrics.queues import explain_job_interruptions
 from netsim.results.metrics.sessions import (
-    MAX_DISCONNECTED_SESSION_FRACTION,
     SessionDisconnections,
     explain_session_disconnections,
     measure_session_disconnections,
@@ -214,7 +214,7 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     ]
     for each in losses if outcome.state == "recovered" else ():
         if each.is_unresolved:
-            is_permanent = each.permanent > MAX_DISCONNECTED_SESSION_FRACTION * each.session_count
+            is_permanent = each.permanent > MAX_ERROR_RATE * each.session_count
             outcome = replace(
                 outcome,
                 state="not_recovered" if is_permanent else "degraded",

@@ -28,6 +28,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
+from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.metrics.latency import find_quantile_bucket, ps_to_seconds
 from netsim.results.metrics.resource_columns import ValuesByColumn
 from netsim.results.metrics.task_limits import add_cpu_limit_and_pool_resources
@@ -49,8 +50,6 @@ HARDWARE_RESOURCE_KINDS = (
     "switch",
 )
 BOTTLENECK_RESOURCE_KINDS = (*HARDWARE_RESOURCE_KINDS, "workers", "pool")
-#: Requests pile up behind a resource that is this busy, and fill the pools that lead to it.
-BACKPRESSURE_UTILIZATION = 0.97
 MIN_WAIT_SAMPLES_FOR_P99 = min_samples_for_quantile(0.99)
 
 
@@ -404,7 +403,7 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     capacity than its first.
     """
     saturated = takewhile(
-        lambda name: resources.get_utilization(name) >= BACKPRESSURE_UTILIZATION, resources
+        lambda name: resources.get_utilization(name) >= SATURATED_UTILIZATION, resources
     )
     # A saturated CPU or link is the cause, and the full pools in front of it are symptoms.
     candidates = chain(

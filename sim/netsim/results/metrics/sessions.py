@@ -13,6 +13,7 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.stats.intervals import estimate_mean
 from netsim.core.time_units import PS_PER_S
+from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.records.run_record import (
     OUTAGE_IS_PERMANENT,
     RECONNECT_BUCKET_PS,
@@ -20,8 +21,6 @@ from netsim.results.records.run_record import (
 )
 from netsim.results.schema.sessions import SessionImpact, SessionMetrics
 
-#: Sessions are not served as they should be if more than this fraction is disconnected.
-MAX_DISCONNECTED_SESSION_FRACTION = 0.01
 #: Clients are slow to notice a dead server if they need this long on average. Swarm has replaced
 #: the task by then.
 SLOW_DISCONNECT_DETECTION_S = 20
@@ -57,7 +56,7 @@ class SessionDisconnections(NamedTuple):
     @property
     def is_unresolved(self) -> bool:
         """Whether a significant part of the sessions is still disconnected at the end."""
-        return self.ongoing > MAX_DISCONNECTED_SESSION_FRACTION * self.session_count
+        return self.ongoing > MAX_ERROR_RATE * self.session_count
 
 
 def measure_session_disconnections(

@@ -253,7 +253,7 @@ class QueueRecord:
         lost: The messages that were lost when the broker or a consumer exited.
         depth_mean: The mean number of waiting messages.
         depth_max: The highest number of waiting messages.
-        depth_at_end_of_run: The number of waiting messages at the end.
+        depth_at_end_of_run: The number of waiting messages at the end of the measured period.
         oldest_message_age_ps: The longest that any message waited.
     """
 

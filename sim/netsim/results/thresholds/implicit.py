@@ -16,11 +16,11 @@ from netsim.core.stats.intervals import estimate_mean
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
+from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.findings import collect_findings
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.metrics.sessions import MAX_DISCONNECTED_SESSION_FRACTION
 from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
@@ -140,7 +140,7 @@ def _judge_sessions_stay_connected(
             np.sum((run.outages_ps[:, 0] < at_ps) & (run.outages_ps[:, 2] >= at_ps)) / run.count
             for run in runs
         )
-        if fraction > MAX_DISCONNECTED_SESSION_FRACTION:
+        if fraction > MAX_ERROR_RATE:
             is_before = at_ps < scenario.duration
             is_final = is_before or not events or any(e.outcome == "not_recovered" for e in events)
             violation = message(

@@ -42,7 +42,7 @@ from netsim.simulation.dataplane.tables import TCP
 #: solved this many times, each time with the mean rates of the previous solution.
 FLOW_RATE_SOLVER_ITERATIONS = 3
 #: From this utilization on, a resource counts as a bottleneck for the accuracy warnings.
-SATURATED_UTILIZATION = 0.9
+WARNING_UTILIZATION = 0.9
 #: Segments in an skb after packet loss. The fast engine shows 3 to 10 when an RX ring overflows.
 SEGMENTS_PER_SKB_AFTER_LOSS = 4
 #: Stands in for the unknown rate of the first iteration, where infinity cannot be used.
@@ -60,7 +60,7 @@ class FluidSolution:
         sent_bytes: Cumulative payload, with shape (sample times, flows).
         cumulative_busy_s: Busy time so far including ACKs, with shape (sample times, resources).
         flow_end_times_s: Completion time of each flow, or NaN if it did not complete.
-        saturated_resources: The resources that reached `SATURATED_UTILIZATION` in some time slice.
+        saturated_resources: The resources that reached `WARNING_UTILIZATION` in some time slice.
         cores_saturated_after_loss: The cores that would reach it with the small skbs that follow a
             loss.
     """
@@ -189,7 +189,7 @@ def _solve_flow_rates(
         np.array(sent_bytes),
         total_busy_s,
         ends_s,
-        [name for name, peak in peaks if peak > SATURATED_UTILIZATION],
+        [name for name, peak in peaks if peak > WARNING_UTILIZATION],
         _find_cores_saturated_after_loss(calculator, flows, rates, utilization),
     )
 
@@ -379,9 +379,7 @@ def _find_cores_saturated_after_loss(
     return [
         name
         for name in load
-        if _is_cpu_resource(name)
-        and not name.endswith("/cpu")
-        and load[name] > SATURATED_UTILIZATION
+        if _is_cpu_resource(name) and not name.endswith("/cpu") and load[name] > WARNING_UTILIZATION
     ]
 
 

@@ -5,7 +5,7 @@
 `setup` fills the rows from the network model, and `memory` lays them out and grows them. The
 `handlers` process the `events`. They are compiled to machine code; `--engine reference` runs the
 same functions as plain Python, where breakpoints work. `device_counters` reads the tables for the
-live counters of `netsim.network.devices`.
+live counters of `netsim.network.devices`, and `accounting` for the work in progress.
 
 A request passes through these modules of `handlers`:
 

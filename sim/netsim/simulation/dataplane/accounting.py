@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 
 import numpy as np
@@ -23,6 +24,7 @@ class Accounting:
 
     Attributes:
         due_ps: The times of the remaining readings, the next one last.
+        depth_by_queue: The messages at the brokers of each queue at the latest reading.
     """
 
     def __init__(self, memory: DataPlaneMemory, redelivery: Redelivery) -> None:
@@ -36,6 +38,7 @@ class Accounting:
             for step in range(READINGS_PER_PERIOD + 1)
         }
         self.due_ps = sorted((at_ps for at_ps in times_ps if at_ps >= 0), reverse=True)
+        self.depth_by_queue: Counter[str] = Counter()
         #: By time: for clients, servers and queues, the totals of `Account` with a column per row.
         self._readings: dict[int, tuple[Int64Array, ...]] = {}
 
@@ -119,8 +122,10 @@ class Accounting:
         memory, run = self._memory, self._memory.run
         totals = np.zeros((len(Account._fields) - 1, run.message_queues.rows), np.int64)
         unacked_by_queue = self._redelivery.count_unacked_messages()
+        self.depth_by_queue.clear()
         for key, row in memory.builder.queue_ids.items():
             queue = run.message_queues[row]
+            self.depth_by_queue[key[0]] += queue.depth
             waiting, taken = queue.depth, unacked_by_queue.get(row, 0)
             failed = queue.failed_count + queue.dropped_count + queue.lost_count
             for delivery in memory.topology.deliveries[key]:

@@ -60,7 +60,6 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
         record.depth_mean += sum(waits) / duration
         # The peak at any single broker task.
         record.depth_max = max(record.depth_max, row.peak_depth)
-        record.depth_at_end_of_run += row.depth
         record.oldest_message_age_ps = max(record.oldest_message_age_ps, row.max_wait_ps)
     for name, record in records.items():
         resource = memory.run.resources[ResourceId(memory.topology.resources.by_name[name].row_id)]

@@ -278,6 +278,8 @@ class DataPlane:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         record = collect_run_record(self.memory, complete=complete)
         record.accounts = self._accounting.collect_accounts()
+        for name, queue in record.queues.items():  # They have drained since the load ended.
+            queue.depth_at_end_of_run = self._accounting.depth_by_queue[name]
         record.job_interruptions = self.redelivery.list_job_interruptions()
         record.sessions = session_control.collect_session_records(self.memory)
         return record

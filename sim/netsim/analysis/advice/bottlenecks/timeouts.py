@@ -14,12 +14,12 @@ from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.mtu_checks import iter_largest_packet_per_network, largest_fitting_mtu
+from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import DnsSpec
 
-MIN_ERROR_RATE_FOR_BOTTLENECK = 0.01
 # These candidates have no utilization. This value ranks them behind saturated resources.
 PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
 # The factors by which a timeout is raised, until one is enough.
@@ -36,7 +36,7 @@ def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -
 def has_errors(trial: TrialMeasurements, *errors: str) -> bool:
     """Return whether more than 1% of the requests of some workload ended with these errors."""
     rates = (_compute_error_rate(trial, name, *errors) for name in trial.scenario.load)
-    return any(rate > MIN_ERROR_RATE_FOR_BOTTLENECK for rate in rates)
+    return any(rate > MAX_ERROR_RATE for rate in rates)
 
 
 def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -44,7 +44,7 @@ def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
     for name, load in trial.scenario.load.items():
         if (
             load.timeout is not None
-            and _compute_error_rate(trial, name, "timeout") > MIN_ERROR_RATE_FOR_BOTTLENECK
+            and _compute_error_rate(trial, name, "timeout") > MAX_ERROR_RATE
         ):
             yield _build_timeout_bottleneck_candidate(("load", name, "timeout"), load.timeout, None)
     if has_errors(trial, "timeout", "refused", "reset"):
