@@ -306,7 +306,7 @@ class _LoadSearch:
             return message("analysis.runs_out", resource=self.exhausted.description)
         trials = (each.trial for _, each in sorted(self.outcomes.items(), reverse=True))
         busiest = next(filter(None, trials), self.current).busiest_resource
-        return busiest and message("overload.saturated", resource=busiest.description)
+        return message("overload.saturated", resource=busiest.description) if busiest else None
 
     def _record(self, factor: float, outcome: TrialOutcome) -> None:
         self.outcomes[factor] = self.options.review(factor, limit_users(outcome, self.objectives))

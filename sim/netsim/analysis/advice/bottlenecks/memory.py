@@ -10,6 +10,9 @@ from netsim.analysis.advice.change import change_memory_limit
 from netsim.core.messages import message
 
 BYTES_PER_MIB = 2**20
+# One peak is enough for a kill. A Poisson number of concurrent requests exceeds its mean by this
+# much for about one request in 10,000.
+PEAK_STANDARD_DEVIATIONS = 4.5
 
 
 def find_memory_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -21,7 +24,9 @@ def find_memory_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
         limit_bytes, memory = service.resources.limits.memory, service.memory
         if limit_bytes is None or not memory.per_request:
             continue
-        used_bytes = memory.base + memory.per_request * _measure_concurrent_requests(trial, name)
+        mean = _measure_concurrent_requests(trial, name)
+        peak = min(mean + PEAK_STANDARD_DEVIATIONS * math.sqrt(mean), service.work.workers)
+        used_bytes = memory.base + memory.per_request * peak
         utilization = used_bytes / limit_bytes
         scale = max(1.25, trial.compute_scale_up_factor(utilization))
         new_mib = math.ceil(scale * limit_bytes / BYTES_PER_MIB)
