@@ -4,6 +4,7 @@ Every analysis returns typed data without prose. `netsim.report` renders it.
 
 - `loading` reads a scenario or stack file. `check` and `trace` inspect it without simulating.
 - `run` simulates it, and `advice` searches for its capacity, its bottleneck and fixes.
+- `experiment` has the run lengths and the search on noisy results that the analyses share.
 - `early_stopping` cuts the runs of a large scenario short, and `progress` tracks the steps.
 - `failure_matrix` simulates the loss of each node and the update of each service.
 - `plan` searches for a load or node count, and `sweep` simulates many variants.

@@ -6,10 +6,9 @@ only data (`netsim.results.schema.summary`); `netsim.report` turns it into text.
 
 Start with `advise`, which calls the other modules in this order:
 
-1. `steady_state` removes faults and operations and chooses the length of trials.
-2. `capacity` searches for the maximum load. `bisection` picks the loads, `trial_runner` simulates
-   each as a `trial`, and `sustainability` judges it against the `objectives` and for a growing
-   backlog.
+1. `objectives` selects the thresholds that a higher load can violate.
+2. `capacity` searches for the maximum load. `trial_runner` simulates each load as a `trial`, whose
+   `outcome` is the verdict of `netsim.results.thresholds.judge`.
 3. `root_cause` relieves the candidates from `bottlenecks` one at a time to find the bottleneck.
 4. `recommendations` simulates each `change` that the bottleneck suggests, and `assumption_ranges`
    varies the inputs that a stack file does not give.

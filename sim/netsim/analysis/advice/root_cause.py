@@ -18,6 +18,8 @@ BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.2
 MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR, MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.05, 1.4
 # A relieved trial that passes by this margin ends the search.
 MIN_MARGIN_FOR_CLEAR_PASS = 0.1
+# One that still fails must come this many times closer to its limit, or the gain may be noise.
+MIN_GAIN = 1.1
 # Candidates below this fraction of the highest utilization are not tested.
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
 # At most this many limits are named as being reached together.
@@ -187,7 +189,7 @@ def find_bottleneck_by_enlarging_resources(
     if not tested:
         return None
     after, candidate = min(tested, key=lambda pair: pair[0].severity)
-    has_improved = after.status == "pass" or after.severity < before.severity
+    has_improved = after.status == "pass" or 1 + after.margin > MIN_GAIN * (1 + before.margin)
     return RootCause(candidate, is_sufficient=after.status == "pass") if has_improved else None
 
 

@@ -11,9 +11,10 @@ from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.call_graph import iter_callers, list_route_handlers
+from netsim.scenario.call_graph import iter_callers
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
+from netsim.scenario.time_scales import estimate_handling_ps
 
 MIN_DURATION_PS, MAX_DURATION_PS = PS_PER_S // 4, 86_400 * PS_PER_S
 #: A run must outlast many requests, or it starts and ends with the same few.
@@ -36,13 +37,9 @@ def estimate_settling_ps(scenario: Scenario) -> int:
     This is the time within which nearly all requests of the slowest route or consumer finish if
     they do not queue, as in an M/G/infinity system.
     """
-    handlers = (each for spec in scenario.endpoints.values() for each in list_route_handlers(spec))
     times_ps = (
-        sum(
-            max(time.high, time.mean * (1 + TAIL_STANDARD_DEVIATIONS * time.cv))
-            for time in (handler.cpu, handler.io_wait)
-        )
-        for handler in handlers
+        estimate_handling_ps(scenario, name, TAIL_STANDARD_DEVIATIONS)
+        for name in scenario.endpoints
     )
     return round(max(times_ps, default=0))
 

@@ -1,0 +1,64 @@
+"""Compares the max load of a default run with theory and with long plain runs."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.results.schema.summary import Capacity
+
+pytestmark = pytest.mark.slow
+
+CASES = Path(__file__).parent / "max_load"
+
+
+def search(name: str, seed: int = 1, **overrides: str) -> Capacity:
+    scenario = netsim.load(CASES / f"{name}.yaml", overrides=overrides)
+    return netsim.run(scenario, seed=seed, advice="quick", failure_matrix=False).summary.capacity
+
+
+def run_long(name: str, factor: float) -> netsim.Result:
+    overrides = netsim.Overrides(set={"duration": "300s"}, load=factor)
+    return netsim.run(netsim.load(CASES / f"{name}.yaml", overrides=overrides), seed=99)
+
+
+@pytest.mark.parametrize(
+    ("name", "service_rps"),
+    [("saturation", 1 / 0.02), ("peak", 1 / 0.01), ("async-call", 2 / 0.1), ("queue-db", 2 / 0.1)],
+)
+def test_max_load_is_just_below_the_rate_of_the_workers(name: str, service_rps: float) -> None:
+    capacity = search(name)
+
+    assert 0.85 * service_rps < capacity.rps.low <= capacity.rps.value < service_rps
+    assert capacity.rps.high == pytest.approx(service_rps, rel=1e-3)
+    assert capacity.cause.code == "workers"
+
+
+def test_headroom_threshold_limits_the_load() -> None:
+    rps = search("headroom").rps
+
+    assert 45 < rps.low < 50 < rps.high < 55
+
+
+@pytest.mark.parametrize("name", ["retries", "health", "memory", "other-workload"])
+def test_long_run_passes_at_the_lower_end_and_fails_well_above(name: str) -> None:
+    factor = search(name).factor
+
+    assert run_long(name, factor.low).status == "pass"
+    assert run_long(name, 1.25 * factor.high).status == "fail"
+
+
+def test_intervals_overlap_if_a_threshold_is_barely_met_without_load() -> None:
+    threshold = "[users.latency.p99 < 275ms]"
+
+    intervals = [search("borderline", seed, thresholds=threshold).rps for seed in (1, 6)]
+
+    assert max(each.low or 0 for each in intervals) < min(each.high for each in intervals)
+
+
+def test_no_resource_is_blamed_for_a_latency_that_does_not_depend_on_load() -> None:
+    capacity = search("slow-tail")
+
+    assert (capacity.factor.value, capacity.cause) == (0, None)
