@@ -90,7 +90,9 @@ def find_bottleneck(
     if capacity:
         outcome = search.outcome_by_load_factor.get(search.lowest_failing_load_factor or 0)
         if outcome and outcome.trial and tester.reevaluate_thresholds(outcome).status == "pass":
-            suspects = _rank_bottleneck_candidates(outcome.trial)
+            # A full pool usually waits for hardware that is about as busy.
+            suspects = _list_equally_busy_candidates(outcome.trial)
+            suspects.sort(key=lambda each: not each.is_hardware_resource)
             return RootCause(suspects[0], affects_users=False) if suspects else None
         rivals = _list_equally_busy_candidates(search.get_highest_passing_trial()[1])
         # With less overload, removing only one of two equal limits could pass.

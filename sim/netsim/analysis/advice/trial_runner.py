@@ -10,6 +10,7 @@ from dataclasses import replace
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.outcome import TrialOutcome, judge_trial
 from netsim.analysis.advice.trial import Trial
+from netsim.analysis.experiment.run_length import find_feedback_period_ps
 from netsim.core.messages import message
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, t_quantile
 from netsim.network.build import build_model
@@ -43,6 +44,12 @@ SERVICE_KEYS_THAT_KEEP_ROUTES = ("work", "resources")
 
 def _is_settled(outcome: TrialOutcome, max_runs: int) -> bool:
     """Return whether going on up to `max_runs` is unlikely to change the status of an outcome."""
+    trial = outcome.trial
+    assert trial is not None
+    # Runs without a collapse agree closely, but say little about how rare a collapse is.
+    periods_ps = (find_feedback_period_ps(trial.scenario, each) for each in trial.records)
+    if outcome.status == "pass" and outcome.runs == MIN_RUNS_FOR_VERDICT and any(periods_ps):
+        return False
     wide, narrow = (
         t_quantile((1 + level) / 2, outcome.runs - 1)
         for level in (INTERIM_CONFIDENCE_LEVEL, CONFIDENCE_LEVEL)
