@@ -86,5 +86,6 @@ nav:
           - internals/dataplane.md
           - internals/controlplane.md
           - internals/compiler.md
+          - internals/consistency.md
           - internals/extending.md
           - internals/software-files.md

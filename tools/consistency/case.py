@@ -13,7 +13,32 @@ import netsim
 from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.network.build import build_model
 from netsim.network.demand import Demand, compute_demand
+from netsim.results.result import ResultData
 from tools.consistency.scenarios import generate_scenario
+
+
+class _MaxLoadKnown(BaseException):
+    """Ends a run early, with its result so far."""
+
+    def __init__(self, result: ResultData) -> None:
+        self.result = result
+
+
+def run_until_max_load(file: Path, seed: int) -> ResultData:
+    """Return the result of `netsim run` with its default options, up to the max load.
+
+    The later steps take most of the time, and change neither the verdict nor the max load.
+    """
+
+    def stop_at_max_load(result: ResultData) -> None:
+        if result.summary.capacity is not None:
+            raise _MaxLoadKnown(result)
+
+    progress = netsim.ProgressCallbacks(on_partial_result=stop_at_max_load)
+    try:
+        return netsim.run(file, seed=seed, failure_matrix=False, progress=progress)
+    except _MaxLoadKnown as known:
+        return known.result
 
 
 @dataclass
@@ -59,6 +84,6 @@ class Case:
         return compute_demand(build_model(self.steady))
 
     @cached_property
-    def result(self) -> netsim.Result:
-        """The result of `netsim run` with its default options, but without the failure matrix."""
-        return netsim.run(self.file, failure_matrix=False)
+    def result(self) -> ResultData:
+        """The verdict and the max load of the scenario."""
+        return run_until_max_load(self.file, self.seed)

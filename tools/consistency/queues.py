@@ -11,8 +11,7 @@ from dataclasses import dataclass
 from statistics import median
 from typing import Any, Literal
 
-import netsim
-from tools.consistency.case import Case
+from tools.consistency.case import Case, run_until_max_load
 from tools.consistency.claims import Figure, Observation, claim
 
 COVERS = Figure("the max load interval covers the exact value", at_least=0.9)
@@ -107,7 +106,7 @@ def check_queues(case: Case) -> Iterator[Observation]:
     case.write("zero.yaml", {"name": "free", "base": "zero"})
     for name, queue in QUEUES.items():
         file, exact = case.write("queue.yaml", queue.build_scenario()), queue.compute_max_rps()
-        capacity = netsim.run(file, seed=case.seed, failure_matrix=False).summary.capacity
+        capacity = run_until_max_load(file, case.seed).summary.capacity
         assert capacity is not None
         value, low, high = capacity.rps.value, capacity.rps.low or 0, capacity.rps.high or math.inf
         detail = f"{name}: {value} ({low:.4g} to {high:.4g}), exactly {exact:.4g}"

@@ -23,9 +23,10 @@ PASS_HOLDS = Figure("a PASS does not clearly fail in a long run")
 SWEEP_AGREES = Figure("sweep does not contradict run")
 PLAN_AGREES = Figure("plan does not contradict run")
 FAIL_STAYS = Figure("a threshold on another metric does not turn FAIL into PASS")
+SAME_VERDICT = Figure("the verdict is the same after the recommendations and the failure matrix")
 NO_LEAK = Figure("no worker or connection is leaked")
 #: The default precision takes minutes, and the claim asks only on which side the load is.
-COARSE_SEARCH = netsim.SearchOptions(tolerance=0.4, max_runs=5)
+COARSE_SEARCH = netsim.SearchOptions(tolerance=0.5, max_runs=3)
 #: Thresholds for a workload that any run meets.
 LOOSE_LIMITS = {
     "latency.p50": "< 24h",
@@ -93,6 +94,14 @@ def check_added_threshold(case: Case) -> Iterator[Observation]:
         if status == "pass":  # The capacity search can only add failures, so it is rarely needed.
             status = netsim.run(file, failure_matrix=False).status
         yield FAIL_STAYS.observe(status != "pass", f"{sorted(failed)} with {added}")
+
+
+@claim("full-run")
+def check_full_run(case: Case) -> Iterator[Observation]:
+    """Run the steps that the other claims skip, and write the report."""
+    result = netsim.run(case.file)
+    result.save(case.folder / "out")
+    yield SAME_VERDICT.observe(result.status == case.result.status, result.status)
 
 
 @claim("robustness")

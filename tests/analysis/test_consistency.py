@@ -1,0 +1,76 @@
+"""A fixed sample of the consistency campaign, and tests that it notices wrong answers."""
+
+import json
+import math
+from pathlib import Path
+
+import pytest
+
+from tools.consistency.__main__ import DEFAULT_CLAIMS, main
+from tools.consistency.campaign import FINISHES, SeedReport, check_seed, run_campaign, summarize
+from tools.consistency.case import Case
+from tools.consistency.claims import CLAIMS
+from tools.consistency.long_run import iter_failures_in_counts, run_plain
+from tools.consistency.queues import COVERS, QUEUES, Queue
+from tools.consistency.verdicts import PASS_HOLDS, check_verdict
+
+
+@pytest.mark.parametrize(
+    ("name", "rps"),
+    [
+        # The latency of M/M/1 is exponential, with the spare capacity as its rate.
+        ("M/M/1 p99 < 200ms", 50 - math.log(100) / 0.2),
+        ("M/M/1 timeout 500ms", 50 - math.log(1000) / 0.5),
+        ("M/D/1 mean < 60ms", 40),  # At 80% utilization, the wait is two service times.
+    ],
+)
+def test_exact_max_load_equals_the_closed_form(name: str, rps: float) -> None:
+    assert QUEUES[name].compute_max_rps() == pytest.approx(rps)
+
+
+@pytest.mark.parametrize(("misses", "exit_code"), [(1, 0), (2, 1)])
+def test_exit_code_follows_the_target(tmp_path: Path, misses: int, exit_code: int) -> None:
+    reports = [SeedReport(seed, [COVERS.observe(seed >= misses)], {}) for seed in range(10)]
+    (tmp_path / "out").write_text("\n".join(json.dumps(each._asdict()) for each in reports))
+
+    assert main(["--summarize", str(tmp_path / "out")]) == exit_code
+
+
+def test_exception_is_a_miss(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(CLAIMS, "broken", lambda case: 1 / case.seed)
+
+    assert not all(each.is_met for each in summarize([check_seed(0, ["broken"], tmp_path)]))
+
+
+@pytest.mark.slow
+def test_campaign_goes_on_after_a_seed_exceeds_its_time() -> None:
+    reports = run_campaign([0, 1], ["queues"], processes=1, limit_s=0.05)
+
+    assert [each.observations for each in reports] == [[FINISHES.observe(value=False)]] * 2
+
+
+@pytest.mark.slow
+def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
+    healthy, overloaded = Case(0, tmp_path), Case(0, tmp_path)
+    healthy.write("zero.yaml", {"name": "free", "base": "zero"})
+    healthy.document, overloaded.document = Queue(0.2).build_scenario(), Queue(0.2).build_scenario()
+    overloaded.document["load"]["users"]["rate"] = "12/s"
+    overloaded.result = run_plain(healthy.scenario, 5)
+
+    held = {each.figure: each.value for each in check_verdict(overloaded)}
+
+    assert held[PASS_HOLDS.name] is False
+    assert list(iter_failures_in_counts(run_plain(overloaded.scenario, 1), is_steady=True))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("claims", "seeds"),
+    [(DEFAULT_CLAIMS, range(3, 8)), (["queues"], [0]), (["failure-matrix"], [3])],
+    ids=["default", "queues", "failure-matrix"],
+)
+def test_claims_hold_on_a_fixed_sample(claims: list[str], seeds: list[int]) -> None:
+    summaries = summarize(run_campaign(seeds, claims, processes=1, limit_s=600))
+
+    assert len(summaries) > 2  # Two figures are observed even if no claim applies.
+    assert [each for each in summaries if not each.is_met] == []
