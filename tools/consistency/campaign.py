@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import faulthandler
 import os
 import signal
 import time
@@ -73,7 +74,9 @@ def check_seed(seed: int, claims: Sequence[str], folder: Path) -> SeedReport:
 def _check_with_limit(seed: int, claims: Sequence[str], root: str, limit_s: float) -> SeedReport:
     os.environ["NETSIM_JOBS"] = "1"
     os.environ.pop("NETSIM_ADVICE", None)  # The claims are about the default options.
-    # Without a handler, these signals end the process even while it is in compiled code.
+    # These signals print the stack and end the process, even while it is in compiled code.
+    for number in (signal.SIGPROF, signal.SIGALRM):
+        faulthandler.register(number, chain=True)
     signal.setitimer(signal.ITIMER_PROF, limit_s)
     signal.setitimer(signal.ITIMER_REAL, WALL_TO_CPU_LIMIT_RATIO * limit_s)
     with TemporaryDirectory(dir=root) as folder:
