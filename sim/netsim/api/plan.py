@@ -58,7 +58,7 @@ def plan(
         n_plus: The number of nodes that may be down. Without a search, the scenario is checked as
             it is.
         thresholds: The conditions to meet, such as "p99 < 50ms". They default to the scenario's
-            thresholds. Unless one of them limits errors, "errors < 1%" is added.
+            thresholds. The default checks of `netsim.run` apply too.
         growth: With `max_load` or `cheapest`, a growth rate and its period, such as
             `(0.03, "month")`.
         overrides: Values to change in the file, as for `netsim.load`.

@@ -18,7 +18,7 @@ from netsim.analysis.advice.fault_impact import (
 )
 from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
 from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
-from netsim.analysis.advice.steady_state import count_requests, to_steady_state
+from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.failure_matrix.aftermath import build_aftermath_scenario, simulate_aftermath
@@ -39,9 +39,8 @@ from netsim.core.messages import Message, message
 from netsim.core.process_pool import count_usable_cores, fork_background_workers
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.results.metrics.recovery import find_message_backlogs
+from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import compute_run_metrics
-from netsim.results.metrics.sessions import measure_session_disconnections
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.summary import Recommendation, Summary
@@ -75,8 +74,10 @@ MAX_ROWS_WITH_FIXES = {"quick": 2, "full": 6}
 MAX_FIXES_TRIED_PER_ROW = 2
 #: A row that recovers needs a fix only if it loses the requests of this many seconds.
 MIN_OUTAGE_TO_SEEK_FIX_S = 1
-#: A swarm that fails with all nodes up answers less than this fraction of the requests.
-MIN_BASELINE_SUCCESS_RATE = 0.95
+#: The impact of an event cannot be measured if, with all nodes up, a swarm fails this threshold or
+#: a default check of these kinds.
+BASELINE_ERROR_THRESHOLD = "*.errors < 5%"
+BASELINE_CHECKS = ("sustained", "connected", "capacity", BASELINE_ERROR_THRESHOLD)
 MAX_BASELINE_DURATION_PS = 20 * PS_PER_S
 #: Processes are forked only for swarms so small that a further copy needs little memory.
 MAX_EVENTS_PER_FORKED_CASE, MAX_TASKS_TO_FORK, MAX_FORKED_WORKERS = 5e6, 300, 8
@@ -234,17 +235,16 @@ def _create_failure_case_simulator(
             return message("matrix.already_failing")
     if baseline is None:
         return message("matrix.interrupted")
-    sent = count_requests(baseline)
-    served = sum(each.completed_in_measured_period for each in baseline.workloads.values())
-    if served < MIN_BASELINE_SUCCESS_RATE * sent - sent**0.5 or any(
-        find_message_backlogs(baseline)
-    ):
-        return message("matrix.already_failing")
-    if any(
-        measure_session_disconnections(baseline, name).is_unresolved for name in baseline.sessions
-    ):
+    lenient = scenario.with_thresholds([BASELINE_ERROR_THRESHOLD] if scenario.load else [])
+    checks = _judge_runs(replace(model, scenario=lenient), [baseline])
+    if any(each.status == "fail" and each.text.endswith(BASELINE_CHECKS) for each in checks):
         return message("matrix.already_failing")
     return FailureCaseSimulator(runner, replace(model, scenario=scenario), baseline)
+
+
+def _judge_runs(model: Model, records: Sequence[RunRecord]) -> list[ThresholdResult]:
+    scenario = model.scenario.model_copy(update={"duration": records[0].duration_ps})
+    return judge(compute_run_metrics(replace(model, scenario=scenario), records))
 
 
 @dataclass
@@ -302,7 +302,7 @@ class _FailureMatrixBuilder:
         # Thresholds on events or on a baseline have no value without them.
         self._unmet_before = {
             each.text
-            for each in judge(compute_run_metrics(observer.model, before))
+            for each in _judge_runs(observer.model, before)
             if is_missed(each) or (each.value is None and not each.implicit)
         }
         self.typical_work = observer.estimate_cost_in_events(
@@ -398,7 +398,7 @@ class _FailureMatrixBuilder:
                 break
             work += record.events + self.observer.estimate_cost_in_events(0) / 2
             series.aftermaths.append(record)
-            checks = judge(compute_run_metrics(model, series.aftermaths))
+            checks = _judge_runs(model, series.aftermaths)
             series.checks = [each for each in checks if each.text not in self._unmet_before]
             if {each.status for each in series.checks if is_missed(each)} != {"inconclusive"}:
                 break

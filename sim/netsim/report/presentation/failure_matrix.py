@@ -213,6 +213,11 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         for row in distinct
         if row.simulated_fraction < 1
     )
+    recovered = (row for row in distinct if row.outcome in ("recovered", "unaffected"))
+    unjudged = [row for row in recovered if row.services and not row.thresholds]
+    if unjudged and result.thresholds:
+        names = join_with_conjunction(map(_name_target, unjudged), limit=MAX_SKIPPED_CASES_NAMED)
+        notes.append(f"Thresholds were not checked without {names}; use netsim plan --n-plus 1.")
     reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
     if not rows:
         is_off = result.manifest.command and result.manifest.command.advice == "none"
