@@ -33,11 +33,11 @@ STACK = """services:
     volumes: ["data:/var/lib/postgresql/data"]
 volumes: {data: {}}
 """
-NO_RECOVERY = PlanPoint(
+NO_QUORUM = PlanPoint(
     at=None,
     status="fail",
     nodes_down=("worker-1",),
-    reason=message("recovery.unserved", success_rate=0.0),
+    reason=message("analysis.quorum_lost", remaining=0, managers=1),
 )
 NO_EXTRAS = {"growth": None, "price": None}
 PLAN_CHANGES = {
@@ -56,8 +56,8 @@ PLAN_CHANGES = {
         "question": PlanQuestion(max_load=None, min_nodes=None, n_plus=1),
         "status": "fail",
         "summary": PlanSummary(unit="nodes"),
-        "points": (NO_RECOVERY,),
-        "limited_by": NO_RECOVERY,
+        "points": (NO_QUORUM,),
+        "limited_by": NO_QUORUM,
     },
     "inconclusive": NO_EXTRAS
     | {"status": "inconclusive", "notes": (message("analysis.too_few_runs", runs=5),)},

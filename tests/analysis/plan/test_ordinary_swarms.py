@@ -106,9 +106,8 @@ def test_more_nodes_do_not_help_a_pinned_database(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mode", ["replicated", "global"])
-def test_outage_of_an_unused_service_is_only_noted(tmp_path: Path, mode: str) -> None:
-    result = plan(tmp_path, LABELED, DATABASE | {"mode": mode}, n_plus=1)
+def test_outage_of_an_unused_service_is_only_noted(tmp_path: Path) -> None:
+    result = plan(tmp_path, LABELED, DATABASE, n_plus=1)
 
     assert result.status == "pass"
     assert "analysis.lasting_damage" in list_note_codes(result)

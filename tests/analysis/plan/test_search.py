@@ -202,17 +202,13 @@ def test_redundancy_check_needs_a_spare_node(
     assert plan.limited_by.nodes_down == ("worker-1",)
 
 
-@pytest.mark.slow
-def test_loss_of_quorum_that_clients_do_not_notice_is_noted(global_service: Path) -> None:
+def test_redundancy_check_fails_with_a_single_manager(global_service: Path) -> None:
     overrides = {"nodes.m.count": 1}
 
     plan = netsim.plan(global_service, n_plus=1, thresholds=CPU_BELOW_75, overrides=overrides)
 
-    assert plan.status == "pass"
-    assert (plan.notes[0].code, *plan.notes[0].params["nodes"]) == (
-        "analysis.lasting_damage",
-        "m-1",
-    )
+    assert plan.status == "fail"
+    assert plan.limited_by.reason.code == "analysis.quorum_lost"
 
 
 @pytest.mark.slow

@@ -215,6 +215,8 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
 
 
 def _rank_lasting_harm(row: FailureImpact) -> tuple[bool, bool]:
+    if row.cause and row.cause.code == "threshold":  # A close miss can be noise.
+        return False, any(each.status == "fail" for each in row.thresholds)
     return row.is_ongoing, row.outcome in ("degraded", "not_recovered")
 
 

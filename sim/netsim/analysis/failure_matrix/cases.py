@@ -83,7 +83,7 @@ class Case:
 
         The first leader of each run is drawn at random.
         """
-        managers = _list_managers(model)
+        managers = list_managers(model)
         for index in count():
             leader = managers and draw_first_leader(SwarmRandomStreams(seed, index), managers)
             if (leader in self.nodes) == (self.description.target == LEADER_TARGET):
@@ -141,7 +141,7 @@ def list_node_failures(
     Raises:
         EngineError: There are more than `MAX_NODE_SETS` sets of several nodes.
     """
-    used, managers = set(list_used_endpoints(model.scenario)), set(_list_managers(model))
+    used, managers = set(list_used_endpoints(model.scenario)), set(list_managers(model))
     busy_ps = ResourceTable.from_records(baseline.resources).sum_cpu_busy_ps()
     tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for task in model.tasks.values():
@@ -179,7 +179,7 @@ def list_node_failures(
     return [case for _, case in sorted(cases, key=lambda pair: pair[0], reverse=True)]
 
 
-def _list_managers(model: Model) -> list[str]:
+def list_managers(model: Model) -> list[str]:
     """Return the nodes that can be the Raft leader, or none with an external key-value store."""
     if model.scenario.cluster_store is not None:
         return []
@@ -214,7 +214,7 @@ def _group_nodes_by_role(
     special |= {task.node.name for task in primaries if task}
     receivers = set(entries[:1] if is_failover else entries)
     store = scenario.list_cluster_store_nodes() if scenario.cluster_store else ()
-    voters = {*store, *_list_managers(model)}
+    voters = {*store, *list_managers(model)}
     groups: dict[object, list[str]] = defaultdict(list)
     for name, node in model.nodes.items():
         role = (node.group, name in voters, name in receivers, name in special and name)

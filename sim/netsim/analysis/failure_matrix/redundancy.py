@@ -13,7 +13,12 @@ from netsim.analysis.advice.outcome import TrialOutcome
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.aftermath import simulate_aftermath
-from netsim.analysis.failure_matrix.cases import Case, explain_unsupported, list_node_failures
+from netsim.analysis.failure_matrix.cases import (
+    Case,
+    explain_unsupported,
+    list_managers,
+    list_node_failures,
+)
 from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
 from netsim.core.cause import Cause
 from netsim.core.messages import message
@@ -65,6 +70,13 @@ def iter_crash_outcomes(
         EngineError: There are too many sets.
     """
     model, baseline = healthy.model, healthy.records[0]
+    if (managers := list_managers(model)) and 2 * size >= len(managers):
+        # Running tasks may keep serving, but a swarm without a Raft majority never recovers.
+        lost = message(
+            "analysis.quorum_lost", remaining=len(managers[size:]), managers=len(managers)
+        )
+        yield CrashOutcome(tuple(managers[:size]), TrialOutcome("fail", reason=lost))
+        return
     if reason := explain_unsupported(healthy.scenario):
         yield CrashOutcome((), TrialOutcome("inconclusive", reason=reason))
         return

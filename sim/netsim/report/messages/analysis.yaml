@@ -4,6 +4,8 @@
 invalid_scenario: "{{ problem }}"
 point_failed: "the simulation failed with {{ error }}"
 worker_died: the worker process died, probably because it ran out of memory
+quorum_lost: >-
+  the managers lose quorum ({{ remaining }} of {{ managers }} left), so tasks are not rescheduled
 container_lost: "standalone container {{ container }} is not restarted on another node"
 ingress_lost: the load balancer has no node left to send external traffic to
 workload_lost: "the workload {{ workload }} loses the node that it sends from or to"
