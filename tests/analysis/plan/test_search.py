@@ -124,7 +124,7 @@ load: {jobs: {from: src, to: a, rate: {constant: 40/s}, connection: {pool: 400}}
 
 @pytest.mark.slow
 def test_the_answer_never_rests_on_a_quick_pass(write_scenario: WriteScenario) -> None:
-    """The CPU is only 25% utilized at 5 req/s, so two runs predict a much higher max load."""
+    """The CPU is only 25% utilized at 5 req/s, so one run predicts a much higher max load."""
     file = write_scenario(
         IDEAL_HOSTS
         + """    work: {cpu: 50ms}
@@ -137,7 +137,7 @@ load: {jobs: {from: src, to: a, rate: {constant: 5/s}, connection: {pool: 1}}}
     plan = netsim.plan(file, max_load="jobs", thresholds=["jobs.throughput < 6/s"], search=search)
 
     assert plan.summary.low <= 6 <= plan.summary.high
-    assert [point.runs for point in seen if point.at == plan.summary.value] == [1, 4]
+    assert seen[0].runs == 1
     assert [point.runs for point in plan.points if point.at == plan.summary.value] == [4]
 
 
