@@ -156,6 +156,7 @@ def test_failure_without_a_backlog_is_found(
 @pytest.mark.parametrize(
     ("text", "settings"),
     [
+        (JOBS, {"services.worker.work": "{io_wait: 5ms, connections: 30}"}),
         (JOBS, {"services.worker.work": "{io_wait: 90s}"}),
         (
             BASE,
@@ -173,7 +174,15 @@ def test_failure_without_a_backlog_is_found(
         (BASE, {CALLS: "[{to: db}]", "load.users": '{from: outside, to: "web:80", users: 20}'}),
         (BASE, {"services.db.work.background_threads": 1, "nodes.node.cores": 1}),
     ],
-    ids=["long-jobs", "async-ramp", "slow-ramp", "batches", "closed-loop", "background"],
+    ids=[
+        "connection-limit",
+        "long-jobs",
+        "async-ramp",
+        "slow-ramp",
+        "batches",
+        "closed-loop",
+        "background",
+    ],
 )
 def test_stable_system_passes(tmp_path: Path, text: str, settings: dict[str, object]) -> None:
     checks = check(tmp_path, text, settings)

@@ -9,6 +9,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
@@ -50,11 +51,8 @@ def run_without_log(scenario: Scenario, replication: int) -> RunRecord:
 
 
 def is_message_count_conserved(record: RunRecord) -> bool:
-    resource = record.resources["orders"]
-    return (
-        resource.arrived
-        == resource.served + resource.dropped + record.queues["orders"].depth_at_end_of_run
-    )
+    jobs = record.accounts[Place("queue", "orders")]
+    return all(jobs.started == jobs.completed + jobs.failed + jobs.in_progress)
 
 
 def test_queue_depth_and_wait_match_erlang_c(tmp_path: Path) -> None:

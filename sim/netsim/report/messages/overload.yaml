@@ -8,9 +8,6 @@ nothing_completed: >-
   no request from the "{{ workload }}" workload succeeds{% if errors %} ({{ errors | join(", ") }}){% endif %}
 saturated: the {{ resource }} is saturated
 unhealthy: health checks of {{ services | listed }} time out, so Swarm kills busy tasks
-backlog: requests from the "{{ workload }}" workload pile up ({{ growth | percent(2) }} are not served)
-queue: >-
-  the "{{ queue }}" queue keeps growing (its consumers cannot process {{ growth | percent(2) }} of the messages)
 cpu_credits: >-
   {{ node }} uses {{ ratio | number(2) }} times its CPU baseline, so it is throttled or surcharged once its CPU credits run out
 after_minutes: this limit is reached after some minutes, later than these runs end

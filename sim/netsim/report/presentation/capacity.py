@@ -218,10 +218,15 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
         code = capacity.cause.message.code if capacity.cause else ""
         return _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE.get(code)
     # These messages repeat the bottleneck, or have a growth rate that is valid for only one trial.
-    if limit.code in ("overload.backlog", "overload.saturated"):
+    if limit.code == "implicit.piles_up" and limit.params["kind"] == "queue":
+        return f'the backlog in the "{limit.params["name"]}" queue keeps growing'
+    if limit.code in (
+        "implicit.piles_up",
+        "implicit.saturated",
+        "implicit.excess_demand",
+        "overload.saturated",
+    ):
         return "requests queue up and latency keeps rising"
-    if limit.code == "overload.queue":
-        return f'the backlog in the "{limit.params["queue"]}" queue keeps growing'
     return render(limit)
 
 

@@ -37,7 +37,7 @@ def compute_per_run_transfer_metrics(
 
 def _compute_active_transfer_time_ps(
     run: WorkloadRecord, start_ps: int, duration_ps: int
-) -> int | None:
+) -> float | None:
     """Return how long at least one flow was in progress, or None if no flow started."""
     outcomes = run.outcome_counts_by_start_slice.sum(axis=0)
     if not outcomes.any():

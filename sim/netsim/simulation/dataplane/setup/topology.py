@@ -249,5 +249,6 @@ class Topology:
         )
         client = SimulatedClient(self, f"{queue}@{broker.name}/{consumer.name}", broker.name, spec)
         client.delivered_queue, client.dns_lookup = queue, None
+        client.opens_on_demand = True  # Otherwise each job would open one more connection.
         broker.other_clients.append(client)
         insort(self.deliveries[queue, broker.name], client, key=lambda c: c.target.name)
