@@ -40,14 +40,18 @@ def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
         is_final = growth.is_certain and period.is_settled
         reason = message(
             "implicit.piles_up",
-            **place._asdict(),
+            kind=place.kind,
+            name=place.name,
+            caller=place.caller,
             growth=min(1.0, growth.fraction),
             is_final=is_final,
         )
         verdicts.append(
             build_condition_verdict(
                 f"{_name_place(place)}.sustained",
-                message("implicit.sustained", **place._asdict()),
+                message(
+                    "implicit.sustained", kind=place.kind, name=place.name, caller=place.caller
+                ),
                 reason if growth.fraction > growth.limit else None,
                 "fail" if is_final else "inconclusive",
                 margin=compute_margin(growth.fraction, "<", growth.limit),
@@ -71,7 +75,7 @@ def judge_unseen_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResu
 
 
 def _name_place(place: Place) -> str:
-    return _NAME_BY_KIND[place.kind].format(**place._asdict())
+    return _NAME_BY_KIND[place.kind].format_map(place._asdict())
 
 
 def _measure_error_rate(account: Account, period: Period) -> float | None:

@@ -103,11 +103,15 @@ def judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         baseline = metrics.model.scenario.nodes[node.group].cpu_baseline
         estimate = _estimate_utilization([each or 0.0 for each in samples])
         status = judge_confidence_interval_against_limit(estimate, "<=", baseline)
-        code = "overload.cpu_credits" if status == "fail" else "implicit.near_cpu_baseline"
+        reason = (
+            message("overload.cpu_credits", node=node.name, ratio=ratio)
+            if status == "fail"
+            else message("implicit.near_cpu_baseline", node=node.name, ratio=ratio)
+        )
         yield build_condition_verdict(
             f"nodes.{node.group}.cpu_credits",
             message("implicit.cpu_credits", group=node.group),
-            None if status == "pass" else message(code, node=node.name, ratio=ratio),
+            None if status == "pass" else reason,
             status,
             margin=compute_margin(ratio, "<=", 1),
         )
