@@ -84,3 +84,11 @@ def test_forced_update_of_a_single_replica_is_reported_with_advice() -> None:
     result = netsim.run(loads(FORCED_UPDATE_YAML)).to_dict()
     assert len(result["failovers"]) == 1
     assert result["workloads"]["users"]["error_rate"]["value"] > 0
+
+
+@pytest.mark.parametrize(("nodes", "managers"), [(["m-1", "m-1"], 2), (["m-1", "m-2", "m-3"], 1)])
+def test_concurrent_demotions_apply_once_and_leave_a_manager(
+    tmp_path: Path, nodes: list[str], managers: int
+) -> None:
+    operations = [{"at": "5s", "demote": node} for node in nodes]
+    assert len(run_cluster(tmp_path, f"operations: {operations}").raft.peers) == managers

@@ -114,16 +114,16 @@ class OperationRunner(SwarmComponent):
             self.log(self.store.nodes[node].availability, name)
             if verb == "activate":
                 self.env.process(swarm.orchestrator.reconcile_node(node))
-        elif verb == "promote" and node not in raft.peers:
-            yield from raft.commit()
-            raft.add_member(node)
+        else:
+            yield from raft.commit()  # Another role change may take effect in the meantime.
+            if verb == "promote" and node not in raft.peers:
+                raft.add_member(node)
+            elif verb == "demote" and node in raft.peers and len(raft.peers) > 1:
+                raft.remove_member(node)
+            else:
+                return
             swarm.blockers.update_quorum_loss_time()
-            self.log("promoted", name)
-        elif verb == "demote" and node in raft.peers and len(raft.peers) > 1:
-            yield from raft.commit()
-            raft.remove_member(node)
-            swarm.blockers.update_quorum_loss_time()
-            self.log("demoted", name)
+            self.log(f"{verb}d", name)
 
     def _set_replicas(self, name: str, replicas: int) -> None:
         """Start scaling a service to the given number of replicas.
