@@ -19,6 +19,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables.sessions import STOP_ON_DISCONNECT
 from netsim.simulation.run import SimulationRun
 
 #: A backlog can take days to drain if each of its requests waits for TCP to give up.
@@ -42,6 +43,8 @@ def find_leaks(scenario: Scenario | Mapping[str, Any], engine: str = "fast") -> 
     # The workloads have ended, and the swarm stays as the run has left it.
     for check in _list_rows(plane.memory.run.health_checks):
         check.interval_ps = sum(DRAIN_STEPS_S) * PS_PER_S
+    for group in _list_rows(plane.memory.run.session_groups):
+        group.stop_condition = STOP_ON_DISCONNECT
     for step_s in DRAIN_STEPS_S:
         until_ps = plane.now_ps + step_s * PS_PER_S
         while plane.advance(until_ps) < until_ps:
@@ -176,9 +179,7 @@ class _Audit:
 
     def count_in_run(self) -> Iterator[tuple[str, int]]:
         run = self.run
-        # Sessions go on trying to connect.
-        sessions = {group.client_id for group in _list_rows(run.session_groups)}
-        yield "open attempts", sum(a.client_id not in sessions for a in self.unexplained.values())
+        yield "open attempts", len(self.unexplained)
         yield (
             "requests without an attempt",
             run.requests.rows - run.requests.left - len(self.attempts),
