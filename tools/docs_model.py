@@ -212,6 +212,8 @@ SIMPLIFICATIONS = """\
   that have not exceeded their fair share, the one with the earliest deadline runs until that
   deadline. A waking thread keeps up to two slices of credit and preempts a thread that is over its
   share. A thread that has more work after finishing a job keeps running.
+- A core that becomes idle takes the waiting thread with the earliest deadline from the busiest
+  core, at no cost. Background threads and the threads of a throttled task are not moved.
 - A time slice ends exactly, not at the next 4 ms tick. Cgroups do not form a scheduling hierarchy.
   Older kernels (CFS) favor waking threads more than the model does.
 - A waiting thread stays on its CPU unless softirq work has blocked it for 2 ms and another CPU is

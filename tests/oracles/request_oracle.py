@@ -147,6 +147,9 @@ class OracleSimulation:
             n.name: [EevdfCore(self.clock, n.profile.quantum_ps) for _ in range(n.cores)]
             for n in model.nodes.values()
         }
+        for cores in self.cores.values():
+            for core in cores:
+                core.siblings = cores
         self.workers = {
             name: BoundedPool(EevdfThread, task.spec.work.workers, round_robin=False)
             for name, task in model.tasks.items()

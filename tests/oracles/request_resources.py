@@ -136,6 +136,7 @@ class EevdfCore:
         self.running: EevdfThread | None = None
         self.charged_until_ps = clock.now_ps  # The running thread is charged up to this time.
         self.softirq_until_ps = clock.now_ps  # When the queued softirq work ends.
+        self.siblings: list[EevdfCore] = []  # All cores of its node.
         self.timer_at_ps = -1
         self.busy_ps = self.idle_periods = 0
         self.last_interrupt_ps = clock.now_ps - SECOND_PS
@@ -256,6 +257,18 @@ class EevdfCore:
                 max(self.clock.now_ps, self.softirq_until_ps),
             )
         self.set_timer()
+        if not self.threads and self.softirq_until_ps <= self.clock.now_ps:
+            self.pull_thread()
+
+    def pull_thread(self) -> None:
+        """Take the waiting thread with the earliest deadline from the busiest core, if any."""
+        busiest = max(self.siblings, key=lambda core: len(core.threads), default=self)
+        if waiting := [t for t in busiest.threads if t is not busiest.running and t.on_done]:
+            thread = min(waiting, key=lambda t: t.deadline_ps)
+            busiest.threads.remove(thread)
+            thread.core = self
+            assert thread.on_done is not None
+            self.run(thread, thread.remaining_ps, thread.on_done)
 
 
 class BoundedPool:

@@ -512,12 +512,13 @@ def try_migrate_starved_thread(run: RunState, core_id: CoreId) -> bool:
     return True
 
 
-def pull_thread_if_idle(run: RunState, core: CpuCore, node_id: NodeId, core_index: int) -> None:
+@event()
+def pull_thread_if_idle(run: RunState, node_id: NodeId, core_index: int) -> None:
     """Let a core that has run out of threads take one that waits for another core of the node.
 
     This is `sched_balance_newidle` in kernel/sched/fair.c, without the cost of a migration.
     """
-    node = run.nodes[node_id]
+    node, core = run.nodes[node_id], run_queue.get_core(run, node_id, core_index)
     while node.may_have_waiting_threads and core.running_thread_id == NULL_ROW_INDEX:
         if core.softirq_until_ps > run.now_ps:
             return
@@ -571,7 +572,7 @@ def handle_running_thread_stop(
     if thread.remaining_ps > 0:
         eevdf.enqueue_after_equal_deadlines(run, core, thread_id)
         run_next_thread(run, core_id)
-        pull_thread_if_idle(run, core, thread.node_id, thread.core_index)
+        pull_thread_if_idle(run, thread.node_id, thread.core_index)
         return
     eevdf.put_to_sleep(core, thread)
     core.last_finished_thread_id, core.last_thread_finished_at_ps = (
@@ -579,7 +580,12 @@ def handle_running_thread_stop(
         now_ps,
     )
     run_next_thread(run, core_id)
-    pull_thread_if_idle(run, core, thread.node_id, thread.core_index)
+    if (
+        core.running_thread_id == NULL_ROW_INDEX
+        and run.nodes[thread.node_id].may_have_waiting_threads
+    ):
+        # This runs after the thread's next step, with which it may keep the core.
+        primitives.push_operation(run, Event.pull_thread_if_idle(thread.node_id, thread.core_index))
     cost_ps, started_ps, resource_counters_id = (
         thread.work_ps,
         thread.work_started_ps,

@@ -71,21 +71,31 @@ def choose_core(run: RunState, node_id: NodeId, previous_index: int) -> int:
     return best
 
 
-def find_thread_to_pull(run: RunState, node_id: NodeId) -> ThreadId:
-    """Return a node's waiting thread on the core with the longest queue, or `NULL_ROW_INDEX`.
+def can_migrate(run: RunState, thread_id: ThreadId, node_id: NodeId) -> bool:
+    """Return whether an idle core of a node may take a waiting thread.
 
-    Background threads stay evenly spread, and those of other VMs stay on their own cores.
+    Background threads stay evenly spread, and those of other VMs stay on their own cores. As in
+    Linux's `can_migrate_task`, the threads of a throttled task stay too.
     """
+    thread = run.threads[thread_id]
+    return (
+        thread.node_id == node_id
+        and thread.completion_opcode != Event.finish_background_work.opcode
+        and (
+            thread.quota_id == NULL_ROW_INDEX
+            or run.cpu_quotas[thread.quota_id].throttled_thread_count == 0
+        )
+    )
+
+
+def find_thread_to_pull(run: RunState, node_id: NodeId) -> ThreadId:
+    """Return a node's waiting thread on the core with the longest queue, or `NULL_ROW_INDEX`."""
     best_id, longest = NULL_ROW_INDEX, 0
     for core_index in range(run.nodes[node_id].core_count):
         core = get_core(run, node_id, core_index)
         thread_id = core.first_waiting_thread_id
         for _ in range(core.waiting_thread_count if core.waiting_thread_count > longest else 0):
-            thread = run.threads[thread_id]
-            if (
-                thread.node_id == node_id
-                and thread.completion_opcode != Event.finish_background_work.opcode
-            ):
+            if can_migrate(run, thread_id, node_id):
                 best_id, longest = thread_id, core.waiting_thread_count
                 break
             thread_id = run.threads[thread_id].next_waiting_thread_id
