@@ -87,8 +87,8 @@ def test_inconclusive_points_stay_inside_the_bracket() -> None:
     result = find_pass_fail_boundary(evaluate, LOADS, [5.0])
 
     assert result.end_reason == "wide"
-    assert 4 / 1.02 < result.passing_bound < 4
-    assert 6 < result.failing_bound < 6 * 1.02
+    assert 3.4 < result.passing_bound < 4
+    assert 6 < result.failing_bound < 7
 
 
 @pytest.mark.slow

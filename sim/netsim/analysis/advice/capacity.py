@@ -46,6 +46,8 @@ from netsim.scenario.schema.root import Scenario
 # The search covers loads up to this multiple of the current load, and down to this fraction of its
 # first guess. Queues are empty there, so what still fails does not depend on the load.
 MAX_LOAD_FACTOR, MIN_FRACTION_OF_GUESS = 1024.0, 1 / 32
+# Runs grow by at most this factor to have the same number of requests at a lower load.
+MAX_RUN_STRETCH = 4
 # Below this utilization, requests rarely wait, so more of a resource would hardly help.
 MAX_UTILIZATION_WITHOUT_QUEUEING = 0.2
 
@@ -283,7 +285,7 @@ class _LoadSearch:
         outcome = self.outcomes[factor]
         if outcome.trial is None or outcome.runs < min(MIN_RUNS_FOR_VERDICT, self.options.max_runs):
             return False
-        needed_ps = self._build_variant(factor, outcome).duration
+        needed_ps = self._build_variant(factor, outcome.trial).duration
         return outcome.status == "fail" or 2 * outcome.trial.scenario.duration > needed_ps
 
     def _test(self, runs: int, factor: float) -> SearchPointVerdict:
@@ -292,14 +294,20 @@ class _LoadSearch:
                 self._record(factor, TrialOutcome("fail", reason=self._explain_bound()))
             return SearchPointVerdict("fail")
         if factor not in self.outcomes or (runs > 1 and not self._is_reliable(factor)):
-            # The nearest load shows which timers are in reach.
-            nearest = self.outcomes[min(self.outcomes, key=lambda x: abs(math.log(x / factor)))]
             try:
-                variant = self._build_variant(factor, nearest)
+                self._record(factor, self._simulate(factor, runs))
             except ScenarioError:  # The load is higher than a scenario allows.
                 return SearchPointVerdict("inconclusive")
-            self._record(factor, self.runner.evaluate(variant, self.objectives, runs))
         return self.outcomes[factor].to_search_point_verdict()
+
+    def _simulate(self, factor: float, runs: int) -> TrialOutcome:
+        """Simulate a load. If it does not fail but could collapse, longer runs decide."""
+        usual = self._build_variant(factor)
+        outcome = self.runner.evaluate(usual, self.objectives, runs)
+        longer = self._build_variant(factor, outcome.trial)
+        if outcome.status == "fail" or longer.duration <= usual.duration:
+            return outcome
+        return self.runner.evaluate(longer, self.objectives, runs)
 
     def _explain_bound(self) -> Message | None:
         if self.exhausted:
@@ -311,9 +319,11 @@ class _LoadSearch:
     def _record(self, factor: float, outcome: TrialOutcome) -> None:
         self.outcomes[factor] = self.options.review(factor, limit_users(outcome, self.objectives))
 
-    def _build_variant(self, factor: float, similar: TrialOutcome) -> Scenario:
+    def _build_variant(self, factor: float, earlier: Trial | None = None) -> Scenario:
         length, total = self.length, 1 + (factor - 1) * self.share
-        records = similar.trial.records if similar.trial else ()
+        # Nothing queues far below the capacity, and each simulated second has a cost of its own.
+        total = max(total, min(1.0, self.bound) / MAX_RUN_STRETCH)
+        records = earlier.records if earlier else ()
         periods_ps = (find_feedback_period_ps(self.scenario, each) for each in records)
         if period_ps := max(periods_ps, default=0):
             length = length.cover_feedback(period_ps, total)

@@ -18,6 +18,8 @@ from netsim.results.schema.thresholds import Status
 MAX_SEARCH_POINTS = 40
 #: The largest ratio between successive points while the boundary is not bracketed.
 MAX_STEP_FACTOR = 4.0
+#: A gap is not worth another point if it is less than this part of the bracket.
+MIN_GAP_SHARE = 0.25
 
 SearchEndReason = Literal["found", "wide", "all_pass", "all_fail", "stopped"]
 
@@ -144,6 +146,12 @@ class _Search:
         end = bound or space.clamp(space.hardest if direction > 0 else space.easiest)
         is_decided = self.verdicts[inner].status != "inconclusive"
         if end == inner or (bound and space.is_close(inner, bound, 1 if is_decided else 0.6)):
+            return 0
+        points = self.list_bracket_points()
+        if (
+            bound
+            and abs(math.log(bound / inner) / math.log(points[-1] / points[0])) < MIN_GAP_SHARE
+        ):
             return 0
         if bound and is_decided and (crossing := self._interpolate(inner, bound)):
             # Regula falsi can creep along one side, so each point removes at least a quarter.

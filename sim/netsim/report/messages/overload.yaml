@@ -4,8 +4,6 @@ errors: requests from the "{{ workload }}" workload fail ({{ errors | join(", ")
 hard_limit: >-
   requests from the "{{ workload }}" workload fail ({{ errors | join(", ") }}) because a limit is exceeded at
   {{ where }} ({{ limit }}: {{ used | number }} of {{ maximum | number }})
-nothing_completed: >-
-  no request from the "{{ workload }}" workload succeeds{% if errors %} ({{ errors | join(", ") }}){% endif %}
 saturated: the {{ resource }} is saturated
 unhealthy: health checks of {{ services | listed }} time out, so Swarm kills busy tasks
 cpu_credits: >-
