@@ -136,25 +136,29 @@ class _Audit:
                 yield f"connections in the accept queue of {name}", server.accept_queue_length
 
     def _list_free_slots(self, client: Any) -> list[Any]:
-        heads = client.first_idle_pool_slot_id, client.first_empty_slot_id
+        heads = client.pool.first_idle_pool_slot_id, client.pool.first_empty_slot_id
         return [row for head in heads for row in _walk(self.run.pool_slots, head, "next_free_id")]
 
     def _is_idle_consumer(self, client_id: int, client: Any) -> bool:
         return bool(
-            client.message_queue_id != NULL_ROW_INDEX
+            client.delivery.message_queue_id != NULL_ROW_INDEX
             and client_id not in self.blocked_clients
-            and self.run.servers[client.consumer_server_id].is_listening
+            and self.run.servers[client.delivery.consumer_server_id].is_listening
         )
 
     def count_in_pools(self) -> Iterator[tuple[str, int]]:
         held = Counter(row.client_id for row in self.attempts.values() if row.slot_id >= 0)
         for client_id, client in enumerate(_list_rows(self.run.clients)):
-            if client.connection_pool_size:
-                lent = client.connection_pool_size - len(self._list_free_slots(client))
+            if client.pool.connection_pool_size:
+                lent = client.pool.connection_pool_size - len(self._list_free_slots(client))
                 yield f"connections lent by pool {client_id} to no request", lent - held[client_id]
             if self._is_idle_consumer(client_id, client):
-                prefetched = self.memory.list_queue_entries(client.prefetched_messages.head)
-                waiting = self.run.message_queues[client.message_queue_id].depth + len(prefetched)
+                prefetched = self.memory.list_queue_entries(
+                    client.delivery.prefetched_messages.head
+                )
+                waiting = self.run.message_queues[client.delivery.message_queue_id].depth + len(
+                    prefetched
+                )
                 yield f"messages that wait for idle consumer {client_id}", waiting
         streams = Counter(row.connection_id for row in self.attempts.values())
         for key, conn in self.connections.items():
@@ -164,7 +168,7 @@ class _Audit:
     def _find_owned_connections(self) -> set[int]:
         run, owners = self.run, list(self.attempts.values())
         for client in _list_rows(run.clients):
-            owners += self._list_free_slots(client) if client.connection_pool_size else []
+            owners += self._list_free_slots(client) if client.pool.connection_pool_size else []
         for channel in _list_rows(run.connection_managers):
             for row in _walk(run.subchannels, channel.first_subchannel_id, "next_id"):
                 owners.append(

@@ -71,7 +71,7 @@ def test_no_time_slice_starts_after_measured_period(tmp_path: Path) -> None:
     slice_ends_ps = []
     for at_ps in range(-SECOND_PS // 10, 5 * SECOND_PS // 10, 10**9):
         plane.advance(at_ps)
-        slice_ends_ps.append(int(plane.memory.run.timeline_slice_end_ps))
+        slice_ends_ps.append(int(plane.memory.run.timeline.slice_end_ps))
     timeline_slice_count = -(-plane.topology.scenario.duration // plane.topology.slice_ps)
     assert len(set(slice_ends_ps[1:])) == timeline_slice_count == 60
     assert slice_ends_ps[-1] == NEVER

@@ -4,6 +4,7 @@ Control messages do not pass through the data plane. A message is either lost or
 fixed delay, plus the queueing delay that the latest sample of the data plane found.
 """
 
+# mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
 from collections.abc import Iterable

@@ -1,7 +1,7 @@
 """The data plane: the requests, packets and queues of one simulation run.
 
 `engine.DataPlane` is the only class that the control plane uses. It advances the clock, applies
-`commands`, and samples links and cores. `tables` defines all state as rows in one integer array,
+`commands` to its `state`, and samples links and cores. `tables` defines rows in one integer array,
 `setup` fills the rows from the network model, and `memory` lays them out and grows them. The
 `handlers` process the `events`. They are compiled to machine code; `--engine reference` runs the
 same functions as plain Python, where breakpoints work. `device_counters` reads the tables for the
@@ -14,7 +14,7 @@ A request passes through these modules of `handlers`:
 3. `tcp_handshake` sends the SYN through IPVS and conntrack, and retransmits it if it is dropped.
    `tcp_connection` accepts the connection at the server, and later closes it.
 4. `tcp_send` sends what the congestion window allows, and `tcp_loss` recovers from losses.
-5. `skb` moves the packets from hop to hop: links are in `nic_tx`, and softirq is in `nic_rx`.
+5. `skb` and `packets` move the packets from hop to hop: links are in `nic_tx`, softirq in `nic_rx`.
 6. `server` gives the request to a worker, which uses a core (`cpu`), calls others and responds.
 7. `requests` records the outcome, with every picosecond attributed by `latency_breakdown`.
 

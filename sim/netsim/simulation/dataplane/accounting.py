@@ -103,8 +103,8 @@ class Accounting:
     def _read_clients(self) -> Int64Array:
         rows = self._memory.view_table("clients", tables.ClientRow)
         started, ended, failed = rows["started_count"], rows["ended_count"], rows["failed_count"]
-        is_full = rows["waiting_attempts"]["head"] != NULL_ROW_INDEX
-        waiting = is_full * np.maximum(0, started - ended - rows["max_connections"])
+        is_full = rows["pool"]["waiting_attempts"]["head"] != NULL_ROW_INDEX
+        waiting = is_full * np.maximum(0, started - ended - rows["pool"]["max_connections"])
         return np.array([started, ended - failed, failed, started - ended, waiting])
 
     def _read_servers(self) -> Int64Array:
@@ -130,7 +130,7 @@ class Accounting:
             failed = queue.failed_count + queue.dropped_count + queue.lost_count
             for delivery in memory.topology.deliveries[key]:
                 client = run.clients[memory.builder.client_ids[delivery]]
-                waiting += len(memory.list_queue_entries(client.prefetched_messages.head))
+                waiting += len(memory.list_queue_entries(client.delivery.prefetched_messages.head))
                 taken += client.started_count - client.ended_count
                 failed -= self._redelivery.stranded_jobs[delivery]
             totals[:, row] = (

@@ -7,20 +7,17 @@ either refuses connections or ignores them.
 from __future__ import annotations
 
 from collections.abc import Container
-from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
 from netsim.simulation.dataplane.handlers.route_cache import CACHE_ENTRY_INVALIDATED
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
-    from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.state import DataPlaneState
 
 
 @register_handler(CommandKind.ADDRESS_REUSED)
-def _apply_address_reuse(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _apply_address_reuse(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Record which container now answers at the IP address that an old task used to have.
 
     Cached routes to the old task are invalidated on the nodes where the change is in effect.

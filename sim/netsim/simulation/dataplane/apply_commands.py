@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.cpu_speed import MILLION
 from netsim.network.traffic import TrafficKind, encode_drop_rules_as_node_masks
@@ -18,14 +16,12 @@ from netsim.simulation.dataplane.link_state import (
     decode_bond_cable_mask,
     validate_cpu_steal,
 )
+from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.state import DataPlaneState
 from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, VIP_UNASSIGNED, has_exited
 from netsim.simulation.dataplane.tables.ids import Ps
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
-    from netsim.simulation.dataplane.memory import DataPlaneMemory
 
 
 def get_server_row(memory: DataPlaneMemory, task: str) -> tables.ServerRow:
@@ -39,7 +35,7 @@ def get_node_row(memory: DataPlaneMemory, name: str) -> tables.NodeRow:
 
 
 @register_handler(CommandKind.TASK_LISTENING)
-def _start_task(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _start_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Let a task accept connections, and start its background threads and workloads."""
     memory = plane.memory
     server = get_server_row(memory, command.subject)
@@ -54,7 +50,7 @@ def _start_task(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.TASK_RESTARTED)
-def _restart_task(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _restart_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Restart a standalone container that has exited."""
     memory, task = plane.memory, plane.memory.topology.servers[command.subject]
     server = get_server_row(memory, command.subject)
@@ -70,7 +66,7 @@ def _restart_task(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.TASK_STOPPING)
-def _stop_listening(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _stop_listening(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Stop accepting connections after SIGTERM. Open connections are still served."""
     server = get_server_row(plane.memory, command.subject)
     if not has_exited(server.process_epoch):
@@ -79,7 +75,7 @@ def _stop_listening(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.TASK_EXITED)
-def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _end_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Handle a task's exit by stopping its threads and resetting its connections.
 
     Responses that the task has already written to a socket are still sent.
@@ -109,12 +105,12 @@ def _end_task(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.REDELIVERY_TIMER)
-def _redeliver_due_messages(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _redeliver_due_messages(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     plane.redelivery.redeliver_due_messages()
 
 
 @register_handler(CommandKind.SANDBOX_REMOVED)
-def _remove_sandbox(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _remove_sandbox(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Handle the removal of a task's network namespace, after which its address does not respond.
 
     If the task's process is still running, it is ended too.
@@ -134,7 +130,7 @@ def _mark_client_running(memory: DataPlaneMemory, client: SimulatedClient) -> No
 
 
 @register_handler(CommandKind.SLOT_REMOVED)
-def _remove_replica_from_workloads(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _remove_replica_from_workloads(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Stop sending load from a service replica that was removed by scaling down.
 
     The remaining replicas of the service take over its share of the requests.
@@ -144,7 +140,7 @@ def _remove_replica_from_workloads(plane: DataPlane, command: DataPlaneCommand) 
 
 
 @register_handler(CommandKind.NODE_DOWN)
-def _power_off_node(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _power_off_node(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Cut a node's power: drop its packets, end its tasks and take its links down."""
     memory, node = plane.memory, command.subject
     row = memory.builder.node_ids[node]
@@ -163,7 +159,7 @@ def _power_off_node(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.NODE_UP)
-def _boot_node(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _boot_node(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Boot a node with empty conntrack and IPVS connection tables."""
     memory, node = plane.memory, command.subject
     plane.link_conditions.down_nodes.discard(node)
@@ -177,7 +173,7 @@ def _boot_node(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.CPU_STEAL)
-def _set_cpu_steal(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_cpu_steal(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Set the share of a node's CPU time that its hypervisor takes away (CPU steal).
 
     CPU work that is already running on the node is rescheduled for the new speed.
@@ -194,23 +190,25 @@ def _set_cpu_steal(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.EXTERNAL_LB_REMOVE, CommandKind.EXTERNAL_LB_ADD)
-def _set_external_lb_rotation(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_external_lb_rotation(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Take a node out of the external load balancer's rotation, or put it back."""
     memory = plane.memory
     node = get_node_row(memory, command.subject)
     is_out = int(command.kind == CommandKind.EXTERNAL_LB_REMOVE)
-    memory.run.nodes_out_of_lb_rotation_count += is_out - node.is_out_of_external_lb_rotation
+    memory.run.external_lb.nodes_out_of_lb_rotation_count += (
+        is_out - node.is_out_of_external_lb_rotation
+    )
     node.is_out_of_external_lb_rotation = is_out
 
 
 @register_handler(CommandKind.FLOATING_VIP_MOVED)
-def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _move_floating_vip(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Move the floating virtual IP address (VIP) to the node that the command names.
 
     If the command names no node, the address becomes unassigned.
     """
     memory = plane.memory
-    memory.run.floating_vip_node_id = (
+    memory.run.external_lb.floating_vip_node_id = (
         memory.builder.node_ids[command.subject] if command.subject else VIP_UNASSIGNED
     )
     sync_link_conditions_to_tables(plane)
@@ -227,7 +225,7 @@ def _move_floating_vip(plane: DataPlane, command: DataPlaneCommand) -> None:
     CommandKind.PROBE_PASSED,
     CommandKind.PROBE_FAILED,
 )
-def _change_backend_lists(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _change_backend_lists(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Add a task to the backends that get new connections, remove it or change its weight.
 
     The command's kind says whose list changes: that of the nodes' IPVS and DNS, of the external
@@ -241,7 +239,7 @@ def _change_backend_lists(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.DOCKERD_WORK)
-def _run_dockerd_work(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _run_dockerd_work(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Run dockerd's CPU work for a container, which competes with all other threads on the node.
 
     Each job is a separate thread, although dockerd has its own cgroup. While 20 containers started
@@ -258,7 +256,7 @@ def _run_dockerd_work(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.PARTITION)
-def _set_partition(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_partition(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Split the network into the command's groups of nodes, which cannot reach each other.
 
     A command without groups ends the partition.
@@ -268,14 +266,14 @@ def _set_partition(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.DROP_RULES)
-def _set_drop_rules(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_drop_rules(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Replace the rules that drop some kinds of traffic between some nodes."""
     plane.link_conditions.drop_rules = command.drop_rules
     sync_link_conditions_to_tables(plane)
 
 
 @register_handler(CommandKind.BOND_CABLE_STATE)
-def _set_bond_cable_state(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_bond_cable_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Unplug or plug in one cable of a node's bond."""
     unplugged = plane.link_conditions.unplugged_cables
     cable = (plane.topology.model.nodes[command.subject].name, command.value)
@@ -284,7 +282,7 @@ def _set_bond_cable_state(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.LINK_STATE)
-def _set_link_state(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_link_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Apply a new state (up or down, loss, delay and rate) to a node's network link.
 
     If the rate changes, the packets that are queued on the link get new departure times.
@@ -305,14 +303,14 @@ def _set_link_state(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.BACKGROUND_TRAFFIC)
-def _reserve_control_traffic_bandwidth(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _reserve_control_traffic_bandwidth(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Reserve part of a link's rate for control traffic, such as image pulls."""
     for resource in plane.link_conditions.set_background_traffic(command):
         _update_link_rate(plane, resource)
 
 
 @register_handler(CommandKind.BOND_ACTIVE_CABLES)
-def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _set_active_bond_cables(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Set which cables of a node's bonded NIC carry traffic, from the command's bit mask."""
     node = plane.topology.model.nodes[command.subject]
     used = decode_bond_cable_mask(command.value, node.link_count)
@@ -323,7 +321,7 @@ def _set_active_bond_cables(plane: DataPlane, command: DataPlaneCommand) -> None
             links[first + index].bond_failover_link_offset = lane
 
 
-def _update_link_rate(plane: DataPlane, resource: str) -> tables.LinkTransmitQueue:
+def _update_link_rate(plane: DataPlaneState, resource: str) -> tables.LinkTransmitQueue:
     """Store a link's currently available bit rate in its table row, and return that row."""
     link = plane.memory.run.links[plane.memory.builder.link_ids[resource]]
     link.rate_bps, link.byte_transmit_ps = (
@@ -333,7 +331,7 @@ def _update_link_rate(plane: DataPlane, resource: str) -> tables.LinkTransmitQue
     return link
 
 
-def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = None) -> None:
+def sync_link_conditions_to_tables(plane: DataPlaneState, changed_node: str | None = None) -> None:
     """Copy the current link rates, link faults, partitions and drop rules into the tables.
 
     `changed_node` limits the work to the links of one node.
@@ -371,9 +369,9 @@ def sync_link_conditions_to_tables(plane: DataPlane, changed_node: str | None = 
     run = memory.run
     run.link_fault_count = (
         len(conditions.faulty_links)
-        + (run.floating_vip_node_id != NO_FLOATING_VIP)
-        + (run.external_loss_probability + run.external_reorder_probability > 0)
-        + (run.path_mtu_cache_size > 0)
+        + (run.external_lb.floating_vip_node_id != NO_FLOATING_VIP)
+        + (run.outside.loss_probability + run.outside.reorder_probability > 0)
+        + (run.outside.path_mtu_cache_size > 0)
     )
     if run.link_fault_count:
         memory.load_unit("link_faults")

@@ -103,7 +103,7 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
         [resource.node for resource in resources],
         np.array([counts[name] for name in RESOURCE_COUNTERS], np.int64),
         view_table_rows_as_numpy(
-            memory.cells, run.busy_ps_by_time_slice, 0, len(by_name) * run.timeline_slice_count
+            memory.cells, run.busy_ps_by_time_slice, 0, len(by_name) * run.timeline.slice_count
         ).reshape(len(by_name), -1)[ids],
         np.ones(count, np.bool_),
         waits,

@@ -91,12 +91,12 @@ def _measure_max_connection_pool_utilization(
 ) -> Float64Array:
     """Return the utilization of the busiest connection pool of each server, by server ID."""
     clients = memory.view_table("clients", tables.ClientRow)
-    used = np.flatnonzero(clients["pooled_connections_busy_ps"])
-    capacity_ps = clients["max_connections"][used] * float(memory.run.duration_ps)
+    used = np.flatnonzero(clients["pool"]["pooled_connections_busy_ps"])
+    capacity_ps = clients["pool"]["max_connections"][used] * float(memory.run.duration_ps)
     busiest = np.zeros(server_count)
     np.maximum.at(
         busiest,
         clients["server_id"][used],
-        clients["pooled_connections_busy_ps"][used] / capacity_ps,
+        clients["pool"]["pooled_connections_busy_ps"][used] / capacity_ps,
     )
     return busiest

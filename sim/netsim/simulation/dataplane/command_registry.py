@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.state import DataPlaneState
 
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
-
-CommandHandler = Callable[["DataPlane", DataPlaneCommand], None]
+CommandHandler = Callable[[DataPlaneState, DataPlaneCommand], None]
 
 COMMAND_HANDLERS: dict[CommandKind, CommandHandler] = {}
 

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import IntEnum
+from heapq import heappush
+from itertools import count
 
 from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun
@@ -132,3 +134,15 @@ class DataPlaneCommand:
     network: str = ""
     task: TaskAddedDuringRun | None = None
     drop_rules: tuple[DropRule, ...] = ()
+
+
+class PendingCommands:
+    """The commands for later times, in a heap. Commands for the same time keep their order."""
+
+    def __init__(self) -> None:
+        self.heap: list[tuple[int, int, DataPlaneCommand]] = []
+        self._numbers = count()
+
+    def add(self, command: DataPlaneCommand) -> None:
+        """Keep a command until its time, `at_ps`."""
+        heappush(self.heap, (command.at_ps, next(self._numbers), command))

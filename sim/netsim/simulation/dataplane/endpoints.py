@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from itertools import product
-from typing import TYPE_CHECKING
 
 from netsim.network.build import add_container_network
 from netsim.network.path.dns import is_resolved_by_name
@@ -21,9 +20,7 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers.changes import break_connections_on_network_disconnect
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.setup.client import SimulatedClient
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.state import DataPlaneState
 
 #: What the clients on a node lack while it does not have the DNS record or FDB entry.
 DISCONNECT_FLAG_BY_COMMAND = {
@@ -35,13 +32,15 @@ DISCONNECT_FLAG_BY_COMMAND = {
 DNS_AND_FDB_REMOVAL_COMMANDS = (CommandKind.DNS_RECORD_REMOVE, CommandKind.FDB_ENTRY_REMOVE)
 
 
-def _get_client_row(plane: DataPlane, client: SimulatedClient, network: str) -> tables.ClientRow:
+def _get_client_row(
+    plane: DataPlaneState, client: SimulatedClient, network: str
+) -> tables.ClientRow:
     """Return the table row that describes how a client reaches its target over a given network."""
     return plane.memory.run.clients[plane.memory.builder.client_ids_by_network[client, network]]
 
 
 def _iter_affected_clients(
-    plane: DataPlane, command: DataPlaneCommand
+    plane: DataPlaneState, command: DataPlaneCommand
 ) -> Iterator[tuple[SimulatedClient, tables.ClientRow, int]]:
     """Yield the connection pools affected when a container joins or leaves a Docker network.
 
@@ -83,7 +82,7 @@ def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
     )
 
 
-def copy_new_clients_to_tables(plane: DataPlane) -> None:
+def copy_new_clients_to_tables(plane: DataPlaneState) -> None:
     """Copy newly created connection pools into the running simulation.
 
     Earlier network disconnects and reuses of IP addresses are applied to them too.
@@ -98,13 +97,13 @@ def copy_new_clients_to_tables(plane: DataPlane) -> None:
             flags |= missing.get((target, network, client.node), 0)
             if missing.get((target, network, "")):
                 flags |= _get_target_disconnect_flag(client, network)
-        memory.run.clients[row].disconnect_flags |= flags
+        memory.run.clients[row].target.disconnect_flags |= flags
         for address, holders in memory.builder.address_holders.items():
             invalidate_cached_routes(memory, row, address, holders)
 
 
 def _remember_network_attachment_change(
-    plane: DataPlane,
+    plane: DataPlaneState,
     command: DataPlaneCommand,
     nodes: Iterable[str],
     flag: int,
@@ -130,7 +129,7 @@ def _remember_network_attachment_change(
 
 
 @register_handler(CommandKind.NETWORK_CONNECT, CommandKind.NETWORK_DISCONNECT)
-def _apply_network_connect_or_disconnect(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _apply_network_connect_or_disconnect(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Apply a `docker network connect` or `docker network disconnect` command to a container.
 
     After a disconnect, the container's open connections on that network stall.
@@ -143,15 +142,17 @@ def _apply_network_connect_or_disconnect(plane: DataPlane, command: DataPlaneCom
     if task is not None and not is_detached and command.network not in ("", *task.networks):
         add_container_network(model, task.name, command.network)
     for _, row, flag in _iter_affected_clients(plane, command):
-        row.disconnect_flags = (
-            row.disconnect_flags | flag if is_detached else row.disconnect_flags & ~flag
+        row.target.disconnect_flags = (
+            row.target.disconnect_flags | flag
+            if is_detached
+            else row.target.disconnect_flags & ~flag
         )
     if is_detached:
         plane.memory.call(break_connections_on_network_disconnect)
 
 
 @register_handler(CommandKind.CHANGE_CLIENT_NETWORK)
-def _switch_client_network(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _switch_client_network(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Make a client open its new connections to a target over a different network.
 
     If the client finds the target through DNS, the switch takes effect at its next lookup.
@@ -164,23 +165,27 @@ def _switch_client_network(plane: DataPlane, command: DataPlaneCommand) -> None:
             builder.add_client_network(client, new)
             copy_new_clients_to_tables(plane)
         row = _get_client_row(plane, client, client.networks[0])
-        _, old = builder.client_and_network_by_row[row.client_row_id_after_next_dns_lookup]
+        _, old = builder.client_and_network_by_row[row.resolver.client_row_id_after_next_dns_lookup]
         port = (
             DisconnectFlag.PUBLISHED_PORT
             if _get_target_disconnect_flag(client, old) == DisconnectFlag.PUBLISHED_PORT
             else 0
         )
-        _get_client_row(plane, client, old).disconnect_flags |= port
+        _get_client_row(plane, client, old).target.disconnect_flags |= port
         if new:
-            _get_client_row(plane, client, new).disconnect_flags &= ~port
-            row.client_row_id_after_next_dns_lookup = builder.client_ids_by_network[client, new]
+            _get_client_row(plane, client, new).target.disconnect_flags &= ~port
+            row.resolver.client_row_id_after_next_dns_lookup = builder.client_ids_by_network[
+                client, new
+            ]
             if not is_resolved_by_name(client.get_reachability(new)):
-                row.client_row_id_for_current_network = row.client_row_id_after_next_dns_lookup
+                row.resolver.client_row_id_for_current_network = (
+                    row.resolver.client_row_id_after_next_dns_lookup
+                )
     plane.memory.call(break_connections_on_network_disconnect)
 
 
 @register_handler(*DISCONNECT_FLAG_BY_COMMAND)
-def _update_dns_record_or_fdb_entry(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _update_dns_record_or_fdb_entry(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Add or remove a container's DNS record or its VXLAN forwarding (FDB) entry."""
     notified_nodes = plane.get_command_target_nodes(command)
     flag = DISCONNECT_FLAG_BY_COMMAND[command.kind]
@@ -188,6 +193,8 @@ def _update_dns_record_or_fdb_entry(plane: DataPlane, command: DataPlaneCommand)
     _remember_network_attachment_change(plane, command, notified_nodes, flag, is_missing=is_missing)
     for client, row, endpoint_flag in _iter_affected_clients(plane, command):
         if endpoint_flag != DisconnectFlag.CLIENT_ENDPOINT and client.node in notified_nodes:
-            row.disconnect_flags = (
-                row.disconnect_flags | flag if is_missing else row.disconnect_flags & ~flag
+            row.target.disconnect_flags = (
+                row.target.disconnect_flags | flag
+                if is_missing
+                else row.target.disconnect_flags & ~flag
             )

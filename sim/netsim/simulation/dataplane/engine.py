@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from heapq import heappop, heappush
-from itertools import count
+from heapq import heappop
 from typing import NamedTuple
-from weakref import proxy
 
 import numpy as np
 import numpy.typing as npt
@@ -33,10 +31,8 @@ from netsim.simulation.dataplane.commands import DataPlaneCommand
 from netsim.simulation.dataplane.handlers import meters, primitives
 from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.health_checks import start_health_checks
-from netsim.simulation.dataplane.link_state import LinkConditions
-from netsim.simulation.dataplane.memory import DataPlaneMemory
-from netsim.simulation.dataplane.redelivery import Redelivery
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.state import DataPlaneState
 from netsim.simulation.dataplane.tables.ids import ResourceId
 
 #: The range of the extra time that measured requests get to finish.
@@ -65,7 +61,7 @@ class Notification(NamedTuple):
     at_ps: int
 
 
-class DataPlane:
+class DataPlane(DataPlaneState):
     """Simulates the requests, packets and queues of one run.
 
     The clock starts at the beginning of the warm-up, which is a negative time.
@@ -85,27 +81,17 @@ class DataPlane:
         progress: StopCallback | None = None,
         interpreter: Interpreter | BoundsCheckingRunner | None = None,
     ) -> None:
-        self.topology = topology
-        self.link_conditions = LinkConditions(topology)
+        super().__init__(topology, interpreter)
         self.progress: StopCallback = progress or (lambda now_ps: False)
         self.stopped = False
-        self.dockerd_job_count = 0
         self._alarm_callbacks: dict[int, Callable[[], None]] = {}  # By server ID.
-        #: By container, network and node: the `DisconnectFlag`s for the DNS record and FDB entry
-        #: that the node lacks. The node "" has `CLIENT_ENDPOINT` while the container is detached.
-        self.missing_endpoint_state: dict[tuple[str, str, str], int] = {}
-        self._pending_commands: list[tuple[int, int, DataPlaneCommand]] = []
-        self._command_numbers = count()
         self._has_sessions = bool(topology.scenario.sessions)
         core_counts = list(map(len, topology.resources.cores_by_machine.values()))
         self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
-        self.memory = DataPlaneMemory(topology, interpreter=interpreter)
-        self.redelivery = Redelivery(proxy(self))  # A proxy avoids a reference cycle.
         self._accounting = Accounting(self.memory, self.redelivery)
-        has_filters = self.link_conditions.drop_rules or self.memory.run.path_mtu_cache_size
+        has_filters = self.link_conditions.drop_rules or self.memory.run.outside.path_mtu_cache_size
         if has_filters or topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
-        self.memory.start_workloads()
         if self._has_sessions:
             session_control.start_sessions(self.memory)
         for task in self.memory.builder.health_check_ids:
@@ -118,7 +104,7 @@ class DataPlane:
         such as a task becoming unhealthy. The caller must then call `pop_notifications`.
         """
         # A caller that advances in small steps never completes a batch, so check here too.
-        memory, pending, now_ps = self.memory, self._pending_commands, self.now_ps
+        memory, pending, now_ps = self.memory, self.pending_commands.heap, self.now_ps
         self.stopped = self.stopped or self.progress(now_ps)
         while not self.stopped:
             reading_ps = self._accounting.due_ps[-1:]
@@ -137,13 +123,15 @@ class DataPlane:
     @property
     def has_notifications(self) -> bool:
         """Whether events that SimPy must react to, such as an unhealthy task, are still unread."""
-        return self.memory.run.notifications.head != NULL_ROW_INDEX
+        return bool(self.memory.run.notifications.head != NULL_ROW_INDEX)
 
     @property
     def may_notify(self) -> bool:
         """Whether a health check or an alarm exists, or a scheduled command that can add one."""
         return bool(
-            self.memory.builder.health_check_ids or self._alarm_callbacks or self._pending_commands
+            self.memory.builder.health_check_ids
+            or self._alarm_callbacks
+            or self.pending_commands.heap
         )
 
     def pop_notifications(self) -> Iterator[Notification]:
@@ -168,24 +156,12 @@ class DataPlane:
             if command.at_ps <= self.now_ps:
                 self._run_command(command)
             else:
-                heappush(
-                    self._pending_commands, (command.at_ps, next(self._command_numbers), command)
-                )
+                self.pending_commands.add(command)
 
     def _run_command(self, command: DataPlaneCommand) -> None:
         COMMAND_HANDLERS[command.kind](self, command)
         if self._has_sessions and command.kind in session_control.COMMANDS_THAT_AFFECT_SESSIONS:
             session_control.update_all_sessions_connectivity(self)
-
-    def get_command_target_nodes(self, command: DataPlaneCommand) -> set[str]:
-        """Return the names of the nodes to which a command applies."""
-        names = list(self.topology.model.nodes)
-        return set(names) if command.nodes is None else {names[n] for n in command.nodes.tolist()}
-
-    @property
-    def now_ps(self) -> int:
-        """The simulation time. The measured period starts at 0."""
-        return int(self.memory.run.now_ps)
 
     def get_link_ids(self, link_names: Sequence[str]) -> npt.NDArray[np.int64]:
         """Return the IDs of the links with these names, for `sample_link_queues`."""

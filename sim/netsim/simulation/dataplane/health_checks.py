@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers.health_checks import schedule_first_health_check
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.state import DataPlaneState
 from netsim.simulation.dataplane.tables import NEVER, HealthCheckStep
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
 
 
 def start_health_checks(memory: DataPlaneMemory, task: str, *, has_random_phase: bool) -> None:
@@ -27,12 +23,12 @@ def start_health_checks(memory: DataPlaneMemory, task: str, *, has_random_phase:
 
 
 @register_handler(CommandKind.HEALTH_CHECKS_STARTED)
-def _start_checks(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _start_checks(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     start_health_checks(plane.memory, command.subject, has_random_phase=False)
 
 
 @register_handler(CommandKind.HEALTH_CHECKS_STOPPED)
-def _stop_checks(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _stop_checks(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Stop the Docker health checks of the task that a command names, including one in progress."""
     check = plane.memory.run.health_checks[plane.memory.builder.health_check_ids[command.subject]]
     check.step, check.timer_at_ps, check.worker_id = HealthCheckStep.STOPPED, NEVER, NULL_ROW_INDEX

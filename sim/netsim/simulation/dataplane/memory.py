@@ -21,6 +21,7 @@ from netsim.core.jit.records import (
     Row,
     init_row,
     list_table_fields,
+    view_as_int64_array,
     view_table_rows_as_numpy,
 )
 from netsim.network.linux.sysctl import get_tcp_window_limits, load_default_kernel_settings
@@ -47,7 +48,11 @@ from netsim.simulation.dataplane.random_streams import (
     make_random_stream_key,
 )
 from netsim.simulation.dataplane.setup.builder import TableBuilder
-from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, pack_int64_row
+from netsim.simulation.dataplane.setup.row_buffer import (
+    Int64RowValues,
+    get_field_offsets,
+    pack_int64_row,
+)
 from netsim.simulation.dataplane.setup.topology import Topology
 
 # Events between two progress reports and checks for Ctrl-C.
@@ -214,29 +219,42 @@ class DataPlaneMemory:
             self.run,
             now_ps=-scenario.warmup_ps,
             duration_ps=scenario.duration,
+            notifications=NULL_ROW_INDEX,
+            random_key=make_random_stream_key(topology.seed, topology.replication, "", "draws")
+            >> 2,
+        )
+        init_row(
+            self.run.timeline,
             slice_ps=topology.slice_ps,
-            timeline_slice_count=-(-scenario.duration // topology.slice_ps),
-            timeline_slice_end_ps=-tables.NEVER,  # The first event then finds its slice.
+            slice_count=-(-scenario.duration // topology.slice_ps),
+            slice_end_ps=-tables.NEVER,  # The first event then finds its slice.
+        )
+        init_row(
+            self.run.event_queue,
             simultaneous_events_time_ps=-tables.NEVER,
             front_event_id=NULL_ROW_INDEX,
             front_list_end_ps=-tables.NEVER,
-            prefetched_until_ps=-tables.NEVER if uses_prefetch else tables.NEVER,
-            notifications=NULL_ROW_INDEX,
-            missing_route_client_id=NULL_ROW_INDEX,
-            random_key=make_random_stream_key(topology.seed, topology.replication, "", "draws")
-            >> 2,
+        )
+        init_row(self.run.prefetch, until_ps=-tables.NEVER if uses_prefetch else tables.NEVER)
+        init_row(self.run.missing_route, client_id=NULL_ROW_INDEX)
+        init_row(
+            self.run.external_lb,
             floating_vip_node_id=tables.NO_FLOATING_VIP,
-            external_lb_policy=getattr(ExternalLbPolicy, lb_algorithm.upper().replace("-", "_")),
-            external_lb_random_key=topology.make_stream_key(OUTSIDE_ENDPOINT, "entry"),
-            external_loss_probability=round(scenario.outside.loss * PROBABILITY_FIXED_POINT_SCALE),
-            external_reorder_probability=round(
-                scenario.outside.reorder * PROBABILITY_FIXED_POINT_SCALE
-            ),
-            max_skb_bytes=topology.max_skb_bytes,
-            external_send_window_bytes=send_window,
-            external_receive_window_bytes=receive_window,
+            policy=getattr(ExternalLbPolicy, lb_algorithm.upper().replace("-", "_")),
+            random_key=topology.make_stream_key(OUTSIDE_ENDPOINT, "entry"),
+        )
+        init_row(
+            self.run.outside,
+            loss_probability=round(scenario.outside.loss * PROBABILITY_FIXED_POINT_SCALE),
+            reorder_probability=round(scenario.outside.reorder * PROBABILITY_FIXED_POINT_SCALE),
+            send_window_bytes=send_window,
+            receive_window_bytes=receive_window,
             path_mtu_cache_offset=self.builder.path_mtu_cache_offset,
             path_mtu_cache_size=self.builder.path_mtu_cache_size,
+        )
+        init_row(
+            self.run.settings,
+            max_skb_bytes=topology.max_skb_bytes,
             simulates_fin_packets=any(
                 node.profile.cost("tcp.socket").has_cost for node in topology.model.nodes.values()
             ),
@@ -292,7 +310,7 @@ class DataPlaneMemory:
                 for name, owner in PARENT_TABLE_BY_LATENCY_TABLE.items()
             },
             "busy_ps_by_time_slice": len(self.builder.resources.rows)
-            * self.run.timeline_slice_count,
+            * self.run.timeline.slice_count,
             "event_heap": self.row_capacity_by_table["events"],
             "timing_wheel_buckets": tables.TIMING_WHEEL_BUCKET_COUNT,
             "occupied_wheel_buckets_bitmap": tables.TIMING_WHEEL_BUCKET_COUNT >> 6,
@@ -442,8 +460,9 @@ class DataPlaneMemory:
             int_lists[part] = builder.int_lists.cells[part]
         builder.int_lists.overwritten.clear()
         for table, row, fields in builder.pending_updates:
+            view = getattr(self.run, table)[row]
             for name, value in fields.items():
-                setattr(getattr(self.run, table)[row], name, value)
+                view_as_int64_array(view)[get_field_offsets(view.ROW)[name]] = value
         builder.pending_updates.clear()
 
     def _grow_histograms(self) -> None:
@@ -681,11 +700,11 @@ class DataPlaneMemory:
                 raise StalledSimulationError(now_ps)
             if status == LoopStatus.NEEDS_PACKET_ROUTES_BUILT:
                 self.build_routes(
-                    self.run.missing_route_client_id,
-                    self.run.uncached_route_ingress_index,
-                    self.run.uncached_route_backend_index,
+                    self.run.missing_route.client_id,
+                    self.run.missing_route.ingress_index,
+                    self.run.missing_route.backend_index,
                 )
-                self.run.missing_route_client_id = NULL_ROW_INDEX
+                self.run.missing_route.client_id = NULL_ROW_INDEX
             elif status == LoopStatus.NEEDS_LARGER_TABLES:
                 self.grow_tables()
             elif status == LoopStatus.NEEDS_STATISTICS_FLUSH:

@@ -6,21 +6,17 @@ address, and its `connection.on_promotion` decides what happens to the ones that
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.endpoints import copy_new_clients_to_tables
 from netsim.simulation.dataplane.handlers import changes
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.setup.client import SimulatedClient
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.state import DataPlaneState
 
 
 @register_handler(CommandKind.PRIMARY_CHANGED)
-def _change_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _change_primary(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Apply the promotion or demotion of the primary task of a replica set, such as a database.
 
     New connections go to the new primary, or are refused while there is none. The old primary
@@ -41,14 +37,14 @@ def _change_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.PRIMARY_ANNOUNCED)
-def _announce_primary(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _announce_primary(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Announce a replica set's current primary task, so that all its clients now connect to it."""
     for client in plane.topology.clients_by_replica_set.get(command.subject, ()):
         _point_client_at_primary(plane, client, plane.topology.primaries[command.subject])
 
 
 def _point_client_at_primary(
-    plane: DataPlane, client: SimulatedClient, primary: str | None
+    plane: DataPlaneState, client: SimulatedClient, primary: str | None
 ) -> None:
     """Send a client's new connections to the task `primary`, or refuse them if it is None.
 
@@ -58,16 +54,18 @@ def _point_client_at_primary(
         return
     memory, client.primary = plane.memory, primary
     pool_id = memory.builder.client_ids[client]
-    old_id = memory.run.clients[pool_id].client_row_id_after_next_dns_lookup
+    old_id = memory.run.clients[pool_id].resolver.client_row_id_after_next_dns_lookup
     if primary is None:
-        memory.run.clients[old_id].backend_count = 0
+        memory.run.clients[old_id].target.backend_count = 0
         return
     new_id = memory.builder.add_alternative_target(
         client, client.get_replica_set_member_target(primary)
     )
     copy_new_clients_to_tables(plane)
     pool = memory.run.clients[pool_id]
-    pool.client_row_id_for_current_network = pool.client_row_id_after_next_dns_lookup = new_id
+    pool.resolver.client_row_id_for_current_network = (
+        pool.resolver.client_row_id_after_next_dns_lookup
+    ) = new_id
     if (policy := client.spec.connection.on_promotion) != "keep":
         memory.call_handler_until_done(
             changes.close_connections_to_old_primary, old_id, int(policy == "close")

@@ -12,21 +12,19 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sized
 from dataclasses import dataclass, field
 from itertools import chain
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.run_record import JobInterruption
 from netsim.scenario.queues import has_publisher
 from netsim.scenario.schema.queues import RedeliverySpec
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, PendingCommands
 from netsim.simulation.dataplane.handlers import changes, message_queues
+from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.random_streams import DistributionKind, sample_distribution
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NEVER, MessageQueue, RequestAttempt
-from netsim.simulation.dataplane.tables.ids import RequestId
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
-    from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.tables.ids import ClientId, RequestId
 
 #: The publish time, number and delivery time of a message. The number is None for a job that is
 #: only assumed, because nothing publishes to its queue.
@@ -58,8 +56,8 @@ class _DeadConsumer:
 class Redelivery:
     """Tracks the messages of dead consumers, and returns them to their queues when they are due."""
 
-    def __init__(self, plane: DataPlane) -> None:
-        self._plane, self._memory, self._topology = plane, plane.memory, plane.topology
+    def __init__(self, memory: DataPlaneMemory, commands: PendingCommands) -> None:
+        self._commands, self._memory, self._topology = commands, memory, memory.topology
         self._dead: list[_DeadConsumer] = []
         self._interruptions: list[JobInterruption] = []
         #: By delivering client: jobs that are reported as lost while the broker waits for them.
@@ -74,11 +72,13 @@ class Redelivery:
         A new broker delivers to a consumer only once that consumer has noticed the old broker's
         failure. A new consumer may find expired messages and return them to their queue.
         """
-        self._started_at_ps[task] = self._plane.now_ps
+        self._started_at_ps[task] = self._memory.run.now_ps
         for client in self._iter_broker_to_consumer_clients():
             if client.source == task and client.target.name in self._connects_at_ps:
                 at_ps = self._connects_at_ps[client.target.name]
-                self._memory.run.clients[self._get_id(client)].consumer_connects_at_ps = at_ps
+                self._memory.run.clients[
+                    self._get_id(client)
+                ].delivery.consumer_connects_at_ps = at_ps
                 self._schedule_redelivery_check(at_ps)
         self.redeliver_due_messages()
 
@@ -108,7 +108,7 @@ class Redelivery:
 
         A timer is set to call this method again when the next message is due.
         """
-        now_ps = self._plane.now_ps
+        now_ps = self._memory.run.now_ps
         for dead in self._dead:
             if dead.messages_per_ps is None and now_ps >= dead.expiring[0][0]:
                 dead.messages_per_ps = self._measure_publish_rate_per_ps(dead)
@@ -116,7 +116,9 @@ class Redelivery:
                 dead.expiring and self._find_redelivery_time_ps(dead, dead.expiring[0][0]) <= now_ps
             ):
                 messages = [dead.expiring.pop(0)[1], *self._pop_prefetched_messages(dead.client)]
-                self._memory.run.clients[self._get_id(dead.client)].is_consumer_presumed_alive = 0
+                self._memory.run.clients[
+                    self._get_id(dead.client)
+                ].delivery.is_consumer_presumed_alive = 0
                 self._record_redelivered_messages(dead, [each for each in messages if each], now_ps)
                 self._requeue_messages(dead.client, [each for each in messages if each])
         self._dead = [dead for dead in self._dead if dead.expiring]
@@ -130,7 +132,7 @@ class Redelivery:
     def count_unacked_messages(self) -> Counter[int]:
         """Return the number of messages that await redelivery, by queue ID."""
         return Counter(
-            self._memory.run.clients[self._get_id(dead.client)].message_queue_id
+            self._memory.run.clients[self._get_id(dead.client)].delivery.message_queue_id
             for dead in self._dead
             for _, each in dead.expiring
             if each and each[1] is not None
@@ -157,7 +159,7 @@ class Redelivery:
         """Return every connection pool over which a broker delivers messages to a consumer."""
         return chain.from_iterable(self._topology.deliveries.values())
 
-    def _get_id(self, client: SimulatedClient) -> int:
+    def _get_id(self, client: SimulatedClient) -> ClientId:
         return self._memory.builder.client_ids[client]
 
     def _is_listening(self, task: str) -> bool:
@@ -165,12 +167,12 @@ class Redelivery:
 
     def _get_queue(self, client: SimulatedClient) -> MessageQueue:
         run = self._memory.run
-        return run.message_queues[run.clients[self._get_id(client)].message_queue_id]
+        return run.message_queues[run.clients[self._get_id(client)].delivery.message_queue_id]
 
     def _schedule_redelivery_check(self, at_ps: int) -> None:
         """Schedule a call of `redeliver_due_messages`, if `at_ps` is in the future."""
-        if self._plane.now_ps < at_ps < NEVER:
-            self._plane.apply([DataPlaneCommand(CommandKind.REDELIVERY_TIMER, "", at_ps)])
+        if self._memory.run.now_ps < at_ps < NEVER:
+            self._commands.add(DataPlaneCommand(CommandKind.REDELIVERY_TIMER, "", at_ps))
 
     def _draw_uniform(self, task: str, purpose: str) -> float:
         """Return a number between 0 and 1 that depends only on the run, the task and `purpose`."""
@@ -179,7 +181,7 @@ class Redelivery:
     def _record_interruption(self, client: SimulatedClient, **fields: Any) -> JobInterruption:
         queue = client.delivered_queue or ""
         interruption = JobInterruption(
-            at_ps=self._plane.now_ps,
+            at_ps=self._memory.run.now_ps,
             queue=queue,
             service=self._topology.servers[client.target.name].task.endpoint,
             is_assumed=not has_publisher(self._topology.scenario, queue),
@@ -192,7 +194,7 @@ class Redelivery:
         self, client: SimulatedClient, messages: Iterable[UnackedMessage | None]
     ) -> None:
         """Add `messages` to the lost count of the queue that the pool `client` delivers from."""
-        if 0 <= self._plane.now_ps < self._memory.run.duration_ps:
+        if 0 <= self._memory.run.now_ps < self._memory.run.duration_ps:
             lost = sum(each is not None and each[1] is not None for each in messages)
             self._get_queue(client).lost_count += lost
 
@@ -213,10 +215,12 @@ class Redelivery:
             delay_ps = None
             if (timeout := queue.broker_timeout) is not None:
                 key = self._topology.make_stream_key(consumer, f"timeout of {client.source}")
-                parameters = map(float, (timeout.mean, timeout.cv, timeout.low, timeout.high))
+                mean, cv, low, high = map(
+                    float, (timeout.mean, timeout.cv, timeout.low, timeout.high)
+                )
                 kind = int(DistributionKind[timeout.kind.upper()])
-                delay_ps = round(sample_distribution(kind, *parameters, key, 0))
-            now_ps = self._plane.now_ps
+                delay_ps = round(sample_distribution(kind, mean, cv, low, high, key, 0))
+            now_ps = self._memory.run.now_ps
             self._connects_at_ps[consumer] = NEVER if delay_ps is None else now_ps + delay_ps
             if delay_ps != 0:
                 self._record_interruption(client, is_broker=True, delay_ps=delay_ps)
@@ -228,7 +232,7 @@ class Redelivery:
         to the queue, at once or after a timeout. `is_silent` is True if the consumer's connection
         was not closed, as after a power failure.
         """
-        queue, now_ps = self._topology.get_consumer_queue_spec(client), self._plane.now_ps
+        queue, now_ps = self._topology.get_consumer_queue_spec(client), self._memory.run.now_ps
         running, held = self._list_jobs_in_progress(client)
         if (rule := queue.redeliver) is None:
             if is_silent and now_ps >= 0:
@@ -258,8 +262,11 @@ class Redelivery:
             # The broker goes on filling the consumer's window until it closes the connection.
             row = self._memory.run.clients[self._get_id(client)]
             window = queue.prefetch + client.max_connections * (queue.ack == "late")
-            row.free_consumer_workers, row.free_prefetch_slots = 0, window - len(held)
-            row.is_consumer_presumed_alive = 1
+            row.delivery.free_consumer_workers, row.delivery.free_prefetch_slots = (
+                0,
+                window - len(held),
+            )
+            row.delivery.is_consumer_presumed_alive = 1
             expiring.append((self._compute_ack_deadline_ps(client, rule, now_ps), None))
         if expiring:
             count = self._get_queue(client).next_message_number
@@ -287,7 +294,9 @@ class Redelivery:
     def _pop_prefetched_messages(self, client: SimulatedClient) -> list[UnackedMessage]:
         """Remove and return the messages that the consumer of the pool `client` has prefetched."""
         memory, client_id = self._memory, self._get_id(client)
-        messages = memory.list_queue_entries(memory.run.clients[client_id].prefetched_messages.head)
+        messages = memory.list_queue_entries(
+            memory.run.clients[client_id].delivery.prefetched_messages.head
+        )
         if messages:
             memory.call(message_queues.clear_prefetched_messages, client_id)
         return list(messages)
@@ -297,7 +306,7 @@ class Redelivery:
     ) -> None:
         """Put a consumer's messages back at the front of their queue, oldest first."""
         memory = self._memory
-        queue_id = memory.run.clients[self._get_id(client)].message_queue_id
+        queue_id = memory.run.clients[self._get_id(client)].delivery.message_queue_id
         for published_at_ps, number, _ in sorted(messages, key=lambda each: -each[0]):
             if number is not None:
                 memory.reserve_events_and_queue_entries(1)
@@ -320,7 +329,7 @@ class Redelivery:
         The timeout in `rule` runs from the message's delivery or from the consumer's last
         heartbeat. `client` is the broker's connection pool to that consumer.
         """
-        now_ps = self._plane.now_ps
+        now_ps = self._memory.run.now_ps
         if rule.from_ == "delivery":
             return max(now_ps, delivered_at_ps + rule.after)
         age_ps = round(self._draw_uniform(client.target.name, "heartbeat") * rule.heartbeat)
@@ -330,7 +339,9 @@ class Redelivery:
 
     def _measure_publish_rate_per_ps(self, dead: _DeadConsumer) -> float:
         """Return the rate at which a dead consumer's queue has received messages since the exit."""
-        elapsed_ps = min(self._plane.now_ps, self._memory.run.duration_ps) - dead.interruption.at_ps
+        elapsed_ps = (
+            min(self._memory.run.now_ps, self._memory.run.duration_ps) - dead.interruption.at_ps
+        )
         published = self._get_queue(dead.client).next_message_number - dead.published_count
         return published / elapsed_ps if elapsed_ps > 0 else 0.0
 

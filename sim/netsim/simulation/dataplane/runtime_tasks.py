@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import numpy as np
 
 from netsim.simulation.dataplane import tables
@@ -12,13 +10,11 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.endpoints import copy_new_clients_to_tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.state import DataPlaneState
 
 
 @register_handler(CommandKind.TASK_CREATED)
-def _create_task(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _create_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Add a newly created task to the running simulation, with its calls to other services.
 
     The task becomes a possible backend for callers of its service, but accepts no connections until
@@ -40,7 +36,8 @@ def _point_clients_at_grown_backend_list(
     memory: DataPlaneMemory, backends: BackendSet, fields: dict[str, int]
 ) -> None:
     """Write a backend list's new length and offsets (`fields`) to the rows of all its callers."""
-    clients, rows = memory.view_table("clients", tables.ClientRow), np.array(backends.client_rows)
+    clients = memory.view_table("clients", tables.ClientRow)["target"]
+    rows = np.array(backends.client_rows)
     for name, value in fields.items():
         # The nodes of a client that enters through the routing mesh are not those of the backends.
         keeps_list = name == "ingress_node_list_offset" and clients["ingress_node_count"][rows] > 0

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -12,12 +11,10 @@ from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers import sessions
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.state import DataPlaneState
 from netsim.simulation.dataplane.tables import NEVER, UNSET, ConnectionRow, QueueEntry
 from netsim.simulation.dataplane.tables.ids import SessionGroupId
 from netsim.simulation.dataplane.tables.sessions import SessionRow, SessionState
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.engine import DataPlane
 
 #: The commands that can break a session, or repair one that nobody has given up on yet.
 COMMANDS_THAT_AFFECT_SESSIONS = frozenset(
@@ -41,7 +38,7 @@ def start_sessions(memory: DataPlaneMemory) -> None:
     memory.call(sessions.start_sessions)
 
 
-def update_all_sessions_connectivity(plane: DataPlane) -> None:
+def update_all_sessions_connectivity(plane: DataPlaneState) -> None:
     """Check which long-lived sessions have failed or recovered after a change in the cluster."""
     memory = plane.memory
     for node, states in plane.link_conditions.states.items():
@@ -52,7 +49,7 @@ def update_all_sessions_connectivity(plane: DataPlane) -> None:
 
 
 @register_handler(CommandKind.CLOSE_SESSIONS)
-def _close_sessions(plane: DataPlane, command: DataPlaneCommand) -> None:
+def _close_sessions(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Reset the long-lived sessions at all tasks of the service that the command names."""
     memory = plane.memory
     for name, server in plane.topology.servers.items() if memory.run.sessions.rows else ():

@@ -9,8 +9,8 @@ def heap_push(run: RunState, time_ps: Ps, tiebreak_order: int, event_id: EventId
     """Add an event to the min-heap of events, which is ordered by time, then `tiebreak_order`."""
     memory = view_as_int64_array(run)
     heap = run.event_heap.first
-    index = run.event_heap_size
-    run.event_heap_size = index + 1
+    index = run.event_queue.heap_size
+    run.event_queue.heap_size = index + 1
     while index > 0:
         parent_index = (index - 1) >> 2
         other_cell = heap + parent_index * INTS_PER_EVENT_HEAP_ENTRY
@@ -42,8 +42,8 @@ def select_earlier_entry(heap: IntView, first: int, second: int) -> int:
 def heap_pop(run: RunState) -> None:
     """Remove the earliest entry from the heap of events."""
     heap = run.event_heap[0]
-    run.event_heap_size -= 1
-    index, last = 0, run.event_heap_size
+    run.event_queue.heap_size -= 1
+    index, last = 0, run.event_queue.heap_size
     while index < last:  # The last entry sinks from the root. It stands in for missing children.
         child = 4 * index + 1
         left = select_earlier_entry(heap, min(child, last), min(child + 1, last))

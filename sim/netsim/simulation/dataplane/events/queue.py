@@ -42,7 +42,7 @@ from netsim.simulation.dataplane.tables.ids import EventId, Ps
 MAX_EVENTS_SCANNED_PER_BUCKET_INSERT = 8
 EVENTS_BETWEEN_WHEEL_RESIZES = 4096  # Events between two adjustments of the bucket width.
 MAX_WHEEL_BUCKET_WIDTH_PS_LOG2 = 50
-FRONT_LIST_HEAD_CELL = RunState.PLACES["front_event_id"]
+FRONT_LIST_HEAD_CELL = RunState.PLACES["event_queue.front_event_id"]
 
 
 def make_event_tiebreak_order(phase: int, key: int) -> int:
@@ -88,16 +88,16 @@ def try_insert_in_wheel(
     same time.
     """
     memory = view_as_int64_array(run)
-    if time_ps <= run.simultaneous_events_time_ps:
-        return time_ps == run.simultaneous_events_time_ps and try_insert_tied_event(
+    if time_ps <= run.event_queue.simultaneous_events_time_ps:
+        return time_ps == run.event_queue.simultaneous_events_time_ps and try_insert_tied_event(
             run, event_id, event, tiebreak_order
         )
     head = FRONT_LIST_HEAD_CELL
-    if time_ps >= run.front_list_end_ps:
-        bucket = time_ps >> run.wheel_bucket_width_ps_log2
-        if np.uint64(bucket - (run.now_ps >> run.wheel_bucket_width_ps_log2)) >= np.uint64(
-            TIMING_WHEEL_BUCKET_COUNT
-        ):
+    if time_ps >= run.event_queue.front_list_end_ps:
+        bucket = time_ps >> run.event_queue.wheel_bucket_width_ps_log2
+        if np.uint64(
+            bucket - (run.now_ps >> run.event_queue.wheel_bucket_width_ps_log2)
+        ) >= np.uint64(TIMING_WHEEL_BUCKET_COUNT):
             return False
         slot = bucket & (TIMING_WHEEL_BUCKET_COUNT - 1)
         head = run.timing_wheel_buckets.first + slot
@@ -105,7 +105,7 @@ def try_insert_in_wheel(
         word, bit = memory[word_cell], np.int64(1 << (slot & 63))
         if (word & bit) == 0:
             memory[word_cell] = word | bit
-            run.occupied_wheel_bucket_count += 1
+            run.event_queue.occupied_wheel_bucket_count += 1
             memory[head] = event_id
             event.next_id = NULL_ROW_INDEX
             return True
@@ -133,20 +133,20 @@ def advance_front_list(run: RunState) -> None:
     This searches one word of the bitmap. If none of its buckets is occupied, the list stays empty
     and its time span is extended past them.
     """
-    memory, shift = view_as_int64_array(run), run.wheel_bucket_width_ps_log2
-    bucket = max(run.now_ps, run.front_list_end_ps) >> shift
+    memory, shift = view_as_int64_array(run), run.event_queue.wheel_bucket_width_ps_log2
+    bucket = max(run.now_ps, run.event_queue.front_list_end_ps) >> shift
     slot = bucket & (TIMING_WHEEL_BUCKET_COUNT - 1)
     word_cell = run.occupied_wheel_buckets_bitmap.first + (slot >> 6)
     word = memory[word_cell]
     bits = word >> (slot & 63)
     if bits == 0:
-        run.front_list_end_ps = Ps(((bucket | 63) + 1) * (1 << shift))
+        run.event_queue.front_list_end_ps = Ps(((bucket | 63) + 1) * (1 << shift))
         return
     distance = find_lowest_set_bit(bits)
-    run.front_event_id = memory[run.timing_wheel_buckets.first + slot + distance]
-    run.front_list_end_ps = Ps((bucket + distance + 1) * (1 << shift))
+    run.event_queue.front_event_id = memory[run.timing_wheel_buckets.first + slot + distance]
+    run.event_queue.front_list_end_ps = Ps((bucket + distance + 1) * (1 << shift))
     memory[word_cell] = word ^ np.int64(1 << ((slot + distance) & 63))
-    run.occupied_wheel_bucket_count -= 1
+    run.event_queue.occupied_wheel_bucket_count -= 1
 
 
 def is_wheel_due(run: RunState) -> bool:
@@ -154,11 +154,11 @@ def is_wheel_due(run: RunState) -> bool:
 
     A front list that reached far into the future would become too long.
     """
-    end_ps = run.front_list_end_ps
+    end_ps = run.event_queue.front_list_end_ps
     return (
-        run.occupied_wheel_bucket_count > 0
+        run.event_queue.occupied_wheel_bucket_count > 0
         and end_ps < run.advance_until_ps
-        and (run.event_heap_size == 0 or end_ps <= run.event_heap[0][0])
+        and (run.event_queue.heap_size == 0 or end_ps <= run.event_heap[0][0])
     )
 
 
@@ -171,18 +171,18 @@ def peek_next_event(run: RunState) -> EventId:
     memory = view_as_int64_array(run)
     event_id = peek_tied_event(run)
     if event_id == NULL_ROW_INDEX:
-        while run.front_event_id == NULL_ROW_INDEX and is_wheel_due(run):
+        while run.event_queue.front_event_id == NULL_ROW_INDEX and is_wheel_due(run):
             advance_front_list(run)
-        event_id = run.front_event_id
+        event_id = run.event_queue.front_event_id
         if event_id != NULL_ROW_INDEX:
             next_id = run.events[event_id].next_id
             if (
                 next_id != NULL_ROW_INDEX
                 and run.events[next_id].time_ps == run.events[event_id].time_ps
             ):
-                run.front_event_id = collect_simultaneous_events(run, event_id)
+                run.event_queue.front_event_id = collect_simultaneous_events(run, event_id)
                 event_id = peek_tied_event(run)
-    if run.event_heap_size == 0:
+    if run.event_queue.heap_size == 0:
         return event_id
     heap_cell = run.event_heap.first
     if event_id == NULL_ROW_INDEX:
@@ -204,9 +204,10 @@ def pop_event(run: RunState, event_id: EventId) -> QueuedEvent:
     """
     event = run.events[event_id]
     if event.location == EVENT_IN_WHEEL:
-        run.front_event_id = event.next_id
+        run.event_queue.front_event_id = event.next_id
         is_in_final_bucket_of_list = (
-            run.front_list_end_ps - event.time_ps <= 1 << run.wheel_bucket_width_ps_log2
+            run.event_queue.front_list_end_ps - event.time_ps
+            <= 1 << run.event_queue.wheel_bucket_width_ps_log2
         )
         if event.next_id == NULL_ROW_INDEX and is_in_final_bucket_of_list:
             advance_front_list(run)  # The CPU overlaps this with the event's handler.
@@ -224,7 +225,7 @@ def pop_event(run: RunState, event_id: EventId) -> QueuedEvent:
 def move_heap_events_to_wheel(run: RunState, until_ps: Ps) -> None:
     """Move the events that are due before `until_ps` from the heap to the wheel, while they fit."""
     memory, heap_cell = view_as_int64_array(run), run.event_heap.first
-    while run.event_heap_size > 0 and memory[heap_cell] < until_ps:
+    while run.event_queue.heap_size > 0 and memory[heap_cell] < until_ps:
         event_id = memory[heap_cell + 2]
         heap_pop(run)
         insert_event(run, event_id, run.events[event_id])
@@ -238,14 +239,14 @@ def resize_timing_wheel_buckets(run: RunState) -> None:
     The event queue is fastest if a bucket holds about one event. The order of events is unaffected.
     """
     memory = view_as_int64_array(run)
-    gap = (run.now_ps - run.wheel_resized_at_ps) // EVENTS_BETWEEN_WHEEL_RESIZES
-    run.wheel_resized_at_ps = run.now_ps
-    run.events_until_wheel_resize = EVENTS_BETWEEN_WHEEL_RESIZES
+    gap = (run.now_ps - run.event_queue.wheel_resized_at_ps) // EVENTS_BETWEEN_WHEEL_RESIZES
+    run.event_queue.wheel_resized_at_ps = run.now_ps
+    run.event_queue.events_until_wheel_resize = EVENTS_BETWEEN_WHEEL_RESIZES
     shift = min(max(gap, 0).bit_length(), MAX_WHEEL_BUCKET_WIDTH_PS_LOG2)
-    if abs(shift - run.wheel_bucket_width_ps_log2) < 2:
+    if abs(shift - run.event_queue.wheel_bucket_width_ps_log2) < 2:
         return
-    chain = move_tied_events_to_linked_list(run, run.front_event_id)
-    run.front_event_id, run.front_list_end_ps = NULL_ROW_INDEX, -NEVER
+    chain = move_tied_events_to_linked_list(run, run.event_queue.front_event_id)
+    run.event_queue.front_event_id, run.event_queue.front_list_end_ps = NULL_ROW_INDEX, -NEVER
     for word in range(TIMING_WHEEL_BUCKET_COUNT >> 6):
         word_cell = run.occupied_wheel_buckets_bitmap.first + word
         while memory[word_cell] != 0:
@@ -257,8 +258,8 @@ def resize_timing_wheel_buckets(run: RunState) -> None:
                 following = event.next_id
                 event.next_id = chain
                 chain, event_id = event_id, following
-    run.occupied_wheel_bucket_count = 0
-    run.wheel_bucket_width_ps_log2 = shift
+    run.event_queue.occupied_wheel_bucket_count = 0
+    run.event_queue.wheel_bucket_width_ps_log2 = shift
     while chain >= 0:
         event = run.events[chain]
         following = event.next_id

@@ -80,9 +80,9 @@ def collect_simultaneous_events(run: RunState, event_id: EventId) -> EventId:
             event.location = EVENT_IN_HEAP
             heap_push(run, time_ps, event.tiebreak_order, event_id)
         event_id = event.next_id
-    run.simultaneous_events_time_ps = time_ps
-    run.next_simultaneous_event_index = 0
-    run.tied_event_count = count
+    run.event_queue.simultaneous_events_time_ps = time_ps
+    run.event_queue.next_simultaneous_event_index = 0
+    run.event_queue.tied_event_count = count
     rank_sort_tied_events(run, buffer_cell, count)
     return event_id
 
@@ -119,13 +119,13 @@ def try_insert_tied_event(
         False if the buffer has no free space, in which case the event must go to the heap.
     """
     memory = view_as_int64_array(run)
-    head = run.next_simultaneous_event_index
+    head = run.event_queue.next_simultaneous_event_index
     if head == 0:
         return False
     orders_cell = run.simultaneous_events_buffer.first + SORTED_TIEBREAK_KEYS_OFFSET + head
     events_cell = run.simultaneous_events_buffer.first + SORTED_EVENT_IDS_OFFSET + head
     count = count_smaller_tiebreak_keys(
-        run, orders_cell, run.tied_event_count - head, tiebreak_order
+        run, orders_cell, run.event_queue.tied_event_count - head, tiebreak_order
     )
     for j in range(count):
         memory[orders_cell + j - 1] = memory[orders_cell + j]
@@ -133,7 +133,7 @@ def try_insert_tied_event(
         memory[events_cell + j - 1] = memory[events_cell + j]
     memory[orders_cell + count - 1] = tiebreak_order
     memory[events_cell + count - 1] = event_id
-    run.next_simultaneous_event_index = head - 1
+    run.event_queue.next_simultaneous_event_index = head - 1
     event.location = EVENT_IN_SIMULTANEOUS_BATCH
     return True
 
@@ -144,20 +144,20 @@ def peek_tied_event(run: RunState) -> EventId:
     Return `NULL_ROW_INDEX` if the buffer is empty.
     """
     memory = view_as_int64_array(run)
-    if run.next_simultaneous_event_index == run.tied_event_count:
+    if run.event_queue.next_simultaneous_event_index == run.event_queue.tied_event_count:
         return NULL_ROW_INDEX
     return memory[
         run.simultaneous_events_buffer.first
         + SORTED_EVENT_IDS_OFFSET
-        + run.next_simultaneous_event_index
+        + run.event_queue.next_simultaneous_event_index
     ]
 
 
 def pop_tied_event(run: RunState) -> None:
     """Remove the next event from the sorted buffer of simultaneous events."""
-    run.next_simultaneous_event_index += 1
-    if run.next_simultaneous_event_index == run.tied_event_count:
-        run.simultaneous_events_time_ps = -NEVER
+    run.event_queue.next_simultaneous_event_index += 1
+    if run.event_queue.next_simultaneous_event_index == run.event_queue.tied_event_count:
+        run.event_queue.simultaneous_events_time_ps = -NEVER
 
 
 def move_tied_events_to_linked_list(run: RunState, head_id: EventId) -> EventId:
@@ -165,7 +165,7 @@ def move_tied_events_to_linked_list(run: RunState, head_id: EventId) -> EventId:
 
     Return the ID of the list's new first event.
     """
-    while run.next_simultaneous_event_index < run.tied_event_count:
+    while run.event_queue.next_simultaneous_event_index < run.event_queue.tied_event_count:
         event_id = peek_tied_event(run)
         run.events[event_id].next_id = head_id
         head_id = event_id

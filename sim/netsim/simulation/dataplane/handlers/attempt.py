@@ -117,7 +117,10 @@ def create_attempt(
     )
     if request_id != NULL_ROW_INDEX:
         caller = run.clients[run.requests[request_id].client_id]
-        attempt.request_bytes, attempt.response_bytes = caller.request_bytes, caller.response_bytes
+        attempt.request_bytes, attempt.response_bytes = (
+            caller.call.request_bytes,
+            caller.call.response_bytes,
+        )
         attempt.url_route_index = run.requests[request_id].url_route_index
         attempt.call_depth = run.requests[request_id].call_depth
         attempt.skips_latency_breakdown = run.requests[request_id].skips_latency_breakdown
@@ -171,7 +174,7 @@ def get_blocked_caller_thread_id(run: RunState, attempt_id: AttemptId) -> Thread
     request = run.requests[attempt.request_id]
     if (
         request.parent_attempt_id == NULL_ROW_INDEX
-        or run.clients[request.client_id].is_parallel_call
+        or run.clients[request.client_id].call.is_parallel_call
     ):
         return NULL_ROW_INDEX
     worker_id = run.attempts[request.parent_attempt_id].worker_id

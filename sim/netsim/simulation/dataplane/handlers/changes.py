@@ -133,7 +133,7 @@ def stop_client(run: RunState, client_id: ClientId, reserve_rows: int, max_finis
         client.process_epoch += 1
     if client.connection_manager_id != NULL_ROW_INDEX:
         primitives.call_unit(run, Event.stop_channel(client_id))
-    slot_id = client.first_idle_pool_slot_id
+    slot_id = client.pool.first_idle_pool_slot_id
     while slot_id != NULL_ROW_INDEX:
         slot = run.pool_slots[slot_id]
         if slot.connection_id != NULL_ROW_INDEX:
@@ -164,9 +164,9 @@ def fail_attempt_without_retry(run: RunState, attempt_id: AttemptId) -> None:
     client = run.clients[attempt.client_id]
     attempt.is_finished = 1
     if attempt.has_deadline:
-        cancel_timeout(run, client.timeout_queue_id, attempt_id)
+        cancel_timeout(run, client.retry.timeout_queue_id, attempt_id)
     if attempt.slot_id != NULL_ROW_INDEX:
-        client.connection_pool_size -= 1
+        client.pool.connection_pool_size -= 1
         close_and_retire_pool_slot(run, attempt)
         if attempt.kind == AttemptKind.REQUEST and attempt.connection_id != NULL_ROW_INDEX:
             close_connection(run, attempt.connection_id)  # A stream's slot does not hold it.
@@ -313,7 +313,7 @@ def break_connections_on_network_disconnect(run: RunState) -> None:
         conn = run.connections[conn_id]
         if conn.reference_count <= 0 or conn.is_closed:
             continue
-        disconnect_flags = run.clients[conn.client_id].disconnect_flags
+        disconnect_flags = run.clients[conn.client_id].target.disconnect_flags
         if disconnect_flags & DisconnectFlag.PACKET_BLOCKING_MASK:
             conn.server_socket_state = ServerSocketState.SILENT
         elif (

@@ -68,7 +68,7 @@ def choose_ingress_node(
 ) -> int:
     """Return the index of the node that the external load balancer would choose.
 
-    The caller increments `RunState.external_lb_connection_count` if it uses the choice.
+    The caller increments `RunState.external_lb.connection_count` if it uses the choice.
 
     Args:
         run: The data plane's memory.
@@ -81,7 +81,10 @@ def choose_ingress_node(
     Returns:
         An index into the list, or `NULL_ROW_INDEX` if no node is in rotation.
     """
-    if dns_address_list_id == NULL_ROW_INDEX and run.nodes_out_of_lb_rotation_count == 0:
+    if (
+        dns_address_list_id == NULL_ROW_INDEX
+        and run.external_lb.nodes_out_of_lb_rotation_count == 0
+    ):
         return pick_node_index_by_lb_policy(run, count, machine_index)
     tables = conntrack_state_at(run.conntrack_tables_address)
     available_count = 0
@@ -126,16 +129,16 @@ def pick_node_index_by_lb_policy(run: RunState, count: int, machine_index: int) 
 
     `machine_index` identifies the connecting machine. Only source hashing uses it.
     """
-    if run.external_lb_policy == ExternalLbPolicy.ROUND_ROBIN:
-        return run.external_lb_connection_count % count
-    if run.external_lb_policy == ExternalLbPolicy.FIRST:
+    if run.external_lb.policy == ExternalLbPolicy.ROUND_ROBIN:
+        return run.external_lb.connection_count % count
+    if run.external_lb.policy == ExternalLbPolicy.FIRST:
         return 0
     index = (
-        run.external_lb_connection_count + 1
-        if run.external_lb_policy == ExternalLbPolicy.RANDOM
+        run.external_lb.connection_count + 1
+        if run.external_lb.policy == ExternalLbPolicy.RANDOM
         else (1 << 40) + machine_index
     )
-    return int(uniform(run.external_lb_random_key, index) * count)
+    return int(uniform(run.external_lb.random_key, index) * count)
 
 
 @event()
@@ -158,8 +161,8 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: AttemptId, slot_id: 
     conn_id = slot.connection_id
     if (
         conn_id != NULL_ROW_INDEX
-        and client.idle_timeout_ps >= 0
-        and now_ps - run.connections[conn_id].last_used_ps > client.idle_timeout_ps
+        and client.pool.idle_timeout_ps >= 0
+        and now_ps - run.connections[conn_id].last_used_ps > client.pool.idle_timeout_ps
     ):
         close_gracefully(run, conn_id)
     if conn_id != NULL_ROW_INDEX and run.connections[conn_id].is_closed:
@@ -177,7 +180,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: AttemptId, slot_id: 
         if attempt.kind != AttemptKind.CONNECT:  # A channel has already chosen its address.
             pick_dns_address(run, attempt_id)  # Bulk flows and datagrams resolve at no cost.
         open_connection(run, attempt_id)
-    elif client.dns_mode == DNS_MODE_NONE or now_ps < client.dns_valid_until_ps:
+    elif client.resolver.dns_mode == DNS_MODE_NONE or now_ps < client.resolver.dns_valid_until_ps:
         open_connection(run, attempt_id)
     else:
         start_dns_lookup(run, attempt_id)
@@ -218,11 +221,13 @@ def handle_dns_answer(run: RunState, attempt_id: AttemptId) -> None:
     if attempt.is_finished:
         return
     attempt.is_resolving = 0
-    disconnect_flags = run.clients[client.client_row_id_after_next_dns_lookup].disconnect_flags
+    disconnect_flags = run.clients[
+        client.resolver.client_row_id_after_next_dns_lookup
+    ].target.disconnect_flags
     if (
         attempt.is_dns_query_refused
         or disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK
-        or draw_lost_dns_queries(run, attempt_id) == run.max_dns_attempts
+        or draw_lost_dns_queries(run, attempt_id) == run.settings.max_dns_attempts
         or not pick_dns_address(run, attempt_id)
     ):
         end_attempt(run, attempt_id, RequestOutcome.DNS)
@@ -237,8 +242,8 @@ def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int
     if the port is not published on the host because its bridge network has no NAT.
     `ingress_node_index` selects the node from the client's ingress nodes, if it has any.
     """
-    if not client.ipvs_mode:
-        return client.disconnect_flags & DisconnectFlag.HOST_PORT_CLOSED != 0
+    if not client.target.ipvs_mode:
+        return client.target.disconnect_flags & DisconnectFlag.HOST_PORT_CLOSED != 0
     node_id = get_first_node(run, client, ingress_node_index)
     return is_traffic_blocked(run, node_id, node_id, TrafficKind.IPVS)
 
@@ -247,39 +252,47 @@ def open_connection(run: RunState, attempt_id: AttemptId) -> None:
     """Start to open a connection for a request, or fail it if no backend or port is left."""
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
-    machine_index = (slot.number - 1) % client.external_client_host_count
-    network_row = run.clients[client.client_row_id_for_current_network]
+    machine_index = (slot.number - 1) % client.socket.external_client_host_count
+    network_row = run.clients[client.resolver.client_row_id_for_current_network]
     ingress_node_index = (
         choose_ingress_node(
-            run, network_row.ingress_node_list_offset, network_row.ingress_node_count, machine_index
+            run,
+            network_row.target.ingress_node_list_offset,
+            network_row.target.ingress_node_count,
+            machine_index,
         )
-        if network_row.ingress_node_count > 0
+        if network_row.target.ingress_node_count > 0
         else 0
     )
-    backend_index, connection_routes_id = client.resolved_backend_index, NULL_ROW_INDEX
-    if network_row.uses_host_port and network_row.backend_count > 0:
+    backend_index, connection_routes_id = client.resolver.resolved_backend_index, NULL_ROW_INDEX
+    if network_row.target.uses_host_port and network_row.target.backend_count > 0:
         backend_index = choose_ingress_node(
             run,
-            network_row.ingress_node_list_offset,
-            network_row.backend_count,
+            network_row.target.ingress_node_list_offset,
+            network_row.target.backend_count,
             machine_index,
-            network_row.dns_address_list_id,
+            network_row.resolver.dns_address_list_id,
         )
-    can_connect = network_row.backend_count > 0 and ingress_node_index >= 0 and backend_index >= 0
+    can_connect = (
+        network_row.target.backend_count > 0 and ingress_node_index >= 0 and backend_index >= 0
+    )
     if can_connect:
         connection_routes_id = find_or_create_connection_routes(
-            run, client.client_row_id_for_current_network, ingress_node_index, backend_index
+            run,
+            client.resolver.client_row_id_for_current_network,
+            ingress_node_index,
+            backend_index,
         )
         if connection_routes_id == NULL_ROW_INDEX:
             return
-    client.opened_connection_count += 1
-    if network_row.ingress_node_count > 0 and ingress_node_index >= 0:
-        run.external_lb_connection_count += 1
+    client.socket.opened_connection_count += 1
+    if network_row.target.ingress_node_count > 0 and ingress_node_index >= 0:
+        run.external_lb.connection_count += 1
     if not can_connect:
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
         return
-    if network_row.uses_host_port:
-        run.external_lb_connection_count += 1
+    if network_row.target.uses_host_port:
+        run.external_lb.connection_count += 1
     if is_refused_by_node(run, network_row, ingress_node_index):
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.REFUSED)
         return
@@ -311,13 +324,13 @@ def create_connection(
     is the connection's record in the conntrack and IPVS tables.
     """
     client = get_sending_client(run, attempt_id)
-    seed, number = client.flow_hash_random_seed, client.opened_connection_count
+    seed, number = client.socket.flow_hash_random_seed, client.socket.opened_connection_count
     conn_id = allocate_row(run, run.connections)
     conn = run.connections[conn_id]
     init_row(
         conn,
         entity_key=derive_key(seed, RandomKeyPurpose.RESET, number),
-        client_id=client.client_row_id_for_current_network,
+        client_id=client.resolver.client_row_id_for_current_network,
         ingress_node_index=ingress_node_index,
         backend_index=backend_index,
         connection_routes_id=connection_routes_id,
@@ -337,7 +350,7 @@ def create_connection(
     for direction in range(2):
         init_congestion_state(
             conn.server_congestion_state if direction else conn.client_congestion_state,
-            client.congestion_algorithm,
+            client.socket.congestion_algorithm,
             TCP.initial_window_packets,
             conn.flow_hash + direction,
         )
@@ -348,25 +361,25 @@ def reselect_ingress_node(
     run: RunState, attempt_id: AttemptId, conn_id: ConnectionId, client: ClientRow
 ) -> None:
     """Send a retransmitted SYN to another ingress node if the first one is no longer used."""
-    conn, ingress_node_count = run.connections[conn_id], client.ingress_node_count
+    conn, ingress_node_count = run.connections[conn_id], client.target.ingress_node_count
     if ingress_node_count == 0 or is_node_in_external_lb_rotation(
-        run, client.ingress_node_list_offset, conn.ingress_node_index
+        run, client.target.ingress_node_list_offset, conn.ingress_node_index
     ):
         return
     machine_index = (
         run.pool_slots[run.attempts[attempt_id].slot_id].number - 1
-    ) % client.external_client_host_count
+    ) % client.socket.external_client_host_count
     ingress_node_index = choose_ingress_node(
-        run, client.ingress_node_list_offset, ingress_node_count, machine_index
+        run, client.target.ingress_node_list_offset, ingress_node_count, machine_index
     )
     if ingress_node_index < 0:
         return
     connection_routes_id = find_or_create_connection_routes(
-        run, conn.client_id, ingress_node_index, client.resolved_backend_index
+        run, conn.client_id, ingress_node_index, client.resolver.resolved_backend_index
     )
     if connection_routes_id == NULL_ROW_INDEX:
         return
-    run.external_lb_connection_count += 1
+    run.external_lb.connection_count += 1
     steps.end_connection(
         conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps, 0
     )
@@ -395,16 +408,18 @@ def allocate_source_port_and_flow(
         The ID of the connection's record in the conntrack and IPVS tables, or
         `RESULT_NO_EPHEMERAL_PORT` if all ports are in use.
     """
-    owner_key = client.ephemeral_port_range_key
+    owner_key = client.socket.ephemeral_port_range_key
     balancer_id = NULL_ROW_INDEX
     destination_hash = run.connection_routes_table[connection_routes_id].destination_hash
-    source_address = client.source_address
+    source_address = client.socket.source_address
     if owner_key < 0:
         owner_key = machine_index
         source_address += machine_index
-    if client.ipvs_mode:
-        balancer_id = run.int_lists[client.ipvs_service_list_offset + ingress_node_index]
-        destination_hash = run.int_lists[client.destination_hashes_offset + ingress_node_index]
+    if client.target.ipvs_mode:
+        balancer_id = run.int_lists[client.target.ipvs_service_list_offset + ingress_node_index]
+        destination_hash = run.int_lists[
+            client.target.destination_hashes_offset + ingress_node_index
+        ]
     tables = conntrack_state_at(run.conntrack_tables_address)
     return steps.begin_connection(
         tables,
@@ -412,7 +427,7 @@ def allocate_source_port_and_flow(
         destination_hash,
         source_address,
         balancer_id,
-        client.first_ephemeral_port,
-        client.ephemeral_port_count,
+        client.socket.first_ephemeral_port,
+        client.socket.ephemeral_port_count,
         run.now_ps,
     )

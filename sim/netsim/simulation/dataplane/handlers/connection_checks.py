@@ -135,7 +135,7 @@ def suspend_timeout(run: RunState, attempt_id: AttemptId) -> None:
         and get_connection_manager(run, attempt.client_id).timeout_starts_after_send
     ):
         attempt.has_deadline, attempt.deadline_ps = 0, NEVER
-        cancel_timeout(run, get_sending_client(run, attempt_id).timeout_queue_id, attempt_id)
+        cancel_timeout(run, get_sending_client(run, attempt_id).retry.timeout_queue_id, attempt_id)
 
 
 def restart_suspended_timeout(run: RunState, attempt_id: AttemptId) -> None:
@@ -157,7 +157,7 @@ def check_pooled_connection(run: RunState, attempt_id: AttemptId) -> bool:
     if conn_id != NULL_ROW_INDEX:
         conn, idle_ps = (
             run.connections[conn_id],
-            get_sending_client(run, attempt_id).idle_timeout_ps,
+            get_sending_client(run, attempt_id).pool.idle_timeout_ps,
         )
         if (
             conn.opened_at_ps <= pool.connections_discarded_at_ps

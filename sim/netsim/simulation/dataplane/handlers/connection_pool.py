@@ -39,29 +39,29 @@ def acquire_connection_pool_slot(run: RunState, client_id: ClientId, attempt_id:
     """
     client = run.clients[client_id]
     connection_pool_mode, is_pool_full = (
-        client.connection_pool_mode,
-        client.connection_pool_size >= client.max_connections,
+        client.pool.connection_pool_mode,
+        client.pool.connection_pool_size >= client.pool.max_connections,
     )
-    if client.first_idle_pool_slot_id != NULL_ROW_INDEX and (
+    if client.pool.first_idle_pool_slot_id != NULL_ROW_INDEX and (
         is_pool_full
         or (
             connection_pool_mode != POOL_ROUND_ROBIN
-            and client.connection_pool_size >= client.min_connections
+            and client.pool.connection_pool_size >= client.pool.min_connections
         )
     ):
-        slot_id = client.first_idle_pool_slot_id
-        client.first_idle_pool_slot_id = run.pool_slots[slot_id].next_free_id
-        client.idle_connection_count -= connection_pool_mode == POOL_ON_DEMAND
-    elif client.first_empty_slot_id != NULL_ROW_INDEX:
-        slot_id = client.first_empty_slot_id
-        client.first_empty_slot_id = run.pool_slots[slot_id].next_free_id
+        slot_id = client.pool.first_idle_pool_slot_id
+        client.pool.first_idle_pool_slot_id = run.pool_slots[slot_id].next_free_id
+        client.pool.idle_connection_count -= connection_pool_mode == POOL_ON_DEMAND
+    elif client.pool.first_empty_slot_id != NULL_ROW_INDEX:
+        slot_id = client.pool.first_empty_slot_id
+        client.pool.first_empty_slot_id = run.pool_slots[slot_id].next_free_id
     elif connection_pool_mode and is_pool_full:
         run.attempts[attempt_id].reference_count += 1
-        append_queue_entry(run, client.waiting_attempts, attempt_id)
+        append_queue_entry(run, client.pool.waiting_attempts, attempt_id)
         return
     else:
-        client.connection_pool_size += 1
-        slot_id = create_connection_pool_slot(run, client_id, client.connection_pool_size)
+        client.pool.connection_pool_size += 1
+        slot_id = create_connection_pool_slot(run, client_id, client.pool.connection_pool_size)
     push_operation(run, Event.send_or_connect_on_pool_slot(attempt_id, slot_id))
 
 
@@ -122,8 +122,8 @@ def return_attempt_slot_to_pool(
     attempt = run.attempts[attempt_id]
     slot_id, slot = attempt.slot_id, run.pool_slots[attempt.slot_id]
     client = run.clients[attempt.client_id]
-    if client.connection_pool_mode and client.server_id != NULL_ROW_INDEX:
-        client.pooled_connections_busy_ps += max(
+    if client.pool.connection_pool_mode and client.server_id != NULL_ROW_INDEX:
+        client.pool.pooled_connections_busy_ps += max(
             0, min(run.now_ps, run.duration_ps) - max(slot.taken_at_ps, 0)
         )
     conn_id = slot.connection_id
@@ -203,19 +203,19 @@ def hand_over_or_free_pool_slot(
         conn.request_count += 1
         conn.server_request_phase = ServerRequestPhase.IDLE
         is_exhausted = (
-            client.max_requests_per_connection >= 0
-            and conn.request_count >= client.max_requests_per_connection
+            client.pool.max_requests_per_connection >= 0
+            and conn.request_count >= client.pool.max_requests_per_connection
         )
         if (
             is_exhausted
             or not keep_alive
-            or not client.connection_pool_mode
+            or not client.pool.connection_pool_mode
             or conn.server_socket_state != ServerSocketState.ALIVE
         ):
             close_gracefully(run, conn_id)
             close_pooled_connection(run, slot)
-    while client.waiting_attempts.head != NULL_ROW_INDEX:
-        attempt_id, _, _ = pop_linked_queue_front(run, client.waiting_attempts)
+    while client.pool.waiting_attempts.head != NULL_ROW_INDEX:
+        attempt_id, _, _ = pop_linked_queue_front(run, client.pool.waiting_attempts)
         if not run.attempts[attempt_id].is_finished:
             # The operation takes over the queue's reference to the attempt.
             push_operation_without_retaining(
@@ -233,26 +233,29 @@ def free_pool_slot(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
     maximum of idle ones.
     """
     client, slot = run.clients[client_id], run.pool_slots[slot_id]
-    if client.connection_pool_mode == POOL_ON_DEMAND:
+    if client.pool.connection_pool_mode == POOL_ON_DEMAND:
         if (
             slot.connection_id != NULL_ROW_INDEX
-            and client.idle_connection_count >= client.max_idle_connections
+            and client.pool.idle_connection_count >= client.pool.max_idle_connections
         ):
             close_gracefully(run, slot.connection_id)
             close_pooled_connection(run, slot)
         if slot.connection_id == NULL_ROW_INDEX:
-            slot.next_free_id, client.first_empty_slot_id = client.first_empty_slot_id, slot_id
+            slot.next_free_id, client.pool.first_empty_slot_id = (
+                client.pool.first_empty_slot_id,
+                slot_id,
+            )
             return
-        client.idle_connection_count += 1
-        if client.is_lifo_pool:
-            slot.next_free_id, client.first_idle_pool_slot_id = (
-                client.first_idle_pool_slot_id,
+        client.pool.idle_connection_count += 1
+        if client.pool.is_lifo_pool:
+            slot.next_free_id, client.pool.first_idle_pool_slot_id = (
+                client.pool.first_idle_pool_slot_id,
                 slot_id,
             )
             return
     slot.next_free_id = NULL_ROW_INDEX
-    if client.first_idle_pool_slot_id == NULL_ROW_INDEX:
-        client.first_idle_pool_slot_id = slot_id
+    if client.pool.first_idle_pool_slot_id == NULL_ROW_INDEX:
+        client.pool.first_idle_pool_slot_id = slot_id
     else:
-        run.pool_slots[client.last_idle_pool_slot_id].next_free_id = slot_id
-    client.last_idle_pool_slot_id = slot_id
+        run.pool_slots[client.pool.last_idle_pool_slot_id].next_free_id = slot_id
+    client.pool.last_idle_pool_slot_id = slot_id

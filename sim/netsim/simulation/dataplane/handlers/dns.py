@@ -43,19 +43,23 @@ PARTS_PER_BILLION = 10**9
 
 def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
     """Count the IP addresses that DNS would return right now for the target of a caller."""
-    client = run.clients[requester.client_row_id_after_next_dns_lookup]
-    if client.dns_address_list_id == NULL_ROW_INDEX:
+    client = run.clients[requester.resolver.client_row_id_after_next_dns_lookup]
+    if client.resolver.dns_address_list_id == NULL_ROW_INDEX:
         return (
-            client.backend_count
-            if client.dns_mode != DNS_MODE_VIP
-            else min(1, client.backend_count)
+            client.target.backend_count
+            if client.resolver.dns_mode != DNS_MODE_VIP
+            else min(1, client.target.backend_count)
         )
-    if client.dns_mode == DNS_MODE_VIP:
+    if client.resolver.dns_mode == DNS_MODE_VIP:
         return has_vip_record(
-            conntrack_state_at(run.conntrack_tables_address), client.dns_address_list_id, run.now_ps
+            conntrack_state_at(run.conntrack_tables_address),
+            client.resolver.dns_address_list_id,
+            run.now_ps,
         )
     return count_dns_records(
-        conntrack_state_at(run.conntrack_tables_address), client.dns_address_list_id, run.now_ps
+        conntrack_state_at(run.conntrack_tables_address),
+        client.resolver.dns_address_list_id,
+        run.now_ps,
     )
 
 
@@ -68,7 +72,7 @@ def start_dns_lookup(run: RunState, attempt_id: AttemptId) -> None:
     count = count_dns_answer_addresses(run, client)
     run.attempts[attempt_id].is_resolving = 1
     run.attempts[attempt_id].dns_record_count = count
-    dns_cost = run.dns_costs[client.dns_cost_id]
+    dns_cost = run.dns_costs[client.resolver.dns_cost_id]
     needs_tcp = count > dns_cost.max_udp_records
     cost_ps = add_cpu_time_to_latency(
         run, attempt_id, LatencyComponent.DNS_QUERY, dns_cost.query_cpu_ps * (1 + needs_tcp)
@@ -90,12 +94,12 @@ def draw_lost_dns_queries(run: RunState, attempt_id: AttemptId) -> int:
     A result of `run.max_dns_attempts` means that every query was lost, so the lookup fails.
     """
     resolver_race_loss_probability_ppb = run.dns_costs[
-        get_sending_client(run, attempt_id).dns_cost_id
+        get_sending_client(run, attempt_id).resolver.dns_cost_id
     ].resolver_race_loss_probability_ppb
     key, lost_count = run.attempts[attempt_id].entity_key, 0
     while (
         resolver_race_loss_probability_ppb
-        and lost_count < run.max_dns_attempts
+        and lost_count < run.settings.max_dns_attempts
         and draw_uniform(run, key, DNS_QUERY_LOSS_RANDOM_KEY, lost_count) * PARTS_PER_BILLION
         < resolver_race_loss_probability_ppb
     ):
@@ -108,7 +112,7 @@ def start_dns_server_cpu_work(run: RunState, attempt_id: AttemptId) -> None:
     """Start the CPU work with which dockerd's embedded DNS server answers a request's lookup."""
     add_cpu_wait_to_latency(run, attempt_id)
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
-    dns_cost = run.dns_costs[client.dns_cost_id]
+    dns_cost = run.dns_costs[client.resolver.dns_cost_id]
     thread_id = create_thread(
         run, derive_key(attempt.entity_key, RandomKeyPurpose.DNS_LOOKUP, 1), client.node_id
     )
@@ -131,7 +135,7 @@ def schedule_dns_answer_arrival(run: RunState, attempt_id: AttemptId, thread_id:
     """
     add_cpu_wait_to_latency(run, attempt_id)
     free_row(run, run.threads, thread_id)
-    dns_cost = run.dns_costs[get_sending_client(run, attempt_id).dns_cost_id]
+    dns_cost = run.dns_costs[get_sending_client(run, attempt_id).resolver.dns_cost_id]
     count = run.attempts[attempt_id].dns_record_count
     upstream_ps = dns_cost.upstream_delay_ps if count else dns_cost.nxdomain_delay_ps
     wait_ps = add_cpu_time_to_latency(
@@ -145,7 +149,7 @@ def schedule_dns_answer_arrival(run: RunState, attempt_id: AttemptId, thread_id:
         run,
         attempt_id,
         LatencyComponent.DNS_RETRY,
-        draw_lost_dns_queries(run, attempt_id) * run.dns_retry_ps,
+        draw_lost_dns_queries(run, attempt_id) * run.settings.dns_retry_ps,
     )
     if dns_cost.max_forwarded_queries and upstream_ps:
         wait_ps += reserve_upstream_dns_query_slot(run, attempt_id, dns_cost, upstream_ps)
@@ -189,15 +193,15 @@ def pick_service_with_shared_name(run: RunState, client: ClientRow, key: int) ->
     The choice is random, and weighted by each service's number of DNS records: one for a VIP, or
     one for each task. It is stored in `client`. `key` seeds the draws.
     """
-    chosen_id, total = client.client_row_id_after_next_dns_lookup, 0
-    for index in range(client.same_dns_name_service_count):
-        row_id = run.int_lists[client.same_dns_name_clients_offset + index]
-        client.client_row_id_after_next_dns_lookup = row_id
+    chosen_id, total = client.resolver.client_row_id_after_next_dns_lookup, 0
+    for index in range(client.resolver.same_dns_name_service_count):
+        row_id = run.int_lists[client.resolver.same_dns_name_clients_offset + index]
+        client.resolver.client_row_id_after_next_dns_lookup = row_id
         count = count_dns_answer_addresses(run, client)
         total += count
         if draw_uniform(run, key, DNS_RECORD_CHOICE_RANDOM_KEY, index + 1) * total < count:
             chosen_id = row_id
-    client.client_row_id_after_next_dns_lookup = chosen_id
+    client.resolver.client_row_id_after_next_dns_lookup = chosen_id
 
 
 def pick_dns_address(run: RunState, attempt_id: AttemptId) -> bool:
@@ -206,22 +210,26 @@ def pick_dns_address(run: RunState, attempt_id: AttemptId) -> bool:
     Return False if the answer contains no addresses.
     """
     attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
-    if client.same_dns_name_service_count:
+    if client.resolver.same_dns_name_service_count:
         pick_service_with_shared_name(run, client, attempt.entity_key)
-    client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
-    network_row = run.clients[client.client_row_id_for_current_network]
+    client.resolver.client_row_id_for_current_network = (
+        client.resolver.client_row_id_after_next_dns_lookup
+    )
+    network_row = run.clients[client.resolver.client_row_id_for_current_network]
     count = count_dns_answer_addresses(run, client)
-    client.resolved_backend_index = 0
-    if network_row.dns_mode == DNS_MODE_ROUND_ROBIN:
+    client.resolver.resolved_backend_index = 0
+    if network_row.resolver.dns_mode == DNS_MODE_ROUND_ROBIN:
         index = int(draw_uniform(run, attempt.entity_key, DNS_RECORD_CHOICE_RANDOM_KEY) * count)
-        if network_row.dns_address_list_id != NULL_ROW_INDEX:
+        if network_row.resolver.dns_address_list_id != NULL_ROW_INDEX:
             if client.backend_policy_id != NULL_ROW_INDEX:
                 index = call_unit(run, Event.select_nearest_address(attempt_id, index))
             index = find_backend_of_nth_dns_record(
                 conntrack_state_at(run.conntrack_tables_address),
-                network_row.dns_address_list_id,
+                network_row.resolver.dns_address_list_id,
                 index,
             )
-        client.resolved_backend_index = index
-    client.dns_valid_until_ps = run.now_ps + client.dns_cache_ps if count else -NEVER
+        client.resolver.resolved_backend_index = index
+    client.resolver.dns_valid_until_ps = (
+        run.now_ps + client.resolver.dns_cache_ps if count else -NEVER
+    )
     return count > 0

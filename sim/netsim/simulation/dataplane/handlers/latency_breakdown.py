@@ -128,7 +128,7 @@ def compute_and_record_message_cpu_ps(
     route = run.routes[route_id]
     first_stage_id = route.first_send_stage_id if is_sender else route.first_receive_stage_id
     stage_count = route.send_stage_count if is_sender else route.receive_stage_count
-    skb_bytes, mss_bytes = run.max_skb_bytes, route.mss_bytes
+    skb_bytes, mss_bytes = run.settings.max_skb_bytes, route.mss_bytes
     if size_bytes < skb_bytes and run.attempts[attempt_id].skips_latency_breakdown:
         packets = 1 if size_bytes <= mss_bytes else -(-size_bytes // mss_bytes)
         sums = sum_stage_costs(run, first_stage_id, stage_count, size_bytes, packets)
@@ -147,7 +147,7 @@ def compute_and_record_cpu_by_stage_ps(
     mss_bytes: int,
 ) -> Ps:
     """Return the CPU time of consecutive stages for a whole message, and record that of each."""
-    skb_bytes = run.max_skb_bytes
+    skb_bytes = run.settings.max_skb_bytes
     full_skb_count, last_skb_bytes = size_bytes // skb_bytes, size_bytes % skb_bytes
     full_skb_packets = max(1, -(-skb_bytes // mss_bytes)) if full_skb_count else 0
     last_skb_packets = 1 if last_skb_bytes <= mss_bytes else (last_skb_bytes - 1) // mss_bytes + 1

@@ -68,7 +68,9 @@ def is_entering_node_without_floating_vip(run: RunState, skb_id: SkbId) -> bool:
         return False
     return run.links[
         get_next_link_id(run, skb_id)
-    ].node_id != run.floating_vip_node_id and is_external_skb_entering_first_node(run, skb_id)
+    ].node_id != run.external_lb.floating_vip_node_id and is_external_skb_entering_first_node(
+        run, skb_id
+    )
 
 
 def is_external_skb_entering_first_node(run: RunState, skb_id: SkbId) -> bool:
@@ -96,7 +98,10 @@ def reset_or_drop_skb_after_vip_move(run: RunState, skb_id: SkbId) -> int:
     is `NONE` if the RST has been arranged and the packet freed.
     """
     skb = run.skbs[skb_id]
-    if skb.kind in (PacketKind.SYN, PacketKind.UDP) or run.floating_vip_node_id == VIP_UNASSIGNED:
+    if (
+        skb.kind in (PacketKind.SYN, PacketKind.UDP)
+        or run.external_lb.floating_vip_node_id == VIP_UNASSIGNED
+    ):
         return DropCause.SILENT
     transfer = run.transfers[skb.owner_id]
     time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps // 2 + 1
@@ -132,8 +137,9 @@ def transmit_with_faults(run: RunState, skb_id: SkbId, hop_id: HopId) -> int:
 
     Return the `DropCause`, which is `NONE` if at least one of its packets is forwarded.
     """
-    if run.floating_vip_node_id != NO_FLOATING_VIP and is_entering_node_without_floating_vip(
-        run, skb_id
+    if (
+        run.external_lb.floating_vip_node_id != NO_FLOATING_VIP
+        and is_entering_node_without_floating_vip(run, skb_id)
     ):
         return reset_or_drop_skb_after_vip_move(run, skb_id)
     link_id = get_next_link_id(run, skb_id)
@@ -143,17 +149,17 @@ def transmit_with_faults(run: RunState, skb_id: SkbId, hop_id: HopId) -> int:
         dequeue_transmitted_skbs(run, link_id)
         count_drop_at_resource(run, run.links[link_id].resource_counters_id)
         return DropCause.SILENT
-    if run.path_mtu_cache_size and run.hops[hop_id].traffic_kind & TrafficKind.ICMP:
+    if run.outside.path_mtu_cache_size and run.hops[hop_id].traffic_kind & TrafficKind.ICMP:
         cause = discover_path_mtu(run, skb_id, hop_id, run.links[link_id].node_id)
         if cause != SKB_FITS_PATH_MTU:
             return cause
     loss_probability = run.links[link_id].loss_probability
     if (
-        run.external_loss_probability | run.external_reorder_probability
+        run.outside.loss_probability | run.outside.reorder_probability
         and is_external_skb_entering_first_node(run, skb_id)
     ):
         maybe_reset_on_late_duplicate_packet(run, skb_id, run.links[link_id].node_id)
-        loss_probability = max(loss_probability, run.external_loss_probability)
+        loss_probability = max(loss_probability, run.outside.loss_probability)
     return transmit_skb_over_link(run, skb_id, hop_id, loss_probability)
 
 
@@ -167,7 +173,7 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: 
     skb = run.skbs[skb_id]
     if (
         skb.kind != PacketKind.DATA
-        or not run.external_reorder_probability
+        or not run.outside.reorder_probability
         or not run.nodes[node_id].marks_late_duplicates_invalid
     ):
         return
@@ -188,7 +194,7 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: 
         skb.next_hop_index,
     )
     for packet in range(skb.packet_count):
-        if uniform(key, packet) * PROBABILITY_FIXED_POINT_SCALE < run.external_reorder_probability:
+        if uniform(key, packet) * PROBABILITY_FIXED_POINT_SCALE < run.outside.reorder_probability:
             time_ps = run.now_ps + conn.handshake_rtt_ps + 1
             reset_key = derive_key(transfer.entity_key, RandomKeyPurpose.RESET, skb.transmission_id)
             schedule_event(

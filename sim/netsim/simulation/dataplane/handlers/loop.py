@@ -86,19 +86,19 @@ def run_events_until(
                 run.spare_rows = min(spare_rows, max_finished - run.finished_request_count)
                 if run.spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
                     return LoopStatus.NEEDS_STATISTICS_FLUSH
-            if run.events_until_wheel_resize <= 0:
+            if run.event_queue.events_until_wheel_resize <= 0:
                 resize_timing_wheel_buckets(run)
                 continue
             max_events -= 1
             operation_count = 0
-            run.events_until_wheel_resize -= 1
+            run.event_queue.events_until_wheel_resize -= 1
             event = pop_event(run, event_id)
             run.now_ps = event.time_ps
-            if run.now_ps >= run.timeline_slice_end_ps:
+            if run.now_ps >= run.timeline.slice_end_ps:
                 advance_utilization_time_slice(run)
             op, subject_id = event.opcode, event.subject_id
             first_operand, second_operand = event.first_operand, event.second_operand
-            if run.now_ps >= run.prefetched_until_ps:
+            if run.now_ps >= run.prefetch.until_ps:
                 call_unit(run, Event.advance_prefetching())
         if run.request_tracer_callback_address and op & HOLDS_ATTEMPT:
             call_at(run.request_tracer_callback_address, run, op, subject_id, first_operand)

@@ -41,10 +41,14 @@ def discover_path_mtu(run: RunState, skb_id: SkbId, hop_id: HopId, node_id: Node
         return DropCause.SILENT
     # Each connection comes from a random client. A cache entry has a client and node, and
     # the time at which resent data arrives.
-    client_count = run.clients[conn.client_id].external_client_host_count
+    client_count = run.clients[conn.client_id].socket.external_client_host_count
     key = 1 + int(uniform(conn.entity_key, 0) * client_count) + node_id * client_count
     memory = view_as_int64_array(run)
-    entry = run.int_lists.first + run.path_mtu_cache_offset + 2 * (key % run.path_mtu_cache_size)
+    entry = (
+        run.int_lists.first
+        + run.outside.path_mtu_cache_offset
+        + 2 * (key % run.outside.path_mtu_cache_size)
+    )
     resent_at_ps = memory[entry + 1]
     if memory[entry] != key or run.now_ps > resent_at_ps + TCP.path_mtu_expiry_ps:
         resent_at_ps = run.now_ps + conn.handshake_rtt_ps

@@ -110,12 +110,12 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> ClientId:
         client_id = run.int_lists[queue.consumer_client_ids_offset + index]
         client = run.clients[client_id]
         if (
-            client.free_consumer_workers + client.free_prefetch_slots > 0
+            client.delivery.free_consumer_workers + client.delivery.free_prefetch_slots > 0
             and (
-                run.servers[client.consumer_server_id].is_listening
-                or client.is_consumer_presumed_alive
+                run.servers[client.delivery.consumer_server_id].is_listening
+                or client.delivery.is_consumer_presumed_alive
             )
-            and run.now_ps >= client.consumer_connects_at_ps
+            and run.now_ps >= client.delivery.consumer_connects_at_ps
         ):
             queue.next_consumer_index = index + 1
             return client_id
@@ -135,12 +135,12 @@ def deliver_message(run: RunState, queue_id: QueueId, client_id: ClientId) -> No
     queue.depth -= 1
     run.resources[queue.resource_counters_id].served_count += 1
     primitives.record_busy_time(run, queue.resource_counters_id, published_at_ps, run.now_ps)
-    if client.free_consumer_workers > 0:
+    if client.delivery.free_consumer_workers > 0:
         start_job(run, client_id, published_at_ps, number, redelivery_count, run.now_ps)
     else:
-        client.free_prefetch_slots -= 1
+        client.delivery.free_prefetch_slots -= 1
         primitives.append_queue_entry(
-            run, client.prefetched_messages, published_at_ps, number, run.now_ps
+            run, client.delivery.prefetched_messages, published_at_ps, number, run.now_ps
         )
 
 
@@ -158,8 +158,8 @@ def start_job(
     broker assigned the message to the consumer, which is in the past if it was prefetched.
     """
     client = run.clients[client_id]
-    queue = run.message_queues[client.message_queue_id]
-    client.free_consumer_workers -= 1
+    queue = run.message_queues[client.delivery.message_queue_id]
+    client.delivery.free_consumer_workers -= 1
     if primitives.is_in_measured_period(run):
         queue.max_wait_ps = max(queue.max_wait_ps, run.now_ps - published_at_ps)
     primitives.record_queueing_delay(
@@ -172,7 +172,7 @@ def start_job(
     )
     request = run.requests[start_request(run, client_id, key, NULL_ROW_INDEX, message_number)]
     request.published_at_ps, request.redelivery_count = published_at_ps, redelivery_count
-    request.consumer_process_epoch = run.servers[client.consumer_server_id].process_epoch
+    request.consumer_process_epoch = run.servers[client.delivery.consumer_server_id].process_epoch
     request.delivered_at_ps = delivered_at_ps
 
 
@@ -184,27 +184,30 @@ def finish_message_delivery(run: RunState, request_id: RequestId, outcome: int) 
     """
     request = run.requests[request_id]
     client = run.clients[request.client_id]
-    queue = run.message_queues[client.message_queue_id]
+    queue = run.message_queues[client.delivery.message_queue_id]
     if has_exited(client.process_epoch):
         # If the broker has exited, the message is gone. Otherwise `redelivery` has taken it.
         if has_exited(run.servers[queue.server_id].process_epoch):
             queue.lost_count += primitives.is_in_measured_period(run)
         return
-    client.free_consumer_workers += 1
+    client.delivery.free_consumer_workers += 1
     if outcome == RequestOutcome.COMPLETED:
         queue.done_count += primitives.is_in_measured_period(run)
-    elif run.servers[client.consumer_server_id].process_epoch != request.consumer_process_epoch:
+    elif (
+        run.servers[client.delivery.consumer_server_id].process_epoch
+        != request.consumer_process_epoch
+    ):
         redeliveries = request.redelivery_count + 1
         requeue_message(run, queue, request.published_at_ps, request.sequence_number, redeliveries)
     else:
         queue.failed_count += primitives.is_in_measured_period(run)
-    if client.prefetched_messages.head != NULL_ROW_INDEX:
+    if client.delivery.prefetched_messages.head != NULL_ROW_INDEX:
         published_at_ps, number, delivered_at_ps = primitives.pop_linked_queue_front(
-            run, client.prefetched_messages
+            run, client.delivery.prefetched_messages
         )
-        client.free_prefetch_slots += 1
+        client.delivery.free_prefetch_slots += 1
         start_job(run, request.client_id, published_at_ps, number, 0, delivered_at_ps)
-    while try_unblock_publisher_or_deliver(run, client.message_queue_id):
+    while try_unblock_publisher_or_deliver(run, client.delivery.message_queue_id):
         pass
 
 
@@ -239,7 +242,7 @@ def requeue_unacked_message(
 @entry_point
 def clear_prefetched_messages(run: RunState, client_id: ClientId) -> None:
     """Empty the list of messages that a consumer has prefetched."""
-    primitives.clear_queue(run, run.clients[client_id].prefetched_messages)
+    primitives.clear_queue(run, run.clients[client_id].delivery.prefetched_messages)
 
 
 @entry_point

@@ -85,15 +85,15 @@ def prefetch_row(
     """Prefetch the first `cache_lines` of a row, and queue the `PrefetchStep` that reads it."""
     if row_id >= 0:
         prefetch(row, cache_lines)
-        item = run.prefetch_queue[run.queued_prefetch_count & (PREFETCH_QUEUE_SIZE - 1)]
+        item = run.prefetch_queue[run.prefetch.queued_count & (PREFETCH_QUEUE_SIZE - 1)]
         item.step, item.row_id, item.operand = step, row_id, operand
-        run.queued_prefetch_count += 1
+        run.prefetch.queued_count += 1
 
 
 def prefetch_if_due_soon(run: RunState, wait_ps: Ps, step: int, row_id: Any, operand: Any) -> None:
     """Start a walk for an event in `wait_ps`, unless `advance_prefetching` will find it."""
     if run.units.prefetch and (
-        wait_ps >> run.wheel_bucket_width_ps_log2 < LOOKAHEAD_BUCKETS + BUCKETS_PER_STEP
+        wait_ps >> run.event_queue.wheel_bucket_width_ps_log2 < LOOKAHEAD_BUCKETS + BUCKETS_PER_STEP
     ):
         prefetch_row(run, run, 1, step, row_id, operand)
 
@@ -101,11 +101,11 @@ def prefetch_if_due_soon(run: RunState, wait_ps: Ps, step: int, row_id: Any, ope
 @event(unit="prefetch")
 def advance_prefetching(run: RunState) -> None:
     """Advance each walk by one step, and start one for each event that is now due soon."""
-    memory, shift = view_as_int64_array(run), run.wheel_bucket_width_ps_log2
+    memory, shift = view_as_int64_array(run), run.event_queue.wheel_bucket_width_ps_log2
     bucket = (run.now_ps >> shift) & -BUCKETS_PER_STEP
-    run.prefetched_until_ps = Ps((bucket + BUCKETS_PER_STEP) * (1 << shift))
-    end = run.queued_prefetch_count
-    for index in range(max(run.finished_prefetch_count, end - PREFETCH_QUEUE_SIZE), end):
+    run.prefetch.until_ps = Ps((bucket + BUCKETS_PER_STEP) * (1 << shift))
+    end = run.prefetch.queued_count
+    for index in range(max(run.prefetch.finished_count, end - PREFETCH_QUEUE_SIZE), end):
         item = run.prefetch_queue[index & (PREFETCH_QUEUE_SIZE - 1)]
         if item.step <= PrefetchStep.RING:
             prefetch_event_rows(run, item.step, item.row_id, item.operand)
@@ -113,8 +113,8 @@ def advance_prefetching(run: RunState) -> None:
             prefetch_request_rows(run, item.step, item.row_id, item.operand)
         else:
             prefetch_message_rows(run, item.step, item.row_id, item.operand)
-    run.finished_prefetch_count = end
-    move_heap_events_to_wheel(run, run.prefetched_until_ps + (LOOKAHEAD_BUCKETS << shift))
+    run.prefetch.finished_count = end
+    move_heap_events_to_wheel(run, run.prefetch.until_ps + (LOOKAHEAD_BUCKETS << shift))
     slot = (bucket + LOOKAHEAD_BUCKETS) & (TIMING_WHEEL_BUCKET_COUNT - 1)
     prefetch(run.timing_wheel_buckets[slot + 4 * BUCKETS_PER_STEP], 1)
     bits = memory[run.occupied_wheel_buckets_bitmap.first + (slot >> 6)] >> (slot & 63)
@@ -148,7 +148,7 @@ def prefetch_event_rows(run: RunState, step: int, row_id: Any, operand: Any) -> 
             workload = run.workloads[row_id]
             offset = workload.client_list_offset + queued.first_operand % workload.client_count
             client_id = run.int_lists[offset]
-            prefetch_row(run, run.clients[client_id], 4, PrefetchStep.CLIENT, client_id)
+            prefetch_row(run, run.clients[client_id], 6, PrefetchStep.CLIENT, client_id)
     elif step == PrefetchStep.SKB:
         skb = run.skbs[row_id]
         prefetch(run.routes[skb.route_id], 3)
@@ -204,7 +204,7 @@ def prefetch_request_rows(run: RunState, step: int, row_id: Any, operand: Any) -
             prefetch_row(run, run.threads[thread_id], 2, PrefetchStep.WAKING_THREAD, thread_id)
         if attempt.next_call_index < handler.downstream_call_count:
             client_id = handler.first_downstream_call_client_id + attempt.next_call_index
-            prefetch_row(run, run.clients[client_id], 4, PrefetchStep.CLIENT, client_id)
+            prefetch_row(run, run.clients[client_id], 6, PrefetchStep.CLIENT, client_id)
         else:
             prefetch(run.resources[server.resource_counters_id], 1)
             prefetch(run.resources[server.latency_counters_id], 1)
@@ -222,7 +222,7 @@ def prefetch_request_rows(run: RunState, step: int, row_id: Any, operand: Any) -
                 run, run.attempts[row_id], 3, PrefetchStep.SERVED_ATTEMPT, row_id, server_id
             )
     elif step == PrefetchStep.CLIENT:
-        slot_id = run.clients[row_id].first_idle_pool_slot_id
+        slot_id = run.clients[row_id].pool.first_idle_pool_slot_id
         prefetch_row(run, run.pool_slots[slot_id], 2, PrefetchStep.POOL_SLOT, slot_id)
     else:
         conn_id = run.pool_slots[row_id].connection_id
@@ -236,7 +236,7 @@ def prefetch_attempt_message(run: RunState, attempt_id: AttemptId, is_response: 
     attempt = run.attempts[attempt_id]
     conn_id, client_id = attempt.connection_id, attempt.client_id
     prefetch_row(run, run.connections[conn_id], 2, PrefetchStep.CONNECTION, conn_id, is_response)
-    prefetch(run.clients[client_id], 4)
+    prefetch(run.clients[client_id], 6)
     if is_response and attempt.reference_count > 0:
         request_id = attempt.request_id
         prefetch(run.pool_slots[attempt.slot_id], 2)

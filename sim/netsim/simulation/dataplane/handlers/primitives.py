@@ -279,7 +279,7 @@ def record_busy_time(
     if end_ps <= start_ps:
         return
     run.resources[resource_counters_id].busy_ps += end_ps - start_ps
-    if start_ps < run.timeline_slice_start_ps or end_ps > run.timeline_slice_end_ps:
+    if start_ps < run.timeline.slice_start_ps or end_ps > run.timeline.slice_end_ps:
         spread_busy_time_over_time_slices(run, resource_counters_id, start_ps, end_ps, 1)
 
 
@@ -293,8 +293,8 @@ def spread_busy_time_over_time_slices(
     """
     run.resources[resource_counters_id].busy_ps_already_in_time_series += sign * (end_ps - start_ps)
     slice_ps, busy_ps = (
-        run.slice_ps,
-        run.busy_ps_by_time_slice[resource_counters_id * run.timeline_slice_count],
+        run.timeline.slice_ps,
+        run.busy_ps_by_time_slice[resource_counters_id * run.timeline.slice_count],
     )
     for slice_index in range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1):
         busy_ps[slice_index] += sign * (
@@ -314,7 +314,7 @@ def cancel_busy_time(
     if end_ps <= start_ps:
         return
     run.resources[resource_counters_id].busy_ps -= end_ps - start_ps
-    if end_ps > run.timeline_slice_end_ps:
+    if end_ps > run.timeline.slice_end_ps:
         spread_busy_time_over_time_slices(run, resource_counters_id, start_ps, end_ps, -1)
 
 
@@ -324,7 +324,7 @@ def flush_busy_time_to_time_series(run: RunState) -> None:
         resource = run.resources[resource_counters_id]
         if resource.busy_ps != resource.busy_ps_already_in_time_series:
             run.busy_ps_by_time_slice[
-                resource_counters_id * run.timeline_slice_count + run.current_timeline_slice_index
+                resource_counters_id * run.timeline.slice_count + run.timeline.slice_index
             ][0] += resource.busy_ps - resource.busy_ps_already_in_time_series
             resource.busy_ps_already_in_time_series = resource.busy_ps
 
@@ -332,14 +332,14 @@ def flush_busy_time_to_time_series(run: RunState) -> None:
 def advance_utilization_time_slice(run: RunState) -> None:
     """Move the utilization time series on to the interval that contains the current time."""
     flush_busy_time_to_time_series(run)
-    slice_index = max(run.now_ps, 0) // run.slice_ps
-    run.current_timeline_slice_index = min(slice_index, run.timeline_slice_count - 1)
-    run.timeline_slice_start_ps = run.current_timeline_slice_index * run.slice_ps
+    slice_index = max(run.now_ps, 0) // run.timeline.slice_ps
+    run.timeline.slice_index = min(slice_index, run.timeline.slice_count - 1)
+    run.timeline.slice_start_ps = run.timeline.slice_index * run.timeline.slice_ps
     is_last_slice = (
-        run.current_timeline_slice_index == run.timeline_slice_count - 1
+        run.timeline.slice_index == run.timeline.slice_count - 1
     )  # Nothing after the measured period is counted.
-    run.timeline_slice_end_ps = (
-        NEVER if is_last_slice else run.timeline_slice_start_ps + run.slice_ps
+    run.timeline.slice_end_ps = (
+        NEVER if is_last_slice else run.timeline.slice_start_ps + run.timeline.slice_ps
     )
 
 

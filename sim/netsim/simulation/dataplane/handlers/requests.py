@@ -114,11 +114,11 @@ def create_request(
         skips_latency_breakdown=run.latency_breakdown_sampling_mask
         & (key if workload_id >= 0 else 1),
         client_process_epoch=client.process_epoch,
-        url_route_index=client.url_route_index,
+        url_route_index=client.call.url_route_index,
     )
     if not request.skips_latency_breakdown:
         primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
-    if client.url_route_count:
+    if client.call.url_route_count:
         request.url_route_index = primitives.call_unit(
             run, Event.draw_url_route_index(client_id, key)
         )
@@ -209,10 +209,10 @@ def start_attempt(run: RunState, request_id: RequestId) -> None:
     client = run.clients[request.client_id]
     client_id = client.pool_client_id
     key = derive_key(request.entity_key, RandomKeyPurpose.ATTEMPT, request.attempt_count)
-    if client.dns_mode == DNS_MODE_API_DISCOVERY:
+    if client.resolver.dns_mode == DNS_MODE_API_DISCOVERY:
         client_id = primitives.call_unit(run, Event.select_discovered_backend(request_id))
     attempt_id = create_attempt(run, request_id, max(client_id, ClientId(0)), key)
-    if client.timeout_ps >= 0:
+    if client.retry.timeout_ps >= 0:
         start_timeout(run, client, attempt_id)
     if client_id != NULL_ROW_INDEX:
         acquire_connection_pool_slot(run, client_id, attempt_id)
@@ -225,9 +225,9 @@ def start_timeout(run: RunState, client: ClientRow, attempt_id: AttemptId) -> No
     """Set the deadline of an attempt whose client has a timeout."""
     attempt = run.attempts[attempt_id]
     attempt.has_deadline = 1
-    attempt.deadline_ps = run.now_ps + client.timeout_ps
+    attempt.deadline_ps = run.now_ps + client.retry.timeout_ps
     attempt.timeout_tiebreak_key = derive_key(attempt.entity_key, RandomKeyPurpose.TIMEOUT, 0)
-    add_attempt_to_timeout_queue(run, client.timeout_queue_id, attempt_id)
+    add_attempt_to_timeout_queue(run, client.retry.timeout_queue_id, attempt_id)
 
 
 @event()
@@ -337,7 +337,7 @@ def end_attempt(
         return
     if attempt.has_deadline:
         attempt.has_deadline = 0
-        cancel_timeout(run, get_sending_client(run, attempt_id).timeout_queue_id, attempt_id)
+        cancel_timeout(run, get_sending_client(run, attempt_id).retry.timeout_queue_id, attempt_id)
     caller_thread_id = get_blocked_caller_thread_id(run, attempt_id)
     if caller_thread_id != NULL_ROW_INDEX and run.threads[caller_thread_id].remaining_ps > 0:
         attempt.deferred_outcome = outcome  # The thread notices only after its current work.
@@ -404,7 +404,7 @@ def finish_or_retry_request(run: RunState, attempt_id: AttemptId, outcome: int) 
     request_id = run.attempts[attempt_id].request_id
     request = run.requests[request_id]
     client = run.clients[request.client_id]
-    retries = client.max_retries
+    retries = client.retry.max_retries
     if client.backend_policy_id != NULL_ROW_INDEX:
         retries = primitives.call_unit(
             run, Event.update_health_and_get_retry_limit(attempt_id, outcome)
@@ -435,13 +435,15 @@ def finish_or_retry_request(run: RunState, attempt_id: AttemptId, outcome: int) 
 def draw_retry_wait_ps(run: RunState, request: RequestRow, spent_ps: Ps) -> Ps:
     """Draw the wait before a request's next attempt, after one that failed in `spent_ps`."""
     client = run.clients[request.client_id]
-    first_ps, exponent = client.backoff_ps, request.attempt_count - 1
-    if client.has_fixed_retry_interval:
+    first_ps, exponent = client.retry.backoff_ps, request.attempt_count - 1
+    if client.retry.has_fixed_retry_interval:
         first_ps, exponent = max(0, first_ps - spent_ps), 0
     floats = float64_view_at(run.float_parameters_array_address)
     draw = draw_uniform(run, request.entity_key, BACKOFF_RANDOM_KEY, request.attempt_count)
-    factor = 1 - floats[client.retry_jitter_parameter_offset] * draw
-    return int(np.rint(compute_backoff_ps(first_ps, 2.0, exponent, factor, client.max_backoff_ps)))
+    factor = 1 - floats[client.retry.retry_jitter_parameter_offset] * draw
+    return int(
+        np.rint(compute_backoff_ps(first_ps, 2.0, exponent, factor, client.retry.max_backoff_ps))
+    )
 
 
 def finish_request(run: RunState, request_id: RequestId, outcome: int) -> None:
@@ -468,7 +470,7 @@ def finish_request(run: RunState, request_id: RequestId, outcome: int) -> None:
             primitives.notify(
                 run, NotificationKind.AWAITED_RESPONSE, request.sequence_number, outcome
             )
-    elif run.clients[request.client_id].message_queue_id != NULL_ROW_INDEX:
+    elif run.clients[request.client_id].delivery.message_queue_id != NULL_ROW_INDEX:
         primitives.call_unit(run, Event.finish_message_delivery(request_id, outcome))
     elif run.units.sessions and run.clients[request.client_id].server_id == NULL_ROW_INDEX:
         primitives.call_unit(run, Event.finish_session_connect_attempt(request_id, outcome))
@@ -531,24 +533,25 @@ def resume_caller_after_downstream_call(run: RunState, request_id: RequestId, ou
         return
     client = run.clients[request.client_id]
     has_failed = outcome != RequestOutcome.COMPLETED
-    if has_failed and client.is_optional_call:
+    if has_failed and client.call.is_optional_call:
         run.servers[
             client.server_id
         ].failed_optional_call_count += primitives.is_in_measured_period(run)
         has_failed = False
     if has_failed:
         attempt.downstream_calls_outcome = outcome
-    if client.is_parallel_call:
+    if client.call.is_parallel_call:
         attempt.pending_call_count -= 1
         if attempt.pending_call_count != 0:
             return
     merge_into_attempt_latency(
         run, attempt_id, run.request_breakdowns[request_id], LatencyComponent.QUEUE_OTHER
     )
-    if not client.is_parallel_call and (has_failed or cancel_if_client_left(run, attempt_id)):
+    if not client.call.is_parallel_call and (has_failed or cancel_if_client_left(run, attempt_id)):
         primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
     elif (
-        not client.is_parallel_call and request.call_repetition_index + 1 < client.calls_per_request
+        not client.call.is_parallel_call
+        and request.call_repetition_index + 1 < client.call.calls_per_request
     ):
         primitives.push_operation(
             run,

@@ -146,7 +146,7 @@ def make_target_cache_key(client: ClientRow, target: int) -> int:
     """
     return (
         CACHE_KIND_ROUTES_TO_TARGET << CACHE_KEY_KIND_SHIFT
-        | client.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
+        | client.target.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
         | target + (1 << (CACHE_KEY_CLIENT_GROUP_BIT_OFFSET - 1))
     )
 
@@ -159,7 +159,7 @@ def make_target_node_cache_key(entry_kind: int, client: ClientRow, target_node_i
     """
     return (
         entry_kind << CACHE_KEY_KIND_SHIFT
-        | client.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
+        | client.target.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
         | target_node_id + 1
     )
 
@@ -179,8 +179,8 @@ def get_ingress_node(run: RunState, client: ClientRow, ingress_node_index: int) 
     caller does not use the routing mesh.
     """
     return (
-        run.int_lists[client.ingress_node_list_offset + ingress_node_index]
-        if client.ingress_node_count
+        run.int_lists[client.target.ingress_node_list_offset + ingress_node_index]
+        if client.target.ingress_node_count
         else NULL_ROW_INDEX
     )
 
@@ -192,7 +192,7 @@ def get_first_node(run: RunState, client: ClientRow, ingress_node_index: int) ->
     """
     return (
         get_ingress_node(run, client, ingress_node_index)
-        if client.ingress_node_count
+        if client.target.ingress_node_count
         else client.node_id
     )
 
@@ -209,7 +209,7 @@ def find_or_create_connection_routes(
     """
     client = run.clients[client_id]
     entry_node_id = get_ingress_node(run, client, ingress_node_index)
-    target = run.int_lists[client.backend_list_offset + backend_index]
+    target = run.int_lists[client.target.backend_list_offset + backend_index]
     connection_routes_id = lookup_route_cache(
         run, make_target_cache_key(client, target), make_source_cache_key(client, entry_node_id)
     )
@@ -223,16 +223,16 @@ def find_or_create_connection_routes(
                 connection_routes_id,
             )
     if connection_routes_id < 0:
-        run.missing_route_client_id = client_id
-        run.uncached_route_ingress_index = ingress_node_index
-        run.uncached_route_backend_index = backend_index
+        run.missing_route.client_id = client_id
+        run.missing_route.ingress_index = ingress_node_index
+        run.missing_route.backend_index = backend_index
         return NULL_ROW_INDEX
     return connection_routes_id
 
 
 def is_route_missing(run: RunState) -> bool:
     """Return whether the current operation must wait until Python has built its packet routes."""
-    return run.missing_route_client_id != NULL_ROW_INDEX
+    return run.missing_route.client_id != NULL_ROW_INDEX
 
 
 def are_route_tables_full(run: RunState) -> bool:
@@ -291,7 +291,7 @@ def make_template_cache_key(
     )
     return (
         CACHE_KIND_SHARED_TEMPLATE << CACHE_KEY_KIND_SHIFT
-        | client.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
+        | client.target.shared_routes_group_id << CACHE_KEY_CLIENT_GROUP_BIT_OFFSET
         | entry_class << 20
         | target_class,
         colocation_bits,

@@ -52,10 +52,10 @@ def draw_url_route_index(run: RunState, client_id: ClientId, key: int) -> int:
     Routes are weighted by their share of the traffic. `key` is the request's random seed.
     """
     client, steps = run.clients[client_id], draw_uniform_int(run, key, URL_ROUTE_CHOICE_RANDOM_KEY)
-    for number in range(client.url_route_count):
-        if steps < run.int_lists[client.url_route_weights_offset + number]:
-            return client.url_route_index + number
-    return client.url_route_index + client.url_route_count - 1
+    for number in range(client.call.url_route_count):
+        if steps < run.int_lists[client.call.url_route_weights_offset + number]:
+            return client.call.url_route_index + number
+    return client.call.url_route_index + client.call.url_route_count - 1
 
 
 @event(unit="route_choice")
@@ -77,15 +77,17 @@ def select_discovered_backend(run: RunState, request_id: RequestId) -> ClientId:
         and get_backend_policy(run, client).retries_same_backend
     ):
         return request.last_tried_backend_client_id
-    listed_count = count_dns_records(tables, client.dns_address_list_id, run.now_ps)
+    listed_count = count_dns_records(tables, client.resolver.dns_address_list_id, run.now_ps)
     for _ in range(listed_count):
-        client.round_robin_counter += 1
+        client.resolver.round_robin_counter += 1
         index = find_backend_of_nth_dns_record(
             tables,
-            client.dns_address_list_id,
-            client.round_robin_counter % listed_count,
+            client.resolver.dns_address_list_id,
+            client.resolver.round_robin_counter % listed_count,
         )
-        last_tried_backend_client_id = run.int_lists[client.per_backend_client_ids_offset + index]
+        last_tried_backend_client_id = run.int_lists[
+            client.resolver.per_backend_client_ids_offset + index
+        ]
         if (
             listed_count == 1
             or client.backend_policy_id == NULL_ROW_INDEX
@@ -144,17 +146,17 @@ def update_health_and_get_retry_limit(run: RunState, attempt_id: AttemptId, outc
         policy.retry_condition == RETRY_ON_NO_CONNECTION and not never_connected
     ):
         return 0
-    is_past_deadline = client.timeout_ps >= 0 and run.now_ps >= attempt.deadline_ps
+    is_past_deadline = client.retry.timeout_ps >= 0 and run.now_ps >= attempt.deadline_ps
     if policy.retry_condition == RETRY_ON_CONNECTION_ERROR and (has_response or is_past_deadline):
         return 0
     if not policy.tries_all_backends:
-        return client.max_retries
-    if client.dns_mode != DNS_MODE_API_DISCOVERY:
+        return client.retry.max_retries
+    if client.resolver.dns_mode != DNS_MODE_API_DISCOVERY:
         return 0
     return (
         count_dns_records(
             conntrack_state_at(run.conntrack_tables_address),
-            client.dns_address_list_id,
+            client.resolver.dns_address_list_id,
             run.now_ps,
         )
         - 1
@@ -170,18 +172,18 @@ def select_nearest_address(run: RunState, attempt_id: AttemptId, default_index: 
     """
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
-    network_row = run.clients[client.client_row_id_for_current_network]
+    network_row = run.clients[client.resolver.client_row_id_for_current_network]
     tables = conntrack_state_at(run.conntrack_tables_address)
     if (
         not get_backend_policy(run, client).prefers_nearest_address
-        or network_row.source_address == 0
+        or network_row.socket.source_address == 0
     ):
         return default_index
-    records = balancer_at(tables, network_row.dns_address_list_id)
+    records = balancer_at(tables, network_row.resolver.dns_address_list_id)
     best_suffix_bits, nearest_count = int(NEVER), 0
     for position in range(records.dest_count):
         dest = get_backend_at_dns_position(tables, records, position)
-        bits = (dest.addr ^ network_row.source_address).bit_length()
+        bits = (dest.addr ^ network_row.socket.source_address).bit_length()
         if has_dns_record(dest) and bits <= best_suffix_bits:
             nearest_count = nearest_count + 1 if bits == best_suffix_bits else 1
             best_suffix_bits = bits
@@ -190,7 +192,7 @@ def select_nearest_address(run: RunState, attempt_id: AttemptId, default_index: 
     for position in range(records.dest_count):
         dest = get_backend_at_dns_position(tables, records, position)
         if has_dns_record(dest):
-            if (dest.addr ^ network_row.source_address).bit_length() == best_suffix_bits:
+            if (dest.addr ^ network_row.socket.source_address).bit_length() == best_suffix_bits:
                 to_skip -= 1
             if to_skip < 0:
                 return answer_index
@@ -205,8 +207,8 @@ def draw_whether_call_is_made(run: RunState, key: int, client: ClientRow) -> boo
     calls that contains it have a probability (`share`), and all of these draws must succeed. All
     calls in a group get the same result for that group's draw.
     """
-    for number in range(client.call_condition_count):
-        offset = client.call_condition_list_offset + 2 * number
+    for number in range(client.call.call_condition_count):
+        offset = client.call.call_condition_list_offset + 2 * number
         steps = draw_uniform_int(run, key, CALL_SHARE_RANDOM_KEY, run.int_lists[offset])
         if steps >= run.int_lists[offset + 1]:
             return False
@@ -228,12 +230,12 @@ def decide_conditional_call(run: RunState, attempt_id: AttemptId, call_index: in
     client = run.clients[client_id]
     if not draw_whether_call_is_made(run, attempt.entity_key, client):
         return False
-    if not client.is_async:
+    if not client.call.is_async:
         return True
-    if run.max_call_depth and attempt.call_depth + 1 >= run.max_call_depth:
+    if run.settings.max_call_depth and attempt.call_depth + 1 >= run.settings.max_call_depth:
         return False
     for call_repetition_index in range(
-        client.calls_per_request - 1, -1, -1
+        client.call.calls_per_request - 1, -1, -1
     ):  # Operations run in reverse order of pushing.
         start_downstream_call(
             run,

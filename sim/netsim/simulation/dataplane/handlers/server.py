@@ -333,20 +333,20 @@ def start_next_downstream_calls(run: RunState, attempt_id: AttemptId) -> None:
         primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
         return
     first_downstream_call_client_id = work.first_downstream_call_client_id
-    if not run.clients[first_downstream_call_client_id + first].is_parallel_call:
+    if not run.clients[first_downstream_call_client_id + first].call.is_parallel_call:
         attempt.next_call_index = first + 1
         primitives.push_operation(run, Event.start_blocking_call(attempt_id, first, 0))
         return
     last, pending_count = first, 0
     while (
         last + 1 < count
-        and run.clients[first_downstream_call_client_id + last + 1].is_parallel_call
+        and run.clients[first_downstream_call_client_id + last + 1].call.is_parallel_call
     ):
         last += 1
     for call_index in range(last, first - 1, -1):  # Operations run in reverse order of pushing.
         calls_per_request = run.clients[
             first_downstream_call_client_id + call_index
-        ].calls_per_request
+        ].call.calls_per_request
         if (
             call_index > first
             and work.has_conditional_calls

@@ -250,8 +250,8 @@ def find_proxy_read_timeout_ps(run: RunState, session: SessionRow) -> Ps:
     while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]
         client = run.clients[run.connections[entry.first].client_id]
-        if client.server_id != NULL_ROW_INDEX and client.timeout_ps >= 0:
-            timeout_ps = min(timeout_ps, client.timeout_ps)
+        if client.server_id != NULL_ROW_INDEX and client.retry.timeout_ps >= 0:
+            timeout_ps = min(timeout_ps, client.retry.timeout_ps)
         entry_id = entry.next_id
     return timeout_ps
 
@@ -298,9 +298,9 @@ def get_entry_node_id(run: RunState, conn: ConnectionRow) -> NodeId:
 def has_floating_vip_moved(run: RunState, conn: ConnectionRow) -> bool:
     """Return whether another node now has the VRRP address through which a connection came."""
     return (
-        run.clients[conn.client_id].ingress_node_count > 0
-        and run.floating_vip_node_id >= 0
-        and run.floating_vip_node_id != get_entry_node_id(run, conn)
+        run.clients[conn.client_id].target.ingress_node_count > 0
+        and run.external_lb.floating_vip_node_id >= 0
+        and run.external_lb.floating_vip_node_id != get_entry_node_id(run, conn)
     )
 
 
@@ -372,7 +372,7 @@ def would_session_ping_get_rst(run: RunState, session: SessionRow) -> bool:
     conn = run.connections[conn_id]
     if has_floating_vip_moved(run, conn):
         return True
-    if not run.clients[conn.client_id].ipvs_mode or conn.is_closed:
+    if not run.clients[conn.client_id].target.ipvs_mode or conn.is_closed:
         return False
     node = run.nodes[get_entry_node_id(run, conn)]
     tables = conntrack_state_at(run.conntrack_tables_address)
@@ -425,7 +425,9 @@ def mark_session_broken(run: RunState, session_id: SessionId, conn_id: Connectio
                 run.connections[conn_id].handshake_rtt_ps, 0
             )
     if is_behind_proxy:
-        timeout_ps = min(client.dead_peer_timeout_ps, find_proxy_read_timeout_ps(run, session))
+        timeout_ps = min(
+            client.socket.dead_peer_timeout_ps, find_proxy_read_timeout_ps(run, session)
+        )
         if timeout_ps < NEVER:
             session.deadline_ps = min(
                 session.deadline_ps, max(run.now_ps, last_data_ps + timeout_ps)

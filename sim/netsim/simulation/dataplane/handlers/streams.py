@@ -125,7 +125,7 @@ def should_retire_connection(
     client = run.clients[channel.client_id]
     if conn.request_count == 0:  # Otherwise a very short limit would allow no request at all.
         return False
-    if conn.stream_count == 0 and 0 <= client.idle_timeout_ps < run.now_ps - conn.last_used_ps:
+    if conn.stream_count == 0 and 0 <= client.pool.idle_timeout_ps < run.now_ps - conn.last_used_ps:
         return not is_waiting_for_tcp_retransmit(run, conn)
     if conn.server_socket_state != ServerSocketState.ALIVE or is_waiting_for_tcp_retransmit(
         run, conn
@@ -134,7 +134,7 @@ def should_retire_connection(
     is_stopping = conn.server_id != NULL_ROW_INDEX and not run.servers[conn.server_id].is_listening
     return (
         run.now_ps >= conn.expires_at_ps
-        or 0 <= client.max_requests_per_connection <= conn.request_count
+        or 0 <= client.pool.max_requests_per_connection <= conn.request_count
         or (is_stopping and channel.max_streams > 1)
     )
 

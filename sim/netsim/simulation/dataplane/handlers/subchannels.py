@@ -54,7 +54,7 @@ CHANNEL_RANDOM_KEY = hash_name("channel")
 def make_channel_random_key(run: RunState, channel: ConnectionManager) -> int:
     """Return a new reproducible hash for a gRPC-style channel to seed a draw or order an event."""
     channel.draw_count += 1
-    seed = run.clients[channel.client_id].flow_hash_random_seed
+    seed = run.clients[channel.client_id].socket.flow_hash_random_seed
     return derive_key(seed, RandomKeyPurpose.FLOW, channel.draw_count)
 
 
@@ -97,27 +97,31 @@ def resolve_channel_addresses(run: RunState, channel: ConnectionManager) -> bool
     resolve, in which case the channel keeps its old addresses.
     """
     client = run.clients[channel.client_id]
-    if client.same_dns_name_service_count:
+    if client.resolver.same_dns_name_service_count:
         pick_service_with_shared_name(run, client, make_channel_random_key(run, channel))
-    network_row = run.clients[client.client_row_id_after_next_dns_lookup]
-    count = 1 if client.dns_mode == DNS_MODE_NONE else count_dns_answer_addresses(run, client)
-    if count == 0 or network_row.disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:
+    network_row = run.clients[client.resolver.client_row_id_after_next_dns_lookup]
+    count = (
+        1 if client.resolver.dns_mode == DNS_MODE_NONE else count_dns_answer_addresses(run, client)
+    )
+    if count == 0 or network_row.target.disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:
         channel.last_failure_outcome = RequestOutcome.DNS
         return False
-    client.client_row_id_for_current_network = client.client_row_id_after_next_dns_lookup
+    client.resolver.client_row_id_for_current_network = (
+        client.resolver.client_row_id_after_next_dns_lookup
+    )
     primitives.clear_queue(run, channel.addresses)
     first = int(
         count * draw_uniform(run, make_channel_random_key(run, channel), CHANNEL_RANDOM_KEY)
     )
-    list_id = network_row.dns_address_list_id
+    list_id = network_row.resolver.dns_address_list_id
     for position in range(first, first + count):
         index = position % count
-        if network_row.dns_mode == DNS_MODE_ROUND_ROBIN and list_id != NULL_ROW_INDEX:
+        if network_row.resolver.dns_mode == DNS_MODE_ROUND_ROBIN and list_id != NULL_ROW_INDEX:
             tables = conntrack_state_at(run.conntrack_tables_address)
             index = find_backend_of_nth_dns_record(tables, list_id, index)
         primitives.append_queue_entry(run, channel.addresses, index)
     channel.address_count, channel.failed_dns_lookup_count = count, 0
-    channel.next_dns_lookup_allowed_at_ps = run.now_ps + client.dns_cache_ps
+    channel.next_dns_lookup_allowed_at_ps = run.now_ps + client.resolver.dns_cache_ps
     return True
 
 
@@ -233,7 +237,7 @@ def add_subchannel_if_pool_has_room(run: RunState, channel: ConnectionManager) -
 
     This function is called again when the new subchannel starts to connect, until the pool is full.
     """
-    if channel.subchannel_count < run.clients[channel.client_id].max_connections:
+    if channel.subchannel_count < run.clients[channel.client_id].pool.max_connections:
         add_subchannel(run, channel, next_address_round_robin(run, channel))
 
 
@@ -282,7 +286,7 @@ def schedule_reconnect(
     A channel that caches its DNS answer also requests a new lookup. As in gRPC, only an ended or
     failed connection makes it refresh the answer.
     """
-    if run.clients[channel.client_id].dns_cache_ps > 0:
+    if run.clients[channel.client_id].resolver.dns_cache_ps > 0:
         schedule_channel_dns_lookup(run, channel)
     schedule_connect(run, channel, subchannel_id, wait_ps, is_first=False)
 
@@ -298,7 +302,7 @@ def start_connect(run: RunState, attempt_id: AttemptId, is_first: int) -> None:
     if attempt.subchannel_id == NULL_ROW_INDEX:
         return
     subchannel = run.subchannels[attempt.subchannel_id]
-    needs_lookup = not is_first and client.dns_cache_ps == 0
+    needs_lookup = not is_first and client.resolver.dns_cache_ps == 0
     if needs_lookup and not resolve_channel_addresses(run, channel):
         handle_connect_failure(run, attempt_id, RequestOutcome.DNS)
         return
@@ -310,7 +314,7 @@ def start_connect(run: RunState, attempt_id: AttemptId, is_first: int) -> None:
         match_subchannels_to_addresses(run, channel)
         if attempt.subchannel_id == NULL_ROW_INDEX:
             return
-    client.resolved_backend_index = subchannel.backend_index
+    client.resolver.resolved_backend_index = subchannel.backend_index
     slot_id = create_connection_pool_slot(run, attempt.client_id, subchannel.number)
     attempt.abandoned_pool_slot_id = slot_id  # It only provides a thread for the handshake.
     primitives.push_operation(run, Event.send_or_connect_on_pool_slot(attempt_id, slot_id))

@@ -96,7 +96,7 @@ def close_gracefully(run: RunState, conn_id: ConnectionId) -> None:
     """Close an idle connection from the client's side, with an exchange of FINs."""
     conn = run.connections[conn_id]
     if (
-        run.simulates_fin_packets
+        run.settings.simulates_fin_packets
         and not conn.is_closed
         and conn.handshake_rtt_ps > 0
         and conn.server_socket_state <= ServerSocketState.CLOSING
@@ -132,7 +132,10 @@ def close_connection(run: RunState, conn_id: ConnectionId) -> None:
     remove_connection_from_server_counts(run, conn)
     if conn.flow_id >= 0:
         tables = conntrack_state_at(run.conntrack_tables_address)
-        counter_id, closed_by = run.clients[conn.client_id].time_wait_counter_id, CLOSED_BY_CLIENT
+        counter_id, closed_by = (
+            run.clients[conn.client_id].socket.time_wait_counter_id,
+            CLOSED_BY_CLIENT,
+        )
         if conn.server_socket_state in (ServerSocketState.CLOSING, ServerSocketState.RESET):
             closed_by = CLOSED_BY_SERVER
         elif (

@@ -101,7 +101,7 @@ def select_backend(run: RunState, conn_id: ConnectionId) -> int:
     """Let IPVS choose a connection's backend. Return `RESULT_ACCEPTED` or a drop reason."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
-    if client.ipvs_mode:
+    if client.target.ipvs_mode:
         tables = conntrack_state_at(run.conntrack_tables_address)
         flow = tracked_flow_at(tables, conn.flow_id)
         previous_dest_id = flow.dest_id
@@ -132,7 +132,7 @@ def choose_backend_and_reroute_syn(run: RunState, skb: Skb) -> int:
         `RESULT_ACCEPTED`, or a negative code for the reason why the SYN cannot continue.
     """
     conn_id = run.attempts[skb.owner_id].connection_id
-    if run.clients[run.connections[conn_id].client_id].is_backend_chosen_by_sender:
+    if run.clients[run.connections[conn_id].client_id].target.is_backend_chosen_by_sender:
         return RESULT_ACCEPTED
     verdict = pass_syn_through_ipvs_and_conntrack(run, conn_id)
     if verdict >= 0:
@@ -161,7 +161,11 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: AttemptId, retry_count: i
     if conn.is_closed:
         return
     client = run.clients[conn.client_id]
-    if retry_count > 0 and run.floating_vip_node_id != NO_FLOATING_VIP and conn.flow_id >= 0:
+    if (
+        retry_count > 0
+        and run.external_lb.floating_vip_node_id != NO_FLOATING_VIP
+        and conn.flow_id >= 0
+    ):
         reselect_ingress_node(run, attempt_id, conn_id, client)
         if is_route_missing(run):
             return
@@ -170,7 +174,7 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: AttemptId, retry_count: i
                 run, Event.handle_attempt_end(attempt_id, RequestOutcome.PORTS_EXHAUSTED)
             )
             return
-    if client.is_backend_chosen_by_sender:
+    if client.target.is_backend_chosen_by_sender:
         verdict = pass_syn_through_ipvs_and_conntrack(run, conn_id)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return
@@ -237,12 +241,15 @@ def schedule_syn_retry(run: RunState, attempt_id: AttemptId, retry_count: int) -
         return
     client = get_sending_client(run, attempt_id)
     key = derive_key(attempt.entity_key, RandomKeyPurpose.RETRY, retry_count)
-    backoff_count = max(0, retry_count - client.syn_linear_timeouts)
+    backoff_count = max(0, retry_count - client.socket.syn_linear_timeouts)
     time_ps = attempt.syn_sent_at_ps + (TCP.syn_timeout_ps << backoff_count)
     gives_up = backoff_count >= TCP.syn_retries
     # Before the handshake, `last_used_ps` is when the connect began.
-    if client.connect_timeout_ps >= 0 and time_ps >= conn.last_used_ps + client.connect_timeout_ps:
-        time_ps, gives_up = conn.last_used_ps + client.connect_timeout_ps, True
+    if (
+        client.socket.connect_timeout_ps >= 0
+        and time_ps >= conn.last_used_ps + client.socket.connect_timeout_ps
+    ):
+        time_ps, gives_up = conn.last_used_ps + client.socket.connect_timeout_ps, True
     time_ps = max(run.now_ps + 1, time_ps)
     operation = (
         Event.handle_attempt_end(attempt_id, get_connect_failure_outcome(conn))
@@ -274,10 +281,10 @@ def is_at_connection_limit(run: RunState, server: ServerRow) -> bool:
 def is_destination_unreachable(run: RunState, conn: ConnectionRow, server_id: ServerId) -> bool:
     """Return whether the destination is unreachable, so that it does not even send an RST."""
     client = run.clients[conn.client_id]
-    return client.disconnect_flags & DisconnectFlag.PACKET_BLOCKING_MASK != 0 or (
+    return client.target.disconnect_flags & DisconnectFlag.PACKET_BLOCKING_MASK != 0 or (
         server_id != NULL_ROW_INDEX
         and run.servers[server_id].is_unreachable != 0
-        and not client.connects_to_node_address
+        and not client.target.connects_to_node_address
     )
 
 
@@ -290,8 +297,9 @@ def is_port_closed(
     has moved or removed its published port.
     """
     has_port_moved = (
-        run.clients[conn.client_id].disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0
-        and get_sending_client(run, attempt_id).client_row_id_for_current_network == conn.client_id
+        run.clients[conn.client_id].target.disconnect_flags & DisconnectFlag.PUBLISHED_PORT != 0
+        and get_sending_client(run, attempt_id).resolver.client_row_id_for_current_network
+        == conn.client_id
     )
     return not server.is_listening or has_port_moved
 

@@ -293,7 +293,7 @@ def handle_retransmit_timer(
         return
     if transfer.consecutive_rto_count == 0:
         # Linux counts `TCP_USER_TIMEOUT` from the first retransmission (`retrans_stamp`).
-        limit_ps = run.clients[conn.client_id].user_timeout_ps
+        limit_ps = run.clients[conn.client_id].socket.user_timeout_ps
         has_limit = limit_ps >= 0 and not transfer.is_server_to_client
         transfer.tcp_user_timeout_deadline_ps = run.now_ps + limit_ps if has_limit else NEVER
     transfer.consecutive_rto_count += 1

@@ -97,8 +97,8 @@ def get_socket_window_bytes(run: RunState, transfer: TcpTransfer) -> int:
     if transfer.is_server_to_client:
         sender_id, receiver_id = receiver_id, sender_id
     return min(
-        run.external_send_window_bytes if sender_id < 0 else run.nodes[sender_id].send_window_bytes,
-        run.external_receive_window_bytes
+        run.outside.send_window_bytes if sender_id < 0 else run.nodes[sender_id].send_window_bytes,
+        run.outside.receive_window_bytes
         if receiver_id < 0
         else run.nodes[receiver_id].receive_window_bytes,
     )
@@ -160,8 +160,8 @@ def start_transfer(run: RunState, transfer_id: TransferId) -> None:
     )
     conn.last_used_ps = now_ps
     mss_bytes = get_mss_bytes(run, transfer_id)
-    if transfer.size_bytes + mss_bytes > run.max_skb_bytes and (  # Saves most divisions.
-        transfer.size_bytes > run.max_skb_bytes // mss_bytes * mss_bytes
+    if transfer.size_bytes + mss_bytes > run.settings.max_skb_bytes and (  # Saves most divisions.
+        transfer.size_bytes > run.settings.max_skb_bytes // mss_bytes * mss_bytes
     ):
         transfer.tsq_limit_bytes = get_route_of_data_packets(run, transfer_id).tsq_limit_bytes
     send_pending_data(run, transfer_id, is_new_write=True)
@@ -247,7 +247,7 @@ def compute_max_skb_bytes(
     run: RunState, transfer: TcpTransfer, window: CongestionState, mss_bytes: int
 ) -> int:
     """Return the largest skb that TCP would build now, as limited by TSO and the pacing rate."""
-    tso_bytes = run.max_skb_bytes // mss_bytes * mss_bytes
+    tso_bytes = run.settings.max_skb_bytes // mss_bytes * mss_bytes
     if transfer.size_bytes <= tso_bytes:
         return tso_bytes
     return min(tso_bytes, steps.compute_skb_packets(window) * mss_bytes)

@@ -135,23 +135,23 @@ def has_external_lb_removed_flow_target(run: RunState, conn_id: ConnectionId) ->
     """Return whether the external load balancer has stopped using a flow's node or host port."""
     conn = run.connections[conn_id]
     client = run.clients[conn.client_id]
-    if client.ephemeral_port_range_key >= 0:
+    if client.socket.ephemeral_port_range_key >= 0:
         return False
-    if client.ingress_node_count > 0:
+    if client.target.ingress_node_count > 0:
         return not is_node_in_external_lb_rotation(
-            run, client.ingress_node_list_offset, conn.ingress_node_index
+            run, client.target.ingress_node_list_offset, conn.ingress_node_index
         )
-    if not client.uses_host_port:
+    if not client.target.uses_host_port:
         return False
-    if client.dns_address_list_id != NULL_ROW_INDEX and not is_destination_available(
+    if client.resolver.dns_address_list_id != NULL_ROW_INDEX and not is_destination_available(
         conntrack_state_at(run.conntrack_tables_address),
-        client.dns_address_list_id,
+        client.resolver.dns_address_list_id,
         conn.backend_index,
         run.now_ps,
     ):
         return True
     return not is_node_in_external_lb_rotation(
-        run, client.ingress_node_list_offset, conn.backend_index
+        run, client.target.ingress_node_list_offset, conn.backend_index
     )
 
 
@@ -202,7 +202,9 @@ def add_conntrack_entry_without_nat(run: RunState, conn: ConnectionRow) -> None:
     """
     tables = conntrack_state_at(run.conntrack_tables_address)
     balancer_id = tracked_flow_at(tables, conn.flow_id).balancer_id
-    if run.clients[conn.client_id].ipvs_mode == IPVS_MODE_ROUTING_MESH and not has_vip_record(
+    if run.clients[
+        conn.client_id
+    ].target.ipvs_mode == IPVS_MODE_ROUTING_MESH and not has_vip_record(
         tables, balancer_id, run.now_ps
     ):
         conn.bypasses_nat_until_ps = (
@@ -221,7 +223,7 @@ def choose_datagram_backend(run: RunState, skb_id: SkbId) -> int:
     skb = run.skbs[skb_id]
     attempt = run.attempts[skb.owner_id]
     conn = run.connections[attempt.connection_id]
-    if run.clients[conn.client_id].is_backend_chosen_by_sender:
+    if run.clients[conn.client_id].target.is_backend_chosen_by_sender:
         return RESULT_ACCEPTED
     verdict = pass_datagram_through_conntrack_and_ipvs(run, attempt.connection_id)
     if verdict < 0:
@@ -241,8 +243,10 @@ def open_udp_flow(run: RunState, attempt_id: AttemptId) -> None:
     """Resolve a UDP socket's target, and allocate its source port and conntrack flow."""
     attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
     client, slot = run.clients[socket.client_id], run.pool_slots[socket.slot_id]
-    if client.dns_mode != DNS_MODE_NONE:
-        disconnect_flags = run.clients[client.client_row_id_after_next_dns_lookup].disconnect_flags
+    if client.resolver.dns_mode != DNS_MODE_NONE:
+        disconnect_flags = run.clients[
+            client.resolver.client_row_id_after_next_dns_lookup
+        ].target.disconnect_flags
         if disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK or not pick_dns_address(
             run, attempt_id
         ):
@@ -283,7 +287,7 @@ def start_datagram_send(run: RunState, attempt_id: AttemptId) -> None:
         attempt.connection_id = conn_id
         conn.reference_count += 1
     is_first_datagram = conn.server_request_phase == ServerRequestPhase.IDLE
-    if run.clients[conn.client_id].is_backend_chosen_by_sender:
+    if run.clients[conn.client_id].target.is_backend_chosen_by_sender:
         verdict = pass_datagram_through_conntrack_and_ipvs(run, conn_id)
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return

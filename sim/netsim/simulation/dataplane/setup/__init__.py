@@ -1,7 +1,7 @@
 """Fills the data plane's tables from the network model before the clock starts.
 
 Read `topology` first: it creates the `resources`, each `server` and each `client`. `builder` turns
-them into rows, with help from `machine_rows`, `server_rows`, `client_fields` and `workloads`.
+them into `table_rows`, with help from `machine_rows`, `server_rows`, `client_rows` and `workloads`.
 `flow_tables` sets up conntrack and IPVS. Routes are built when a connection first needs them:
 `connection_routes` lists their stages, `route_templates` generalizes them to similar nodes, and
 `route_rows` stores them.

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import accumulate
-from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.units import parse_duration
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.dns import (
     UNLIMITED_RECORD_COUNT,
@@ -21,6 +21,7 @@ from netsim.scenario.call_graph import (
     list_route_handlers,
     resolve_target_to_endpoint,
 )
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.client import RETRY_CONDITIONS, ClientSpec
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
 from netsim.simulation.dataplane import tables
@@ -30,9 +31,9 @@ from netsim.simulation.dataplane.random_streams import (
     make_random_stream_key,
 )
 from netsim.simulation.dataplane.setup.client import SimulatedClient
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import TableBuilder
+from netsim.simulation.dataplane.setup.table_rows import TableRows
+from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import NEVER
 
 _DISCONNECT_FLAG_BY_FAILURE = {
     None: 0,
@@ -41,7 +42,7 @@ _DISCONNECT_FLAG_BY_FAILURE = {
 }
 
 
-def build_outgoing_call_fields(builder: TableBuilder, client: SimulatedClient) -> dict[str, int]:
+def build_outgoing_call_fields(builder: TableRows, client: SimulatedClient) -> dict[str, int]:
     """Return the `ClientRow` values that describe one outgoing call of a task or workload.
 
     They cover the probability of the call, whether the caller waits for it, and the URL route
@@ -90,7 +91,7 @@ def build_outgoing_call_fields(builder: TableBuilder, client: SimulatedClient) -
 
 
 def build_reachability_fields(
-    builder: TableBuilder, client: SimulatedClient, network: str
+    builder: TableRows, client: SimulatedClient, network: str
 ) -> dict[str, int]:
     """Return the `ClientRow` values that say how a caller reaches its target on a network.
 
@@ -159,7 +160,7 @@ def build_reachability_fields(
     }
 
 
-def add_backend_policy(builder: TableBuilder, spec: ClientSpec) -> int:
+def add_backend_policy(builder: TableRows, spec: ClientSpec) -> int:
     """Store a client's rules for choosing and retrying backends, and return the new row's ID.
 
     If the client uses the default rules, nothing is stored and the result is `NULL_ROW_INDEX`.
@@ -179,7 +180,7 @@ def add_backend_policy(builder: TableBuilder, spec: ClientSpec) -> int:
     )
 
 
-def add_dns_cost(builder: TableBuilder, lookup: DnsLookup) -> int:
+def add_dns_cost(builder: TableRows, lookup: DnsLookup) -> int:
     """Store the CPU times and delays of a DNS lookup in a table row, and return the row's ID.
 
     Similar lookups on nodes with the same profile share one row.
@@ -209,3 +210,19 @@ def add_dns_cost(builder: TableBuilder, lookup: DnsLookup) -> int:
             max_upstream_queue_wait_ps=load_dns_constants().forward_timeout_ps,
         )
     return builder.dns_cost_ids[key]
+
+
+def build_proxy_session_fields(topology: Topology, client: SimulatedClient) -> dict[str, int]:
+    """Return the `ClientRow` values that a proxy needs to forward long-lived sessions.
+
+    They say whether the calling task is a proxy, and when its TCP keepalive closes a dead
+    connection. The result is empty if the scenario has no sessions or the caller is not a task.
+    """
+    if not topology.scenario.sessions or client.source not in topology.servers:
+        return {}
+    program = identify_endpoint(topology.scenario, topology.servers[client.source].task.endpoint)
+    timeout = program.facts.get("dead_peer_timeout")
+    return {
+        "opens_or_proxies_sessions": program.role == "proxy",
+        "dead_peer_timeout_ps": parse_duration(timeout) if timeout else NEVER,
+    }

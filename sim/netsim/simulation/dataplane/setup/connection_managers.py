@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.path.dns import load_dns_constants
 from netsim.scenario.schema.client import DnsSpec
 from netsim.scenario.schema.connection import ReconnectSpec
+from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.table_rows import TableRows
 from netsim.simulation.dataplane.tables import NEVER
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import TableBuilder
-    from netsim.simulation.dataplane.setup.client import SimulatedClient
 
 
 def compute_dns_cache_time_ps(dns: DnsSpec) -> int:
@@ -22,7 +18,7 @@ def compute_dns_cache_time_ps(dns: DnsSpec) -> int:
     return max(dns.min_interval, load_dns_constants().ttl_ps if dns.cache else 0)
 
 
-def add_connection_manager(builder: TableBuilder, client: SimulatedClient, client_id: int) -> int:
+def add_connection_manager(builder: TableRows, client: SimulatedClient, client_id: int) -> int:
     """Add the row with a client's keepalive, maximum age and reconnect settings.
 
     Return the ID of this `ConnectionManager` row, or `NULL_ROW_INDEX` if the client has no such

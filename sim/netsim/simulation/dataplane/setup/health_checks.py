@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.dataplane.keys import hash_name
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import TableBuilder
-    from netsim.simulation.dataplane.setup.server import SimulatedServer
+from netsim.simulation.dataplane.setup.server import SimulatedServer
+from netsim.simulation.dataplane.setup.table_rows import TableRows
 
 
-def add_health_check(builder: TableBuilder, server: SimulatedServer) -> None:
+def add_health_check(builder: TableRows, server: SimulatedServer) -> None:
     """Add the row of a task's health check, if it has one. The checks do not start yet."""
     spec = server.task.spec
     if not isinstance(spec, ServiceSpec) or (check := spec.enabled_healthcheck) is None:

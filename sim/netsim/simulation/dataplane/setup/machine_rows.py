@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKETS
 from netsim.network.linux.shaping import MILLION
@@ -19,15 +17,13 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.setup.resources import ReceiveRingSpec, SimulatedResource
 from netsim.simulation.dataplane.setup.row_buffer import encode_none_as_unset, pack_int64_row
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import TableBuilder
+from netsim.simulation.dataplane.setup.table_rows import TableRows
 
 #: The wire size of a 64 KiB GSO skb, including the headers of all its packets.
 MAX_SKB_BYTES = 72_000
 
 
-def add_links(builder: TableBuilder) -> None:
+def add_links(builder: TableRows) -> None:
     """Add table rows for all NIC transmit queues, switch ports and shared switch buffers."""
     resources, model = builder.topology.resources, builder.topology.model
     # Packet interleaving matters only for GRO, which needs bulk flows and a NIC that polls.
@@ -78,7 +74,7 @@ def add_links(builder: TableBuilder) -> None:
 
 
 def _build_link_features(
-    builder: TableBuilder,
+    builder: TableRows,
     resource: SimulatedResource,
     spec: LinkSpec,
     shared: int,
@@ -134,7 +130,7 @@ def _build_link_features(
     return {**columns, "feature_flags": features}
 
 
-def add_nodes(builder: TableBuilder) -> None:
+def add_nodes(builder: TableRows) -> None:
     """Add table rows for all nodes, their CPU cores and their NIC receive rings."""
     resources, state = builder.topology.resources, builder.topology.flow_tables
     idle = builder.cores.make_template(

@@ -10,6 +10,7 @@ from netsim.network.stage import DeviceCounterKey, StageExecutionContext
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.setup.route import PackedStages, PacketRoute, RouteHop
 from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_int64_row
+from netsim.simulation.dataplane.tables.ids import HopId, RouteId, StageId
 
 
 class RouteTables:
@@ -26,9 +27,9 @@ class RouteTables:
     def __init__(self, node_index: Mapping[str, int], link_index: Mapping[str, int]) -> None:
         self.node_ids = node_index
         self.link_ids = link_index
-        self.routes = RowBuffer(tables.RouteRow)
-        self.hops = RowBuffer(tables.HopRow)
-        self.stages = RowBuffer(tables.StageRow)
+        self.routes = RowBuffer[RouteId](tables.RouteRow)
+        self.hops = RowBuffer[HopId](tables.HopRow)
+        self.stages = RowBuffer[StageId](tables.StageRow)
         self.device_counters: dict[int, tuple[DeviceCounterKey, ...]] = {}
         self._route_ids: dict[Any, int] = {}
         self._hop_ids: dict[tuple[int, ...], int] = {}

@@ -8,7 +8,6 @@ in place of nodes. `handlers.route_cache` fills in the nodes.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.devices.switch import (
@@ -31,7 +30,9 @@ from netsim.simulation.dataplane.setup.flow_tables import (
     ConntrackEntryLocations,
 )
 from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
+from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_int64_row
+from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import (
     FIRST_PER_NODE_SNAT_POOL_CODE,
     NO_SNAT_PORT_POOL,
@@ -39,9 +40,7 @@ from netsim.simulation.dataplane.tables import (
     RouteIdsByPacketKind,
     RouteTemplate,
 )
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import TableBuilder
+from netsim.simulation.dataplane.tables.ids import TemplateId
 
 SourceIngressTargetNodes = Sequence[str | None]
 #: The link fields of `NodeRow`, in order.
@@ -84,9 +83,9 @@ class RouteTemplateBuilder:
     One template is reused for all nodes that have the same hardware and settings.
     """
 
-    def __init__(self, builder: TableBuilder) -> None:
-        self.builder = builder
-        self.rows = RowBuffer(RouteTemplate)
+    def __init__(self, topology: Topology, route_tables: RouteTables) -> None:
+        self.topology, self.route_tables = topology, route_tables
+        self.rows = RowBuffer[TemplateId](RouteTemplate)
         self._node_equivalence_classes: dict[object, int] = {}
         self._location_indexes: dict[str, int] = {}
         self._hypervisor_indexes: dict[str, int] = {"": 0}
@@ -98,7 +97,7 @@ class RouteTemplateBuilder:
 
         Packet routes are built once for each group instead of once for each node.
         """
-        model, wan = self.builder.topology.model, self.builder.topology.model.fabric.wan
+        model, wan = self.topology.model, self.topology.model.fabric.wan
         node = model.nodes.get(name)
         class_key: object = name
         if node is not None:
@@ -122,7 +121,7 @@ class RouteTemplateBuilder:
 
         Compiled code uses them to adapt generic packet routes to this node.
         """
-        model, links = self.builder.topology.model, self.builder.link_ids
+        model, links = self.topology.model, self.route_tables.link_ids
         place = f"{model.switch.rack_of(node)} {model.switch.site_of(node)}"
         machine = node.machine if node.hypervisor_nic else ""
         fields = {
@@ -147,7 +146,7 @@ class RouteTemplateBuilder:
         Each link has up to two possible names, because a bond numbers its cables: a NIC is either
         `node/eth0.tx` or, as the first cable of a bond, `node/eth0.tx1`.
         """
-        model = self.builder.topology.model
+        model = self.topology.model
         ports = (
             (model.switch.rack_of(node), DIRECTION_UPLINK),
             (model.switch.rack_of(node), DIRECTION_DOWNLINK),
@@ -180,7 +179,7 @@ class RouteTemplateBuilder:
             The template's ID, and whether it is valid only for these exact nodes. That is the
             case if a route uses a node or link for which there is no placeholder.
         """
-        topology, rows = self.builder.topology, self.builder.route_tables
+        topology, rows = self.topology, self.route_tables
         nodes: SourceIngressTargetNodes = (
             client.node,
             entry,
@@ -223,7 +222,7 @@ class RouteTemplateBuilder:
 
         The result is False for traffic through an ingress node, which arrives unencrypted.
         """
-        plan = self.builder.topology.model.networks[reach.network]
+        plan = self.topology.model.networks[reach.network]
         return not reach.entry_nodes and plan.driver.hides_flows(plan.spec)
 
     def _encode_namespace_kind(self, kind: str, network: str) -> int:
@@ -242,7 +241,7 @@ class RouteTemplateBuilder:
         return (
             nodes.index(node)
             if node in nodes
-            else route_cache.TEMPLATE_NODE_PLACEHOLDER_COUNT + self.builder.node_ids[node]
+            else route_cache.TEMPLATE_NODE_PLACEHOLDER_COUNT + self.route_tables.node_ids[node]
         )
 
     def _encode_snat_port_pool(
@@ -278,11 +277,11 @@ class RouteTemplateBuilder:
         Placeholders let other nodes reuse the routes. Each is a pair: the kind of device, and
         whether it belongs to the source, ingress or target node (or its ID, for a fixed device).
         """
-        model = self.builder.topology.model
+        model = self.topology.model
         locations = {
             name: (
                 route_cache.HOP_SAME_FOR_ALL_NODES,
-                self.builder.link_ids.get(name, NULL_ROW_INDEX),
+                self.route_tables.link_ids.get(name, NULL_ROW_INDEX),
             )
             for name in (f"switch/{OUTSIDE_ENDPOINT}", BACKPLANE_RESOURCE_NAME)
         }
@@ -307,7 +306,7 @@ class RouteTemplateBuilder:
         The integer packs the step's row ID with the placeholder, from `locations`, of the node or
         link on which it runs. `route_cache.instantiate_template_hop` decodes it.
         """
-        routes = self.builder.route_tables
+        routes = self.route_tables
         if (location := locations.get(self._get_hop_link_or_node_name(hop))) is None:
             return (
                 routes.add_hop_row(routes.build_hop_fields(hop))

@@ -5,11 +5,11 @@ from __future__ import annotations
 from array import array
 from collections.abc import Hashable, Iterable, Sequence
 from functools import cache
-from typing import TypeAlias
+from typing import Any, Generic, TypeAlias, cast
 
 import numpy as np
 
-from netsim.core.jit.records import Row
+from netsim.core.jit.records import IdT, Row
 from netsim.simulation.dataplane.tables import UNSET
 
 #: The cells of one row.
@@ -30,13 +30,18 @@ def encode_none_as_unset(limit: int | None) -> int:
 
 
 @cache
-def _get_field_offsets(row_class: type[Row]) -> dict[str, int]:
-    """Return the offset of each field by name. The name of a linked queue stands for its head."""
-    heads = {name.removesuffix(".head"): offset for name, offset in row_class.PLACES.items()}
-    return heads | row_class.PLACES
+def get_field_offsets(row_class: Any) -> dict[str, int]:
+    """Return the offset of each field by its own name, without that of the part that it is in.
+
+    The name of a linked queue stands for its head.
+    """
+    paths = [path for path in row_class.PLACES if not path.endswith(".tail")]
+    offsets = {path.removesuffix(".head").split(".")[-1]: row_class.PLACES[path] for path in paths}
+    assert len(offsets) == len(paths), "the parts of a row must not share a field name"
+    return offsets
 
 
-class RowBuffer:
+class RowBuffer(Generic[IdT]):
     """A Python list of integer table rows, built by field name, for compiled code to use later.
 
     `row_class` defines the fields. A value given for a linked-queue field sets the head of that
@@ -47,9 +52,9 @@ class RowBuffer:
         self.row_class = row_class
         self.rows: list[Int64RowValues] = []
         self._empty = pack_int64_row(bytes(8 * row_class.WIDTH))
-        self._offsets = _get_field_offsets(row_class)  # type: ignore[arg-type]
+        self._offsets = get_field_offsets(row_class)
 
-    def add(self, template: Int64RowValues | None = None, /, **values: int) -> int:
+    def add(self, template: Int64RowValues | None = None, /, **values: int) -> IdT:
         """Append a row with the given field values, and return its ID.
 
         The remaining fields are copied from `template`. Without a template they are 0.
@@ -58,7 +63,7 @@ class RowBuffer:
         for name, value in values.items():
             row[offsets[name]] = value
         self.rows.append(row)
-        return len(self.rows) - 1
+        return cast(IdT, len(self.rows) - 1)
 
     def extend(self, template: Sequence[Int64RowValues], /, **columns: Sequence[int]) -> None:
         """Append several rows at once, one for each row in `template`.
@@ -85,7 +90,7 @@ class RowBuffer:
 
     def get(self, row_id: int, name: str) -> int:
         """Return the value of the field `name` in the row with this ID."""
-        return self.rows[row_id][self.row_class.PLACES[name]]
+        return self.rows[row_id][self._offsets[name]]
 
 
 class IntLists:

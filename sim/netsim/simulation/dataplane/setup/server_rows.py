@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.data_files import load_data_table
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
@@ -19,12 +17,10 @@ from netsim.simulation.dataplane.setup.row_buffer import (
     Int64RowValues,
 )
 from netsim.simulation.dataplane.setup.server import SimulatedServer
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import TableBuilder
+from netsim.simulation.dataplane.setup.table_rows import TableRows
 
 
-def get_server_row_template(builder: TableBuilder, server: SimulatedServer) -> Int64RowValues:
+def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int64RowValues:
     """Return the prefilled `ServerRow` from which the rows of similar tasks are copied.
 
     Tasks are similar if they belong to the same service and their nodes have the same profile.
@@ -58,7 +54,7 @@ def get_server_row_template(builder: TableBuilder, server: SimulatedServer) -> I
     return builder.server_templates[template_key]
 
 
-def add_cpu_quota(builder: TableBuilder, quota_ps: int) -> int:
+def add_cpu_quota(builder: TableRows, quota_ps: int) -> int:
     """Add the row for a CPU limit of `quota_ps` in each period, and return its ID."""
     return builder.cpu_quotas.add(
         budget_ps=quota_ps,
@@ -69,7 +65,7 @@ def add_cpu_quota(builder: TableBuilder, quota_ps: int) -> int:
 
 
 def add_url_route_handler_rows(
-    builder: TableBuilder, server: SimulatedServer, first_downstream_call_client_id: int
+    builder: TableRows, server: SimulatedServer, first_downstream_call_client_id: int
 ) -> int:
     """Add one row for each URL route of a server, with the work needed to handle a request.
 
@@ -102,7 +98,7 @@ def add_url_route_handler_rows(
     return works[0]
 
 
-def _build_url_route_template(builder: TableBuilder, handler: RouteHandler) -> Int64RowValues:
+def _build_url_route_template(builder: TableRows, handler: RouteHandler) -> Int64RowValues:
     """Return the prefilled row with the CPU time, wait time and calls of one URL route."""
     return builder.url_route_handlers.make_template(
         cpu_time_distribution=builder.add_distribution(handler.cpu),
@@ -113,7 +109,7 @@ def _build_url_route_template(builder: TableBuilder, handler: RouteHandler) -> I
     )
 
 
-def _add_message_queue(builder: TableBuilder, name: str, server: SimulatedServer) -> int:
+def _add_message_queue(builder: TableRows, name: str, server: SimulatedServer) -> int:
     """Add the row of a message queue at a broker task, and return its ID."""
     spec = builder.topology.scenario.queues[name]
     builder.queue_ids[name, server.name] = builder.message_queues.add(

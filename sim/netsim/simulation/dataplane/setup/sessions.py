@@ -2,25 +2,18 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.core.units import parse_duration
-from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.connection import ReconnectSpec
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.client_rows import ClientRowBuilder
 from netsim.simulation.dataplane.tables import NEVER, UNSET
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import TableBuilder
-    from netsim.simulation.dataplane.setup.topology import Topology
 
 #: Sessions connect at an even rate, in this fraction of the length of the warm-up.
 SESSION_RAMP_UP_FRACTION_OF_WARMUP = 0.8
 
 
-def add_sessions(builder: TableBuilder) -> None:
+def add_sessions(builder: ClientRowBuilder) -> None:
     """Add the table rows for the workloads that keep long-lived sessions, such as WebSockets.
 
     Each workload gets a `WorkloadSessionSettings` row, in name order, and each of its sessions a
@@ -45,7 +38,7 @@ def add_sessions(builder: TableBuilder) -> None:
         )
 
 
-def _add_session_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> int:
+def _add_session_group(builder: ClientRowBuilder, name: str, load: WorkloadSpec) -> int:
     """Add the row with a session workload's ping and reconnect settings, and return its ID."""
     spec = load.replace(connection=load.connection.without_reuse())
     client_id = builder.add_client(SimulatedClient(builder.topology, name, load.from_, spec))
@@ -70,19 +63,3 @@ def _add_session_group(builder: TableBuilder, name: str, load: WorkloadSpec) -> 
         outages=NULL_ROW_INDEX,
         attempts=NULL_ROW_INDEX,
     )
-
-
-def build_proxy_session_fields(topology: Topology, client: SimulatedClient) -> dict[str, int]:
-    """Return the `ClientRow` values that a proxy needs to forward long-lived sessions.
-
-    They say whether the calling task is a proxy, and when its TCP keepalive closes a dead
-    connection. The result is empty if the scenario has no sessions or the caller is not a task.
-    """
-    if not topology.scenario.sessions or client.source not in topology.servers:
-        return {}
-    program = identify_endpoint(topology.scenario, topology.servers[client.source].task.endpoint)
-    timeout = program.facts.get("dead_peer_timeout")
-    return {
-        "opens_or_proxies_sessions": program.role == "proxy",
-        "dead_peer_timeout_ps": parse_duration(timeout) if timeout else NEVER,
-    }

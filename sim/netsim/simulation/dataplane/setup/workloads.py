@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.udp import compute_truesize_bytes
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Task
@@ -12,10 +10,8 @@ from netsim.simulation.dataplane.arrival_process import PiecewiseLinearRate
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import INTERARRIVAL_DISTRIBUTIONS
 from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.client_rows import ClientRowBuilder
 from netsim.simulation.dataplane.tables import CLOSED_LOOP, UNSET
-
-if TYPE_CHECKING:
-    from netsim.simulation.dataplane.setup.builder import TableBuilder
 
 
 class WorkloadSenders:
@@ -26,7 +22,7 @@ class WorkloadSenders:
         clients_by_node: By node, the clients that run on the node itself.
     """
 
-    def __init__(self, builder: TableBuilder) -> None:
+    def __init__(self, builder: ClientRowBuilder) -> None:
         self.builder, self.topology = builder, builder.topology
         self.names = sorted(self.topology.scenario.load)  # In row order.
         self.clients: dict[str, list[SimulatedClient]] = {}

@@ -2,12 +2,12 @@
 
 `RunState` is the first row and holds the header of every table. Handlers receive it as `run` and
 reach other rows by ID, as in `run.attempts[attempt_id].deadline_ps`. This package also exports the
-row classes of `hosts`, `routes`, `applications` and `in_flight`.
+row classes of `hosts`, `routes`, `clients`, `applications` and `in_flight`.
 
-All fields are integers. A field named `*_id` holds the ID of a row, or `NULL_ROW_INDEX`. A field
+All fields are integers, with the types in `ids`. An ID can also be `NULL_ROW_INDEX`. A field
 named `is_*`, `has_*` or `uses_*` is 0 or 1. Times are on the simulation clock, where the measured
 period starts at 0. An `entity_key` identifies its row for random draws and tie-breaking; see
-`dataplane.keys`. A field named `*_distribution` holds a result of `TableBuilder.add_distribution`.
+`dataplane.keys`. A field named `*_distribution` holds a result of `TableRows.add_distribution`.
 """
 
 # ruff: noqa: F401
@@ -30,14 +30,26 @@ from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.request_stats import REQUEST_ROW_COLUMN_COUNT
 from netsim.simulation.dataplane.tables.applications import (
     CLOSED_LOOP,
+    OVERFLOW_BLOCK,
+    OVERFLOW_DROP_OLDEST,
+    OVERFLOW_REJECT,
+    HealthCheckRow,
+    HealthCheckStep,
+    MessageQueue,
+    ServerRow,
+    ServerWorker,
+    TaskConnectionAndDnsLimits,
+    UdpSocket,
+    UrlRouteHandlerRow,
+    WorkloadRow,
+    has_exited,
+)
+from netsim.simulation.dataplane.tables.clients import (
     DNS_MODE_API_DISCOVERY,
     DNS_MODE_NONE,
     DNS_MODE_ROUND_ROBIN,
     DNS_MODE_VIP,
     IPVS_MODE_ROUTING_MESH,
-    OVERFLOW_BLOCK,
-    OVERFLOW_DROP_OLDEST,
-    OVERFLOW_REJECT,
     POOL_ON_DEMAND,
     POOL_ROUND_ROBIN,
     RETRY_ON_ANY_FAILURE,
@@ -48,17 +60,7 @@ from netsim.simulation.dataplane.tables.applications import (
     ClientRow,
     ConnectionPoolSlot,
     DnsCostRow,
-    HealthCheckRow,
-    HealthCheckStep,
-    MessageQueue,
-    ServerRow,
-    ServerWorker,
-    TaskConnectionAndDnsLimits,
     TimeoutQueue,
-    UdpSocket,
-    UrlRouteHandlerRow,
-    WorkloadRow,
-    has_exited,
 )
 from netsim.simulation.dataplane.tables.connection_managers import ConnectionManager, Subchannel
 from netsim.simulation.dataplane.tables.hosts import (
@@ -141,6 +143,16 @@ from netsim.simulation.dataplane.tables.routes import (
     StageRow,
     StageSumCacheEntry,
 )
+from netsim.simulation.dataplane.tables.run_parts import (
+    EventQueueState,
+    ExternalLb,
+    MissingRoute,
+    OutsideHosts,
+    PrefetchState,
+    RunSettings,
+    Timeline,
+    UnitAddresses,
+)
 from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSessionSettings
 
 #: The constants of Linux's TCP. The compiler inlines them.
@@ -160,7 +172,7 @@ PREFETCH_QUEUE_SIZE = 1 << 8  # A ring buffer. If it overflows, the oldest entri
 MAX_PENDING_HISTOGRAM_CELLS = 1 << 13
 STAGE_SUM_CACHE_SIZE = 1 << 9
 SIMD_WIDTH = 8  # Integers that one SIMD comparison handles.
-#: The values of `RunState.floating_vip_node_id` that are not a node.
+#: The values of `RunState.external_lb.floating_vip_node_id` that are not a node.
 NO_FLOATING_VIP, VIP_UNASSIGNED = NodeId(-2), NodeId(-1)
 #: The values of `QueuedEvent.location`.
 EVENT_NOT_QUEUED, EVENT_IN_WHEEL, EVENT_IN_HEAP, EVENT_IN_SIMULTANEOUS_BATCH = range(4)
@@ -209,107 +221,9 @@ class PendingRowPrefetch(Row, line=False):
     operand: int
 
 
-class UnitAddresses(Row, line=False):
-    """The address of each unit of code that is compiled on demand, or 0 while it is not needed."""
+class NetworkTables(Row, line=False):
+    """The tables of machines, links and routes."""
 
-    bulk: int
-    link_faults: int
-    udp: int
-    route_choice: int
-    queues: int
-    sessions: int
-    prefetch: int
-    health_checks: int
-    channels: int
-
-
-class RunState(Row):
-    """All state of one simulation run: its clock, settings, counters and tables of objects.
-
-    Every event handler receives it as `run`, and finds objects by ID, as in `run.nodes[node_id]`.
-    """
-
-    now_ps: Ps
-    event_heap_size: int
-    handled_resource_event_count: int  # Events that resources have handled so far.
-    operation_stack_depth: int
-    spare_rows: int  # A lower bound for each table's free rows. Every allocation decrements it.
-    front_event_id: EventId  # The head of the front list; see `events.queue`.
-    front_list_end_ps: Ps
-    duration_ps: Ps  # The length of the measured period, which starts at time 0.
-
-    # The measured period is divided into equal time slices for the timeline.
-    slice_ps: Ps
-    timeline_slice_count: int
-    current_timeline_slice_index: int
-    timeline_slice_start_ps: Ps
-    timeline_slice_end_ps: Ps
-
-    advance_until_ps: Ps  # The time that the current call of `advance` runs to.
-    unfinished_request_count: int  # Measured requests that have not finished.
-    started_request_count: int
-    finished_request_count: int  # Used rows of `finished_requests`.
-    notifications: LinkedQueueHeadAndTail  # See `primitives.notify`.
-    random_key: int  # Derived from the seed and the replication; salts all draws.
-    # A request gets a latency breakdown only if these bits of its key are 0.
-    latency_breakdown_sampling_mask: int
-
-    # The routes that are missing when the loop returns `LoopStatus.NEEDS_PACKET_ROUTES_BUILT`.
-    missing_route_client_id: ClientId
-    uncached_route_ingress_index: int
-    uncached_route_backend_index: int
-
-    # The external load balancer in front of the swarm.
-    external_lb_policy: int  # An `ExternalLbPolicy`.
-    external_lb_connection_count: int
-    external_lb_random_key: int
-    floating_vip_node_id: NodeId  # The node that has its floating (VRRP) address.
-    nodes_out_of_lb_rotation_count: int
-
-    # The probabilities for each packet from an external client, in units of
-    # 1 / `PROBABILITY_FIXED_POINT_SCALE`.
-    external_loss_probability: int
-    external_reorder_probability: int
-
-    max_skb_bytes: int
-    external_send_window_bytes: int  # As in `NodeRow`, for hosts outside the swarm.
-    external_receive_window_bytes: int
-    simulates_fin_packets: int  # False if closing a connection costs no CPU time on any node.
-    dns_retry_ps: Ps
-    max_dns_attempts: int
-    max_call_depth: int  # Cuts off endless cycles of asynchronous calls. 0: no limit.
-    path_mtu_cache_offset: int  # In `int_lists`; see `handlers.mesh_mtu`.
-    path_mtu_cache_size: int  # 0 if no external client has to discover the path MTU.
-    link_fault_count: int  # While it is 0, transmitters skip all fault checks.
-
-    # The memory addresses of arrays that live outside this one.
-    conntrack_tables_address: int
-    wait_histograms_address: int
-    float_parameters_array_address: int
-
-    units: UnitAddresses
-    # A function that is called before each step of an attempt, or 0. See `request_tracer`.
-    request_tracer_callback_address: int
-
-    # The event queue; see the `events` package.
-    wheel_bucket_width_ps_log2: int
-    occupied_wheel_bucket_count: int
-    events_until_wheel_resize: int
-    wheel_resized_at_ps: Ps
-    next_simultaneous_event_index: int  # The index of the next event in the sorted batch of ties.
-    tied_event_count: int
-    simultaneous_events_time_ps: Ps
-
-    prefetched_until_ps: Ps
-    queued_prefetch_count: int  # The tail and the head of `prefetch_queue`, before wrapping around.
-    finished_prefetch_count: int
-    link_or_cpu_speed_change_count: int
-    pending_histogram_cell_count: int
-
-    resources: Table[ResourceId, ResourceCounters]
-    busy_ps_by_time_slice: Table[
-        int, Annotated[IntView, 1]
-    ]  # `timeline_slice_count` rows per resource.
     links: Table[LinkId, LinkTransmitQueue]
     cores: Table[CoreId, CpuCore]
     nodes: Table[NodeId, NodeRow]
@@ -321,6 +235,16 @@ class RunState(Row):
     connection_routes_table: Table[ConnectionRoutesId, ConnectionRoutesRow]
     route_templates: Table[TemplateId, RouteTemplate]
     route_cache: Table[int, RouteCacheEntry]
+    switch_buffers: Table[SwitchBufferId, SwitchBufferRow]
+    # For each link and flow slot, when the flow's last packet leaves.
+    flow_departures_ps: Table[int, Annotated[IntView, CONCURRENT_FLOW_HASH_BUCKETS]]
+    # The same for each fq_codel flow queue.
+    fq_codel_departure_times_ps: Table[int, Annotated[IntView, 1]]
+
+
+class ApplicationTables(Row, line=False):
+    """The tables of clients, servers and workloads."""
+
     clients: Table[ClientId, ClientRow]
     backend_policies: Table[BackendPolicyId, BackendPolicy]
     connection_managers: Table[ConnectionManagerId, ConnectionManager]
@@ -338,12 +262,11 @@ class RunState(Row):
     udp_sockets: Table[SocketId, UdpSocket]
     session_groups: Table[SessionGroupId, WorkloadSessionSettings]
     sessions: Table[SessionId, SessionRow]
-    switch_buffers: Table[SwitchBufferId, SwitchBufferRow]
-    # For each link and flow slot, when the flow's last packet leaves.
-    flow_departures_ps: Table[int, Annotated[IntView, CONCURRENT_FLOW_HASH_BUCKETS]]
-    fq_codel_departure_times_ps: Table[
-        int, Annotated[IntView, 1]
-    ]  # The same for each fq_codel flow queue.
+
+
+class TrafficTables(Row, line=False):
+    """The tables of the work in flight, whose rows are allocated and freed all the time."""
+
     skbs: Table[SkbId, Skb]
     skb_breakdowns: Table[SkbId, Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
     attempts: Table[AttemptId, RequestAttempt]
@@ -356,21 +279,70 @@ class RunState(Row):
     subchannels: Table[SubchannelId, Subchannel]
     threads: Table[ThreadId, CpuThread]
     queue_entries: Table[int, QueueEntry]
+
+
+class EventTables(Row, line=False):
+    """The tables of pending events and operations."""
+
     events: Table[EventId, QueuedEvent]
     event_heap: Table[int, Annotated[IntView, INTS_PER_EVENT_HEAP_ENTRY]]
     timing_wheel_buckets: Table[int, Annotated[IntView, 1]]  # The first event of each bucket.
-    occupied_wheel_buckets_bitmap: Table[
-        int, Annotated[IntView, 1]
-    ]  # One bit for each bucket that has events.
+    # One bit for each bucket that has events.
+    occupied_wheel_buckets_bitmap: Table[int, Annotated[IntView, 1]]
     simultaneous_events_buffer: Table[int, Annotated[IntView, 1]]
     prefetch_queue: Table[int, PendingRowPrefetch]
-    pending_histogram_cells: Table[
-        int, Annotated[IntView, 1]
-    ]  # See `primitives.flush_wait_histograms`.
     operation_stack: Table[int, PendingOperation]  # Runs before the next event, at the same time.
-    finished_requests: Table[
-        int, Annotated[IntView, REQUEST_ROW_COLUMN_COUNT]
-    ]  # Not yet added to the statistics.
+
+
+class StatisticsTables(Row, line=False):
+    """The tables of measurements."""
+
+    resources: Table[ResourceId, ResourceCounters]
+    # `timeline_slice_count` rows per resource.
+    busy_ps_by_time_slice: Table[int, Annotated[IntView, 1]]
+    # See `primitives.flush_wait_histograms`.
+    pending_histogram_cells: Table[int, Annotated[IntView, 1]]
+    # Not yet added to the statistics.
+    finished_requests: Table[int, Annotated[IntView, REQUEST_ROW_COLUMN_COUNT]]
+
+
+class RunState(EventTables, TrafficTables, ApplicationTables, NetworkTables, StatisticsTables):
+    """All state of one simulation run: its clock, settings, counters and tables of objects.
+
+    Every event handler receives it as `run`, and finds objects by ID, as in `run.nodes[node_id]`.
+    """
+
+    now_ps: Ps
+    handled_resource_event_count: int  # Events that resources have handled so far.
+    operation_stack_depth: int
+    spare_rows: int  # A lower bound for each table's free rows. Every allocation decrements it.
+    duration_ps: Ps  # The length of the measured period, which starts at time 0.
+    advance_until_ps: Ps  # The time that the current call of `advance` runs to.
+    unfinished_request_count: int  # Measured requests that have not finished.
+    started_request_count: int
+    finished_request_count: int  # Used rows of `finished_requests`.
+    notifications: LinkedQueueHeadAndTail  # See `primitives.notify`.
+    random_key: int  # Derived from the seed and the replication; salts all draws.
+    # A request gets a latency breakdown only if these bits of its key are 0.
+    latency_breakdown_sampling_mask: int
+    link_fault_count: int  # While it is 0, transmitters skip all fault checks.
+    # The memory addresses of arrays that live outside this one.
+    conntrack_tables_address: int
+    wait_histograms_address: int
+    float_parameters_array_address: int
+    # A function that is called before each step of an attempt, or 0. See `request_tracer`.
+    request_tracer_callback_address: int
+    link_or_cpu_speed_change_count: int
+    pending_histogram_cell_count: int
+
+    event_queue: EventQueueState
+    timeline: Timeline
+    prefetch: PrefetchState
+    missing_route: MissingRoute
+    external_lb: ExternalLb
+    outside: OutsideHosts
+    settings: RunSettings
+    units: UnitAddresses
 
 
 view_memory_as_run_state = make_root_struct_accessor(RunState)

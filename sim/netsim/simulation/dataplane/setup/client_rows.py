@@ -1,0 +1,182 @@
+"""Builds the rows of clients."""
+
+from __future__ import annotations
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.scenario.schema.connection import TCP_CONGESTION_ALGORITHMS
+from netsim.scenario.schema.targets import Target
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.client_fields import (
+    add_backend_policy,
+    add_dns_cost,
+    build_outgoing_call_fields,
+    build_proxy_session_fields,
+    build_reachability_fields,
+)
+from netsim.simulation.dataplane.setup.connection_managers import (
+    add_connection_manager,
+    compute_dns_cache_time_ps,
+)
+from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, encode_none_as_unset
+from netsim.simulation.dataplane.setup.table_rows import TableRows
+from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables.ids import ClientId
+
+
+class ClientRowBuilder(TableRows):
+    """Adds a `ClientRow` for each caller, target and network."""
+
+    def __init__(self, topology: Topology) -> None:
+        super().__init__(topology)
+        self.client_and_network_by_row: list[tuple[SimulatedClient, str]] = []
+        self.client_ids_by_network: dict[tuple[SimulatedClient, str], ClientId] = {}
+        self.client_ids: dict[SimulatedClient, ClientId] = {}
+        self._client_templates: dict[int, Int64RowValues] = {}  # By the `id` of a call or client.
+        self._clients_with_new_shared_names: list[SimulatedClient] = []
+
+    def add_client(self, client: SimulatedClient) -> ClientId:
+        """Add the table row for one caller's connection pool to one target, and return its ID.
+
+        The row covers the first Docker network over which the caller reaches the target.
+        `add_client_network` adds further networks.
+        """
+        topology, dns_lookup = self.topology, client.dns_lookup
+        source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
+        if (key := id(client.call or client)) not in self._client_templates:
+            self._client_templates[key] = self._build_client_template(client)
+        if (
+            source is not None
+            and dns_lookup is not None
+            and dns_lookup.uses_embedded_dns
+            and dns_lookup.upstream_ps
+        ):
+            self._get_or_create_task_limits_row_id(source.name)
+        if dns_lookup is not None and client.targets[1:]:
+            self._clients_with_new_shared_names.append(client)
+        row = self.client_ids[client] = self._reserve_client_id(client, client.networks[0])
+        return self.clients.add(
+            self._client_templates[key],
+            node_id=self.node_ids.get(client.node, NULL_ROW_INDEX),
+            server_id=NULL_ROW_INDEX if source is None else self.server_ids[source.name],
+            pool_client_id=self.client_ids[client.pool_owner or client],
+            connection_manager_id=add_connection_manager(self, client, row),
+            ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
+            dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else add_dns_cost(self, dns_lookup),
+            flow_hash_random_seed=client.flow_hash_random_seed,
+            client_row_id_for_current_network=row,
+            client_row_id_after_next_dns_lookup=row,
+            backend_policy_id=add_backend_policy(self, client.spec),
+            **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
+            **build_reachability_fields(self, client, client.networks[0]),
+        )
+
+    def _get_or_add_client(self, client: SimulatedClient) -> ClientId:
+        return self.client_ids[client] if client in self.client_ids else self.add_client(client)
+
+    def _build_client_template(self, client: SimulatedClient) -> Int64RowValues:
+        """Return the prefilled `ClientRow` for all callers that share this one's settings."""
+        spec, topology = client.spec, self.topology
+        policy, outside = spec.connection, client.source == OUTSIDE_ENDPOINT
+        jitter_offset = len(self.floats)
+        self.floats.append(spec.retries.jitter)
+        connect_timeouts_ps = filter(None, (spec.connect_timeout_ps, policy.user_timeout))
+        return self.clients.make_template(
+            request_bytes=spec.request_and_response_bytes[0],
+            response_bytes=spec.request_and_response_bytes[1],
+            connection_pool_mode=(policy.kind == "pool" and not policy.is_channel)
+            * (tables.POOL_ON_DEMAND if client.opens_on_demand else tables.POOL_ROUND_ROBIN),
+            max_connections=client.max_connections,
+            # The tasks that send a workload divide its idle connections like its pool.
+            max_idle_connections=tables.NEVER
+            if policy.max_idle is None
+            else -(-policy.max_idle * client.max_connections // policy.size),
+            first_empty_slot_id=NULL_ROW_INDEX,
+            min_connections=policy.min_size,
+            is_lifo_pool=policy.order == "lifo",
+            user_timeout_ps=encode_none_as_unset(policy.user_timeout),
+            max_requests_per_connection=encode_none_as_unset(policy.requests if policy.pool else 1),
+            idle_timeout_ps=encode_none_as_unset(policy.idle),
+            uses_tls=policy.tls,
+            timeout_ps=encode_none_as_unset(spec.timeout),
+            max_retries=spec.retries.max,
+            backoff_ps=spec.retries.backoff,
+            has_fixed_retry_interval=not spec.retries.exponential,
+            retry_jitter_parameter_offset=jitter_offset,
+            max_backoff_ps=spec.retries.max_backoff or tables.NEVER,
+            calls_per_request=client.calls_per_request,
+            is_cpu_time_modeled=not outside,
+            external_client_host_count=topology.model.outside.clients if outside else 1,
+            timeout_queue_id=NULL_ROW_INDEX
+            if spec.timeout is None
+            else self.timeout_queue_ids.setdefault(spec.timeout, len(self.timeout_queue_ids)),
+            dns_cache_ps=compute_dns_cache_time_ps(spec.dns),
+            dns_valid_until_ps=-tables.NEVER,
+            congestion_algorithm=TCP_CONGESTION_ALGORITHMS.index(policy.congestion),
+            first_idle_pool_slot_id=NULL_ROW_INDEX,
+            waiting_attempts=NULL_ROW_INDEX,
+            connect_timeout_ps=min(connect_timeouts_ps, default=tables.UNSET),
+            **build_outgoing_call_fields(self, client),
+            **build_proxy_session_fields(topology, client),
+        )
+
+    def add_alternative_target(self, client: SimulatedClient, target: Target) -> ClientId:
+        """Add a `ClientRow` with which a caller reaches another destination, and return its ID.
+
+        Examples are a new database primary and a second service with the same DNS name.
+        """
+        other = self.topology.copy_client_for_target(client, target)
+        row = self.client_ids[other] = self._reserve_client_id(other, other.networks[0])
+        self.clients.add(
+            self.clients.rows[self.client_ids[client]],
+            **build_reachability_fields(self, other, other.networks[0]),
+        )
+        return row
+
+    def add_client_network(self, client: SimulatedClient, network: str) -> None:
+        """Add a table row that lets a caller reach its target over one more Docker network."""
+        client.add_network(network)
+        self._reserve_client_id(client, network)
+        self.clients.add(
+            self.clients.rows[self.client_ids[client]],
+            **build_reachability_fields(self, client, network),
+        )
+
+    def _reserve_client_id(self, client: SimulatedClient, network: str) -> ClientId:
+        """Assign the next row ID to a caller's connection pool on one network, and return it."""
+        row = ClientId(len(self.client_and_network_by_row))
+        self.client_ids_by_network[client, network] = row
+        self.client_and_network_by_row.append((client, network))
+        client.get_backends(network).client_rows.append(row)
+        return row
+
+    def _add_rows_for_shared_dns_names(self) -> None:
+        """Add the rows for new callers whose target's DNS name resolves to several services.
+
+        Each such caller gets one `ClientRow` for each additional service, which says how to reach
+        it.
+        """
+        while self._clients_with_new_shared_names:
+            client = self._clients_with_new_shared_names.pop()
+            rows = [self.client_ids[client]]
+            rows += [self.add_alternative_target(client, target) for target in client.targets[1:]]
+            self.enqueue_row_update(
+                "clients",
+                rows[0],
+                same_dns_name_clients_offset=self.int_lists.add(rows),
+                same_dns_name_service_count=len(rows),
+            )
+
+    def _add_discovered_backend_rows(self, client: SimulatedClient) -> None:
+        """Add a connection pool row for each new backend that a caller finds in the Swarm API."""
+        start = self.int_lists.get_length(client)
+        rows = [
+            NULL_ROW_INDEX if backend is None else self.add_client(backend)
+            for backend in self.topology.servers[client.source].backend_clients[client][start:]
+        ]
+        offset = self.int_lists.store(client, rows, start)
+        self.enqueue_row_update(
+            "clients", self.client_ids[client], per_backend_client_ids_offset=offset
+        )

@@ -1,0 +1,168 @@
+"""Holds the rows that the setup has built, until `memory` copies them into the tables."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.limits.max_connections import find_connection_cap
+from netsim.scenario.schema.distributions import Distribution
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
+from netsim.simulation.dataplane.random_streams import DistributionKind
+from netsim.simulation.dataplane.setup.backend_sets import BackendSet
+from netsim.simulation.dataplane.setup.route_rows import RouteTables
+from netsim.simulation.dataplane.setup.route_templates import RouteTemplateBuilder
+from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, IntLists, RowBuffer
+from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables.ids import (
+    BackendPolicyId,
+    ClientId,
+    ConnectionManagerId,
+    ConnectionRoutesId,
+    CoreId,
+    DnsCostId,
+    HealthCheckId,
+    LinkId,
+    NodeId,
+    QueueId,
+    QuotaId,
+    ResourceId,
+    RingId,
+    ServerId,
+    SessionGroupId,
+    SessionId,
+    SocketId,
+    SwitchBufferId,
+    TaskLimitsId,
+    UrlRouteId,
+    WorkloadId,
+)
+from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSessionSettings
+
+
+class TableRows:
+    """The rows of all tables that Python fills.
+
+    Each table attribute has the name of the `RunState` table that it fills. Other attributes map
+    names to row IDs.
+    """
+
+    def __init__(self, topology: Topology) -> None:
+        self.topology = topology
+        self.resources = RowBuffer[ResourceId](tables.ResourceCounters)
+        self.links = RowBuffer[LinkId](tables.LinkTransmitQueue)
+        self.cores = RowBuffer[CoreId](tables.CpuCore)
+        self.nodes = RowBuffer[NodeId](tables.NodeRow)
+        self.rings = RowBuffer[RingId](tables.ReceiveRing)
+        self.connection_routes_table = RowBuffer[ConnectionRoutesId](tables.ConnectionRoutesRow)
+        self.clients = RowBuffer[ClientId](tables.ClientRow)
+        self.backend_policies = RowBuffer[BackendPolicyId](tables.BackendPolicy)
+        self.connection_managers = RowBuffer[ConnectionManagerId](tables.ConnectionManager)
+        #: The backends whose addresses a channel looks up, with the largest `pool` of any.
+        self.largest_pool_by_channel_backends: dict[BackendSet, int] = {}
+        self.int_lists = IntLists()
+        #: By network and old task, then by node: what answers at the task's reused address.
+        self.address_holders: dict[
+            tuple[str, str], dict[str, tuple[str, ReusedIpAddressOwner]]
+        ] = {}
+        self.placeholder_server_ids: dict[ReusedIpAddressOwner, ServerId] = {}
+        self.servers = RowBuffer[ServerId](tables.ServerRow)
+        self.task_limits = RowBuffer[TaskLimitsId](tables.TaskConnectionAndDnsLimits)
+        self.task_limit_ids: dict[str, TaskLimitsId] = {}  # By task.
+        self.health_checks = RowBuffer[HealthCheckId](tables.HealthCheckRow)
+        self.health_check_ids: dict[str, HealthCheckId] = {}  # By task.
+        self.message_queues = RowBuffer[QueueId](tables.MessageQueue)
+        self.queue_ids: dict[tuple[str, str], QueueId] = {}  # By queue and broker task.
+        self.url_route_handlers = RowBuffer[UrlRouteId](tables.UrlRouteHandlerRow)
+        #: By the `id` of a spec: the prefilled row of each URL route, and its first call's index.
+        self.url_route_templates: dict[int, list[tuple[Int64RowValues, int]]] = {}
+        self.shared_work_ids: dict[int, int] = {}  # By the `id` of a service's spec.
+        self.server_templates: dict[tuple[str, int, int], Int64RowValues] = {}
+        self.cpu_quotas = RowBuffer[QuotaId](tables.CpuQuota)
+        self.workloads = RowBuffer[WorkloadId](tables.WorkloadRow)
+        self.udp_sockets = RowBuffer[SocketId](tables.UdpSocket)
+        self.session_groups = RowBuffer[SessionGroupId](WorkloadSessionSettings)
+        self.sessions = RowBuffer[SessionId](SessionRow)
+        self.switch_buffers = RowBuffer[SwitchBufferId](tables.SwitchBufferRow)
+        self.flow_departures_ps: list[Int64RowValues] = []
+        self.fq_codel_departure_times_ps: list[int] = []
+        self.dns_costs = RowBuffer[DnsCostId](tables.DnsCostRow)
+        self.dns_cost_ids: dict[Any, int] = {}
+        self.timeout_queue_ids: dict[int, int] = {}
+        self.floats: list[float] = [0.0]
+        # Maps parameters to their index in `floats`.
+        self._distribution_indexes: dict[tuple[float, ...], int] = {}
+        self.node_ids = {name: NodeId(i) for i, name in enumerate(topology.model.nodes)}
+        self.server_ids = {name: ServerId(i) for i, name in enumerate(topology.servers)}
+        self.link_ids: dict[str, LinkId] = {}
+        self.route_tables = RouteTables(self.node_ids, self.link_ids)
+        self.templates = RouteTemplateBuilder(topology, self.route_tables)
+        self._backend_list_fields: dict[BackendSet, dict[str, int]] = {}
+        self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
+
+    def enqueue_row_update(self, table: str, row: int, **fields: int) -> None:
+        """Queue new field values for a row that the running simulation may already be using.
+
+        The simulation has its own copy of the tables. The values are written to it by the next
+        `DataPlaneMemory.copy_builder_changes_to_tables`.
+        """
+        self.pending_updates.append((table, row, fields))
+
+    def add_distribution(self, distribution: Distribution) -> int:
+        """Store a probability distribution in `floats`, and return the index at which it starts.
+
+        It consists of its `DistributionKind`, mean, coefficient of variation, minimum and maximum.
+        """
+        kind = DistributionKind[distribution.kind.upper()]
+        values = kind, distribution.mean, distribution.cv, distribution.low, distribution.high
+        if values not in self._distribution_indexes:
+            self._distribution_indexes[values] = len(self.floats)
+            self.floats += map(float, values)
+        return self._distribution_indexes[values]
+
+    def _get_or_create_task_limits_row_id(self, task: str) -> int:
+        """Return the ID of the row that tracks a task's connection and DNS query limits.
+
+        The row is created on first use.
+        """
+        if task not in self.task_limit_ids:
+            cap = find_connection_cap(self.topology.model, self.topology.servers[task].task)
+            max_connections = cap.connections if cap else 0
+            self.task_limit_ids[task] = self.task_limits.add(max_open_connections=max_connections)
+            if self.server_ids[task] < len(self.servers.rows):
+                self.servers.set(
+                    self.server_ids[task], connection_and_dns_limits_id=self.task_limit_ids[task]
+                )
+        return self.task_limit_ids[task]
+
+    def store_backend_list_and_get_fields(self, backends: BackendSet) -> dict[str, int]:
+        """Store a target's backends and their nodes as integer lists for compiled code.
+
+        Returns the `ClientRow` values with which a caller finds the lists: their length and
+        offsets.
+        """
+        fields = self._backend_list_fields.setdefault(backends, {})
+        if fields.get("backend_count") != len(backends.names):
+            start, fields["backend_count"] = fields.get("backend_count", 0), len(backends.names)
+            for field, encode in (
+                ("backend_list_offset", self.encode_destination_name_as_int),
+                ("ingress_node_list_offset", self._get_node_id),
+            ):
+                values = [*map(encode, backends.names[start:])]
+                fields[field] = self.int_lists.store((field, backends), values, start)
+        return fields.copy()
+
+    def encode_destination_name_as_int(self, name: str) -> int:
+        """Encode the name of a request's destination as one integer for compiled code.
+
+        A task becomes its server ID, a node becomes -2 minus its node ID, and an external host
+        becomes `NULL_ROW_INDEX`. `route_cache.get_target_node` decodes the value.
+        """
+        if name in self.server_ids:
+            return self.server_ids[name]
+        return -2 - self.node_ids[name] if name in self.node_ids else NULL_ROW_INDEX
+
+    def _get_node_id(self, name: str) -> int:
+        tasks = self.topology.model.tasks
+        return self.node_ids.get(tasks[name].node.name if name in tasks else name, NULL_ROW_INDEX)

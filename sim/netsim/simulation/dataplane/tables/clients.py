@@ -1,0 +1,239 @@
+"""The rows of clients. `ClientRow` has one part for each concern, such as its pool."""
+
+from __future__ import annotations
+
+from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    BackendPolicyId,
+    ClientId,
+    ConnectionId,
+    ConnectionManagerId,
+    DnsCostId,
+    NodeId,
+    Ps,
+    QueueId,
+    ServerId,
+    SlotId,
+    ThreadId,
+    TimeoutQueueId,
+)
+
+# The values of `ClientResolver.dns_mode`: no lookup, a VIP, one of the tasks' addresses (DNS round
+# robin), or a task list that the client polls from the Swarm API.
+DNS_MODE_NONE, DNS_MODE_VIP, DNS_MODE_ROUND_ROBIN, DNS_MODE_API_DISCOVERY = range(4)
+# The value of `ClientTarget.ipvs_mode` for a port of the routing mesh. Its NAT rules exist only while
+# the service has tasks.
+IPVS_MODE_ROUTING_MESH = 2
+# The values of `ClientPool.connection_pool_mode`. A pool either uses all its connections in turn,
+# like many separate machines, or opens one only if none is idle, like a single process.
+POOL_ROUND_ROBIN, POOL_ON_DEMAND = 1, 2
+# The values of `BackendPolicy.retry_condition`.
+RETRY_ON_ANY_FAILURE, RETRY_ON_NO_RESPONSE, RETRY_ON_NO_CONNECTION, RETRY_ON_CONNECTION_ERROR = (
+    range(4)
+)
+
+
+class ClientCall(Row, line=False):
+    """What a client requests, and how that call fits among the other calls of its task."""
+
+    request_bytes: int
+    response_bytes: int
+    is_parallel_call: int  # Whether it runs at the same time as adjacent parallel calls.
+    calls_per_request: int  # How often the call is made for each request.
+    url_route_index: int  # The target's route to request, or the first to draw from.
+    url_route_count: int  # The number of routes to draw from. 0: no draw.
+    url_route_weights_offset: int  # Cumulative, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
+    call_condition_list_offset: int  # For each `CallCondition`, its draw index and probability.
+    call_condition_count: int
+    is_optional_call: int
+    is_async: int  # Whether the caller continues without waiting for the response.
+
+
+class ClientPool(Row, line=False):
+    """The limits of a client's connection pool, its free slots and the attempts that wait."""
+
+    connection_pool_mode: int  # 0 opens a connection for each request.
+    max_connections: int
+    max_requests_per_connection: int  # Or `UNSET`.
+    idle_timeout_ps: Ps  # Or `UNSET`.
+    connection_pool_size: int
+    first_idle_pool_slot_id: SlotId
+    last_idle_pool_slot_id: SlotId
+    waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID.
+    # How long a task's pooled connections were in use in the measured period.
+    pooled_connections_busy_ps: Ps
+    # For a pool that opens connections on demand. Its free list has only slots with a connection.
+    idle_connection_count: int
+    max_idle_connections: int
+    first_empty_slot_id: SlotId  # The top of the stack of free slots without a connection.
+    min_connections: int
+    is_lifo_pool: int
+
+
+class ClientRetry(Row, line=False):
+    """When a client gives up on an attempt, and when it tries again."""
+
+    timeout_ps: Ps  # Or `UNSET`.
+    timeout_queue_id: TimeoutQueueId
+    max_retries: int
+    backoff_ps: Ps  # Before the first retry.
+    max_backoff_ps: Ps  # Of its retries.
+    has_fixed_retry_interval: int  # Otherwise, the backoff doubles with each retry.
+    retry_jitter_parameter_offset: int
+
+
+class ClientResolver(Row, line=False):
+    """How a client finds the address of its target, and the answer that it has cached."""
+
+    dns_mode: int
+    dns_cost_id: DnsCostId
+    dns_cache_ps: Ps  # How long it keeps a DNS answer: 0 to `NEVER`.
+    dns_valid_until_ps: Ps
+    resolved_backend_index: int
+    # The client row of the network that new connections use.
+    client_row_id_for_current_network: ClientId
+    # Becomes `client_row_id_for_current_network` after the next DNS lookup.
+    client_row_id_after_next_dns_lookup: ClientId
+    round_robin_counter: int
+    per_backend_client_ids_offset: int  # With API discovery: one client row for each task.
+    # The DNS records or host ports to choose from. Static: `NULL_ROW_INDEX`.
+    dns_address_list_id: int
+    # If several services share the target's name: one client row for each of them.
+    same_dns_name_clients_offset: int
+    same_dns_name_service_count: int
+
+
+class ClientTarget(Row, line=False):
+    """The ingress nodes and backends through which a client reaches its target on one network."""
+
+    ipvs_mode: int  # 0 without IPVS, 1 for a VIP, or `IPVS_MODE_ROUTING_MESH`.
+    is_backend_chosen_by_sender: int  # Whether the backend is known when the SYN leaves.
+    ingress_node_count: int  # Nodes that the external load balancer can choose from.
+    backend_count: int  # Backends that may serve a connection.
+    shared_routes_group_id: int  # Clients of one class have equal routes between the same nodes.
+    backend_list_offset: int  # For each candidate, see `route_cache.get_target_node`.
+    ipvs_service_list_offset: int  # For each ingress node, its IPVS service.
+    uses_host_port: int  # Whether the target publishes its port in host mode.
+    ingress_node_list_offset: int  # The ingress nodes, or else the nodes of the candidates.
+    destination_hashes_offset: int  # For each ingress node, the key of its virtual service.
+    disconnect_flags: int  # See `opcodes.DisconnectFlag`.
+    connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
+
+
+class ClientSocket(Row, line=False):
+    """The source addresses, ports and TCP settings of a client's new connections."""
+
+    external_client_host_count: int  # The number of external machines that this row stands for.
+    flow_hash_random_seed: int
+    opened_connection_count: int
+    ephemeral_port_range_key: int  # Names its ephemeral port range. Negative: one for each machine.
+    source_address: int
+    first_ephemeral_port: int
+    ephemeral_port_count: int
+    time_wait_counter_id: int  # A record of the flow tables, if tcp_max_tw_buckets can matter.
+    syn_linear_timeouts: int  # The SYN retries before the timeout starts to double.
+    congestion_algorithm: int
+    connect_timeout_ps: Ps  # Or `UNSET`, to wait for all SYN retries.
+    user_timeout_ps: Ps  # `TCP_USER_TIMEOUT`, or `UNSET`.
+    dead_peer_timeout_ps: Ps  # When a proxy's TCP keepalive closes a dead connection, or `NEVER`.
+
+
+class ClientDelivery(Row, line=False):
+    """The state of a client with which a broker delivers a queue's messages to one consumer."""
+
+    message_queue_id: QueueId  # The queue whose messages this client delivers.
+    consumer_server_id: ServerId
+    free_consumer_workers: int  # As the broker counts them.
+    free_prefetch_slots: int
+    prefetched_messages: LinkedQueueHeadAndTail  # Entries: publish time, number, delivery time.
+    is_consumer_presumed_alive: int  # The consumer has died, but the broker has not noticed yet.
+    consumer_connects_at_ps: Ps
+
+
+class ClientRow(Row):
+    """One caller's connection pool to one target, with its timeout, retry and DNS settings.
+
+    The caller is a task, a node or an external host. If it can use several Docker networks, it has
+    an extra row for each network after the first, which says only how the target is reached on that
+    network and whether it is disconnected.
+    """
+
+    node_id: NodeId
+    server_id: ServerId  # The task that the client belongs to.
+    pool_client_id: ClientId  # The client whose connections it uses: itself, or an earlier call.
+    uses_tls: int
+    process_epoch: int  # See `has_exited`.
+    backend_policy_id: BackendPolicyId
+    is_cpu_time_modeled: int  # False for external clients, whose CPU time is not modeled.
+    connection_manager_id: ConnectionManagerId
+    # Whether it is the client of sessions or a call of a proxy, whose connections a session keeps.
+    opens_or_proxies_sessions: int
+    # Its requests, including those of the warm-up.
+    started_count: int
+    ended_count: int
+    failed_count: int
+    call: ClientCall
+    pool: ClientPool
+    retry: ClientRetry
+    resolver: ClientResolver
+    # A request on an open connection reads only the parts above.
+    target: ClientTarget
+    socket: ClientSocket
+    delivery: ClientDelivery
+
+
+class BackendPolicy(Row, line=False):
+    """A caller's rules for choosing a backend and for retrying failed requests.
+
+    The row also counts a backend's recent failures, for passive health checks.
+    """
+
+    prefers_nearest_address: int  # Sort DNS answers by common prefix, as glibc does.
+    retry_condition: int
+    retries_same_backend: int
+    tries_all_backends: int
+    max_fails: int  # Failures after which a backend is skipped. 0: never.
+    fail_timeout_ps: Ps  # How long it is skipped.
+    failure_count: int
+    failed_at_ps: Ps
+    last_health_check_at_ps: Ps
+
+
+class TimeoutQueue(Row, line=False):
+    """A list of in-flight request attempts with the same timeout duration, sorted by deadline.
+
+    One timer event serves the whole list.
+    """
+
+    first_attempt_id: AttemptId
+    last_attempt_id: AttemptId
+    timer_at_ps: Ps
+    timer_tiebreak_key: int
+
+
+class DnsCostRow(Row, line=False):
+    """The CPU times, delays and limits of one kind of DNS lookup."""
+
+    query_cpu_ps: Ps  # On the client's thread.
+    tcp_fallback_cpu_ps: Ps
+    answer_cpu_ps: Ps  # On a thread of dockerd's embedded DNS server.
+    per_record_cpu_ps: Ps
+    wakeup_ps: Ps
+    upstream_delay_ps: Ps
+    nxdomain_delay_ps: Ps
+    max_udp_records: int  # A larger answer is requested again over TCP.
+    # The share of answers that a race in the resolver loses.
+    resolver_race_loss_probability_ppb: int
+    max_forwarded_queries: int  # In flight upstream, per container. 0: no limit.
+    max_upstream_queue_wait_ps: Ps  # A query that would wait longer is refused.
+
+
+class ConnectionPoolSlot(Row, line=False):
+    """An entry of a connection pool, holding one connection and the thread that uses it."""
+
+    number: int  # Counted from 1 within the client.
+    taken_at_ps: Ps
+    connection_id: ConnectionId
+    thread_id: ThreadId
+    next_free_id: SlotId

@@ -1,0 +1,94 @@
+"""The parts of `RunState` that are not tables, one for each concern."""
+
+from __future__ import annotations
+
+from netsim.core.jit.records import Row
+from netsim.simulation.dataplane.tables.ids import ClientId, EventId, NodeId, Ps
+
+
+class EventQueueState(Row, line=False):
+    """The positions and sizes within the event queue; see the `events` package."""
+
+    heap_size: int
+    front_event_id: EventId  # The head of the front list; see `events.queue`.
+    front_list_end_ps: Ps
+    wheel_bucket_width_ps_log2: int
+    occupied_wheel_bucket_count: int
+    events_until_wheel_resize: int
+    wheel_resized_at_ps: Ps
+    next_simultaneous_event_index: int  # The index of the next event in the sorted batch of ties.
+    tied_event_count: int
+    simultaneous_events_time_ps: Ps
+
+
+class Timeline(Row, line=False):
+    """The division of the measured period into equal time slices, and the current slice."""
+
+    slice_ps: Ps
+    slice_count: int
+    slice_index: int
+    slice_start_ps: Ps
+    slice_end_ps: Ps
+
+
+class PrefetchState(Row, line=False):
+    """How far `handlers.prefetch` has got ahead of the simulation."""
+
+    until_ps: Ps
+    queued_count: int  # The tail and the head of `prefetch_queue`, before wrapping around.
+    finished_count: int
+
+
+class MissingRoute(Row, line=False):
+    """The routes that are missing when the loop returns `LoopStatus.NEEDS_PACKET_ROUTES_BUILT`."""
+
+    client_id: ClientId
+    ingress_index: int
+    backend_index: int
+
+
+class ExternalLb(Row, line=False):
+    """The external load balancer in front of the swarm."""
+
+    policy: int  # An `ExternalLbPolicy`.
+    connection_count: int
+    random_key: int
+    floating_vip_node_id: NodeId  # The node that has its floating (VRRP) address.
+    nodes_out_of_lb_rotation_count: int
+
+
+class OutsideHosts(Row, line=False):
+    """The hosts outside the swarm, and their path to it."""
+
+    # The probabilities for each packet from an external client, in units of
+    # 1 / `PROBABILITY_FIXED_POINT_SCALE`.
+    loss_probability: int
+    reorder_probability: int
+    send_window_bytes: int  # As in `NodeRow`, for hosts outside the swarm.
+    receive_window_bytes: int
+    path_mtu_cache_offset: int  # In `int_lists`; see `handlers.mesh_mtu`.
+    path_mtu_cache_size: int  # 0 if no external client has to discover the path MTU.
+
+
+class RunSettings(Row, line=False):
+    """The limits that apply to all nodes and tasks."""
+
+    max_skb_bytes: int
+    simulates_fin_packets: int  # False if closing a connection costs no CPU time on any node.
+    dns_retry_ps: Ps
+    max_dns_attempts: int
+    max_call_depth: int  # Cuts off endless cycles of asynchronous calls. 0: no limit.
+
+
+class UnitAddresses(Row, line=False):
+    """The address of each unit of code that is compiled on demand, or 0 while it is not needed."""
+
+    bulk: int
+    link_faults: int
+    udp: int
+    route_choice: int
+    queues: int
+    sessions: int
+    prefetch: int
+    health_checks: int
+    channels: int
