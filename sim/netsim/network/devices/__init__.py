@@ -7,6 +7,7 @@ A `vpn` between the nodes comes after all of them.
 
 Read `base` first: it defines the interface of a virtual device. `counters` defines how devices read
 a running simulation. Devices take part only in the setup: the event loop sees the resulting tables.
+The docstring of each device class names the functions that handle its packets there.
 """
 
 from netsim.network.devices.base import Device, Direction, Tunnel

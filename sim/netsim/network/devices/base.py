@@ -30,6 +30,8 @@ class Device:
     A subclass sets `stages`, or overrides `list_stages` if they depend on the direction. A driver's
     device describes that device on every node. The devices of a `Host` also have live counters.
 
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time).
+
     Example:
         >>> class UserSpaceRouter(Device):
         ...     stages = ("core.wake", "proxy")
@@ -103,6 +105,9 @@ class Tunnel(Device):
     """Base class of devices that encapsulate packets between two nodes, such as VXLAN and IPsec.
 
     Byte counts are the sizes of the IP packets including the tunnel's headers, without padding.
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time),
+    `nic_tx.enqueue_at_link` (header bytes).
     """
 
     #: The stages that wrap a packet, and those that unwrap it.

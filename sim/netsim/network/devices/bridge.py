@@ -11,6 +11,8 @@ class Bridge(Device):
 
     A packet is counted each time that it crosses the bridge. A request to a VIP crosses it twice on
     the client's node: on the way to IPVS, and on the way from there to the backend.
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time).
     """
 
     stages = ("bridge",)

@@ -27,6 +27,9 @@ class Host:
     In a simulation, each device has live counters. Totals cover the measured period, so they are 0
     during the warm-up and continue across a reboot. Reading them does not change the result.
 
+    Handlers in `simulation.dataplane.handlers`: `packets.handle_rx_ring_arrival`,
+    `changes.power_off_node`.
+
     Args:
         node: The node's hardware and settings.
         source: The simulation that provides the counters.

@@ -16,7 +16,11 @@ BYTES_EXCLUDED_FROM_ESP_PADDING = IP_HEADER_BYTES - 2
 
 
 class IpsecTunnel(Tunnel):
-    """Encrypts packets between two nodes with AES-GCM (RFC 4303, RFC 4106)."""
+    """Encrypts packets between two nodes with AES-GCM (RFC 4303, RFC 4106).
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time),
+    `nic_tx.enqueue_at_link` (header bytes).
+    """
 
     outbound_stages = ("gso.segment", "esp.encrypt")
     inbound_stages = ("esp.decrypt",)

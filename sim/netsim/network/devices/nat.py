@@ -18,7 +18,12 @@ FORWARDING_STAGE = "ip.forward"
 
 
 class Conntrack(Device):
-    """Connection tracking. A connection's first packet creates an entry, and others look it up."""
+    """Connection tracking. A connection's first packet creates an entry, and others look it up.
+
+    Handlers in `simulation.dataplane.handlers`:
+    `tcp_handshake.pass_syn_through_ipvs_and_conntrack`,
+    `udp.pass_datagram_through_conntrack_and_ipvs`.
+    """
 
     @override
     def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
@@ -26,13 +31,23 @@ class Conntrack(Device):
 
 
 class Router(Conntrack):
-    """Forwards packets between a bridge and the NIC without changing their addresses."""
+    """Forwards packets between a bridge and the NIC without changing their addresses.
+
+    Handlers in `simulation.dataplane.handlers`:
+    `tcp_handshake.pass_syn_through_ipvs_and_conntrack`,
+    `udp.pass_datagram_through_conntrack_and_ipvs`.
+    """
 
     stages = (FORWARDING_STAGE,)
 
 
 class PortRedirect(Conntrack):
-    """Rewrites a routing mesh port to the target port, inside the task's network namespace."""
+    """Rewrites a routing mesh port to the target port, inside the task's network namespace.
+
+    Handlers in `simulation.dataplane.handlers`:
+    `tcp_handshake.pass_syn_through_ipvs_and_conntrack`,
+    `udp.pass_datagram_through_conntrack_and_ipvs`.
+    """
 
     stages = ("nat.redirect",)
 
@@ -42,6 +57,10 @@ class Nat(Conntrack):
     """Forwards packets between a bridge and the NIC, and translates their addresses.
 
     The counters of `Host.nat` cover both kinds of translation, for requests and for replies.
+
+    Handlers in `simulation.dataplane.handlers`:
+    `tcp_handshake.pass_syn_through_ipvs_and_conntrack`,
+    `udp.pass_datagram_through_conntrack_and_ipvs`.
 
     Attributes:
         kind: "snat" masquerades the connections that containers open to other hosts. "dnat"

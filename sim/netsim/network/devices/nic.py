@@ -28,6 +28,9 @@ class Nic:
 
     Byte counts are sizes on the wire, including `header_bytes`. A frame counts as sent when its
     transmission starts, and as received when the switch starts to transmit it to the NIC.
+
+    Handlers in `simulation.dataplane.handlers`: `nic_tx.transmit_skb_over_link`,
+    `nic_rx.receive_skb`.
     """
 
     #: Preamble 8, Ethernet header 14, FCS 4, inter-frame gap 12 (IEEE 802.3).

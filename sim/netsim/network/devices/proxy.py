@@ -4,6 +4,9 @@ from netsim.network.devices.base import Device
 
 
 class DockerProxy(Device):
-    """A user-space process that receives data on one socket and sends it on another."""
+    """A user-space process that receives data on one socket and sends it on another.
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time).
+    """
 
     stages = ("ip.recv", "proxy")

@@ -12,7 +12,11 @@ from netsim.network.stage import StageExecutionContext
 
 
 class Socket:
-    """The system calls and protocol processing of an application on one node."""
+    """The system calls and protocol processing of an application on one node.
+
+    Handlers in `simulation.dataplane.handlers`: `tcp_send.send_pending_data`,
+    `messages.handle_arrived_skb`, `udp.start_datagram_send`.
+    """
 
     def __init__(self, node: SwarmNode) -> None:
         self.node = node

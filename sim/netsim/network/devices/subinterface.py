@@ -16,7 +16,10 @@ IPVLAN_STAGES_BY_MODE = {
 
 
 class Macvlan(Device):
-    """An interface with its own MAC address on the parent interface."""
+    """An interface with its own MAC address on the parent interface.
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time).
+    """
 
     stages = ("macvlan",)
 
@@ -24,6 +27,8 @@ class Macvlan(Device):
 @dataclass(frozen=True)
 class Ipvlan(Device):
     """An interface that shares the MAC address of the parent interface.
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time).
 
     Attributes:
         mode: "l2" switches, "l3" routes, and "l3s" routes through the node's netfilter hooks.
@@ -37,7 +42,11 @@ class Ipvlan(Device):
 
 
 class Vlan(Device):
-    """An 802.1Q subinterface of the NIC, such as eth0.50."""
+    """An 802.1Q subinterface of the NIC, such as eth0.50.
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time),
+    `nic_tx.enqueue_at_link` (header bytes).
+    """
 
     header_bytes = 4  # The 802.1Q tag.
     is_header_in_mtu = False

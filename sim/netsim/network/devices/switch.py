@@ -38,6 +38,9 @@ def fabric_port_name(rack_or_site: str, direction: str) -> str:
 class Switch:
     """The switching fabric that connects the nodes' NICs to each other and to external hosts.
 
+    Handlers in `simulation.dataplane.handlers`: `nic_tx.transmit_skb_over_link`,
+    `nic_tx.can_switch_buffer_admit`.
+
     Attributes:
         spec: The scenario's `fabric`.
         external_rtt_ps: The round-trip time to external hosts.

@@ -19,6 +19,9 @@ class VpnTunnel(Tunnel):
     The implementations are described in `data/vpns.yaml`. Their CPU time is charged to the sending
     thread and to the receiver's softirq, although it is really spent in separate threads.
 
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time),
+    `nic_tx.enqueue_at_link` (header bytes).
+
     Attributes:
         header_bytes: The outer IP and UDP headers and the VPN's own.
     """

@@ -10,7 +10,11 @@ from netsim.network.traffic import TrafficKind
 
 
 class VxlanTunnel(Tunnel):
-    """Carries an overlay network's Ethernet frames between nodes in UDP packets (RFC 7348)."""
+    """Carries an overlay network's Ethernet frames between nodes in UDP packets (RFC 7348).
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time),
+    `nic_tx.enqueue_at_link` (header bytes).
+    """
 
     outbound_stages = ("vxlan.encap",)
     inbound_stages = ("vxlan.decap",)
@@ -39,7 +43,11 @@ class VxlanTunnel(Tunnel):
 
 
 class GeneveTunnel(VxlanTunnel):
-    """A Geneve tunnel (RFC 8926). Without options, its headers are as large as VXLAN's."""
+    """A Geneve tunnel (RFC 8926). Without options, its headers are as large as VXLAN's.
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time),
+    `nic_tx.enqueue_at_link` (header bytes).
+    """
 
     outbound_stages = ("geneve.encap",)
     inbound_stages = ("geneve.decap",)
