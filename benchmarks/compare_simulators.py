@@ -44,7 +44,7 @@ NS3_MODULES = (
 )
 #: The argument of `measure_case` for each row. The first row of a benchmark is the reference.
 NETSIM_CASES = {
-    "packet star (packet hops)": {"netsim": "star"},
+    "packet star (packet hops, CPU time)": {"netsim": "star"},
     "three-tier chain (requests)": {"netsim": "chain:60"},
     "transfers, 100 hosts": {"netsim": "fluid:100:10000"},
     "transfers, 1,000 hosts": {"netsim": "fluid:1000:50000"},
@@ -54,7 +54,7 @@ NETSIM_CASES = {
 }
 #: The simulator and its arguments for each additional row.
 PEER_CASES = {
-    "packet star (packet hops)": {
+    "packet star (packet hops, CPU time)": {
         "SimPy": ("simpy", "simpy_star.py 32 0.01"),
         "ns.py": ("ns", "nspy_star.py 32 0.01"),
         "ns-3": ("ns3", "32 0.02"),
@@ -160,7 +160,8 @@ def measure_fastest_rounds(commands: CommandTable, rounds: int) -> TimingTable:
     steps = [(title, label) for title, rows in commands.items() for label in rows]
     for title, label in track(steps * rounds, "Measuring", console=Console(stderr=True)):
         timing = run_timing_command(commands[title][label])
-        timing["per_s"] = timing["events" if "(events)" in title else "work"] / timing["wall_s"]
+        timing["time_s"] = timing["cpu_s" if "CPU time" in title else "wall_s"]
+        timing["per_s"] = timing["events" if "(events)" in title else "work"] / timing["time_s"]
         if label not in fastest[title] or timing["per_s"] > fastest[title][label]["per_s"]:
             fastest[title][label] = timing
     return fastest
@@ -178,14 +179,14 @@ def compare_end_times(work_dir: Path) -> dict[int, float]:
 
 def print_timings(title: str, timings: dict[str, Timing]) -> None:
     """Print the table of one benchmark. The slowdown is relative to the first row."""
-    table = Table("", "Per second", "Events/s", "Wall time (s)", "Peak MB", "Slowdown", title=title)
+    table = Table("", "Per second", "Events/s", "Time (s)", "Peak MB", "Slowdown", title=title)
     reference_per_s = next(iter(timings.values()))["per_s"]
     for label, timing in timings.items():
         table.add_row(
             label,
             f"{timing['per_s']:,.0f}",
-            f"{timing['events'] / timing['wall_s']:,.0f}" if "events" in timing else "",
-            f"{timing['wall_s']:.2f}",
+            f"{timing['events'] / timing['time_s']:,.0f}" if "events" in timing else "",
+            f"{timing['time_s']:.2f}",
             f"{timing['peak_bytes'] / 1e6:.0f}" if "peak_bytes" in timing else "",
             f"{reference_per_s / timing['per_s']:.2f}x",
         )

@@ -21,7 +21,6 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.generated_scenarios import generate_two_tier
-from benchmarks.star_benchmark import StarBenchmark
 from benchmarks.star_transfers import LINK_BYTES_PER_S, generate_transfers
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
@@ -31,27 +30,25 @@ from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import get_simulator
 
 CHAIN_SCENARIO_PATH = Path(__file__).parent / "chain.yaml"
-STAR_HOST_COUNT = 32
-STAR_DURATION_NS = 500_000_000
+STAR_SCENARIO_PATH = Path(__file__).parent / "star.yaml"
 
 
 def time_packet_star() -> dict[str, float]:
-    """Time the packet star, excluding its setup."""
-    StarBenchmark(4, 100_000).run()  # The first call loads the compiled code.
-    setup = StarBenchmark(STAR_HOST_COUNT, STAR_DURATION_NS)
-    start_s = time.perf_counter()
-    hops = setup.run().hops
-    return {"work": hops, "events": hops, "wall_s": time.perf_counter() - start_s}
+    """Time one run of the packet star. Each datagram that is received counts as two hops."""
+    scenario = load(STAR_SCENARIO_PATH)
+    time_requests(scenario.model_copy(update={"duration": 10**9}))  # Loads the compiled code.
+    timing = time_requests(scenario)
+    return timing | {"work": 2 * timing["work"]}
 
 
 def time_requests(scenario: Scenario) -> dict[str, float]:
     """Time one run of a scenario on the fast engine, including building the model."""
     precompile_engine()
-    start_s = time.perf_counter()
+    start_s, start_cpu_s = time.perf_counter(), time.process_time()
     record = get_simulator("fast")(scenario, build_model(scenario), 1, 0)
-    wall_s = time.perf_counter() - start_s
+    wall_s, cpu_s = time.perf_counter() - start_s, time.process_time() - start_cpu_s
     completed = sum(workload.completed_in_measured_period for workload in record.workloads.values())
-    return {"work": completed, "events": record.events, "wall_s": wall_s}
+    return {"work": completed, "events": record.events, "wall_s": wall_s, "cpu_s": cpu_s}
 
 
 def time_transfers(host_count: int, count: int, end_times_path: str = "") -> dict[str, float]:

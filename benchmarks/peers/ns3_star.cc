@@ -1,8 +1,8 @@
 // The packet star in ns-3. Hosts are connected to one router by point-to-point links, and each
 // sends a constant UDP stream to the next host.
-#include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <string>
 #include <vector>
 
@@ -50,11 +50,11 @@ int main(int argc, char** argv) {
   sources.Stop(Seconds(until_s));
   Simulator::Stop(Seconds(2 * until_s));
 
-  const auto began = std::chrono::steady_clock::now();
+  const auto began = std::clock();
   Simulator::Run();
-  const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - began;
+  const double cpu_s = static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC;
   uint64_t received = 0;
   for (uint32_t i = 0; i < hosts; ++i) received += DynamicCast<PacketSink>(sinks.Get(i))->GetTotalRx() / kPayload;
-  std::printf("{\"work\": %llu, \"wall_s\": %.6f}\n", static_cast<unsigned long long>(2 * received), wall.count());
+  std::printf("{\"work\": %llu, \"cpu_s\": %.6f}\n", static_cast<unsigned long long>(2 * received), cpu_s);
   Simulator::Destroy();
 }

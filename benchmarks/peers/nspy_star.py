@@ -16,7 +16,7 @@ PAYLOAD_BYTES, HEADER_BYTES, GAP_S, RATE_BPS, LATENCY_S = 1448, 42, 11.584e-6, 1
 
 
 def main(hosts: int, until_s: float) -> None:
-    """Simulate the star and print the packet hops and the wall time as JSON."""
+    """Simulate the star and print the packet hops and the CPU time as JSON."""
     env = simpy.Environment()
     sinks = []
     for i in range(hosts):
@@ -35,12 +35,12 @@ def main(hosts: int, until_s: float) -> None:
         for stage, following in zip(stages, stages[1:], strict=False):
             stage.out = following
         sinks.append(sink)
-    start_s = time.perf_counter()
+    start_s = time.process_time()
     env.run(until_s * 2)
-    wall_s = time.perf_counter() - start_s
+    cpu_s = time.process_time() - start_s
     print(
         json.dumps(
-            {"work": 2 * sum(sum(s.packets_received.values()) for s in sinks), "wall_s": wall_s}
+            {"work": 2 * sum(sum(s.packets_received.values()) for s in sinks), "cpu_s": cpu_s}
         )
     )
 

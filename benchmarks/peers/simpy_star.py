@@ -36,14 +36,14 @@ def generate_packets(
 
 
 def main(hosts: int, until_s: float) -> None:
-    """Simulate the star and print the packet hops and the wall time as JSON."""
+    """Simulate the star and print the packet hops and the CPU time as JSON."""
     env, hop_count = simpy.Environment(), [0]
     nics, ports = ([simpy.Resource(env) for _ in range(hosts)] for _ in range(2))
     for i in range(hosts):
         env.process(generate_packets(env, [nics[i], ports[(i + 1) % hosts]], until_s, hop_count))
-    start_s = time.perf_counter()
+    start_s = time.process_time()
     env.run(until_s * 2)
-    print(json.dumps({"work": hop_count[0], "wall_s": time.perf_counter() - start_s}))
+    print(json.dumps({"work": hop_count[0], "cpu_s": time.process_time() - start_s}))
 
 
 if __name__ == "__main__":
