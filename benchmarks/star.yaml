@@ -1,12 +1,11 @@
 # The packet benchmark: each of 32 hosts on one switch sends 1 Gbit/s of datagrams to the next.
-# The hosts have no CPU costs, because the other simulators in `peers` have none either.
 netsim: 1
 name: star
 duration: 200ms
 warmup: 0s
 fabric: {latency: 5us, buffer: 1MB}
 nodes:
-  host: {count: 32, role: manager, cores: 1, profile: zero, nic: {rate: 10Gbit}}
+  host: {count: 32, role: manager, cores: 4, nic: {rate: 10Gbit}}
 services:
   sink:
     mode: global

@@ -54,10 +54,8 @@ def test_lost_workers_and_connections_are_found() -> None:
     server.first_idle_worker_id = memory.run.workers[server.first_idle_worker_id].next_free_id
     assert list_resources_in_use(memory) == ["busy workers of api.1: 1"]
     (client,) = memory.topology.servers["web.1"].call_clients
-    pool = memory.run.clients[memory.builder.client_ids[client]]
-    pool.pool.first_idle_pool_slot_id = memory.run.pool_slots[
-        pool.pool.first_idle_pool_slot_id
-    ].next_free_id
+    pool = memory.run.clients[memory.builder.client_ids[client]].pool
+    pool.first_idle_pool_slot_id = memory.run.pool_slots[pool.first_idle_pool_slot_id].next_free_id
     assert len(list_resources_in_use(memory)) == 3  # Also the slot and its open connection.
 
 

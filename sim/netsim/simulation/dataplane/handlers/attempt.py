@@ -48,7 +48,7 @@ def draw_duration_ps(
 ) -> Ps:
     """Draw a reproducible random duration.
 
-    `distribution` is the result of `TableBuilder.add_distribution`. `key` identifies the simulated
+    `distribution` is the result of `TableRows.add_distribution`. `key` identifies the simulated
     object, `purpose_key` says what the duration is for, and `index` distinguishes repeated draws.
     """
     floats = float64_view_at(run.float_parameters_array_address + 8 * distribution)

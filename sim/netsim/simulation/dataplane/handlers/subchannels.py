@@ -61,12 +61,7 @@ def make_channel_random_key(run: RunState, channel: ConnectionManager) -> int:
 def schedule_channel_event(
     run: RunState, channel: ConnectionManager, wait_ps: Ps, operation: Operation
 ) -> None:
-    """Schedule a call of the handler for the opcode `op` for a gRPC-style channel.
-
-    The handler runs after `wait_ps`, or at least 1 ps. The opcode's definition explains `row_id`
-    and `operand`. Long chains of work use one such event for each step, because a single event may
-    allocate only a limited number of table rows.
-    """
+    """Schedule an operation of a gRPC-style channel for `wait_ps` from now, or at least 1 ps."""
     time_ps, key = run.now_ps + max(1, wait_ps), make_channel_random_key(run, channel)
     primitives.schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, operation)
 
@@ -269,7 +264,7 @@ def schedule_connect(
 ) -> None:
     """Schedule an attempt to open a subchannel (one connection of a channel) after `wait_ps`.
 
-    `op` is `is_first=True` for the first attempt, or `is_first=False`.
+    `is_first` is False if the subchannel is reconnecting.
     """
     key = make_channel_random_key(run, channel)
     attempt_id = create_internal_attempt(run, channel.client_id, key, AttemptKind.CONNECT)
