@@ -18,7 +18,7 @@ from statistics import quantiles
 from benchmarks.measure_process import REPOSITORY_ROOT
 
 #: The simulated seconds of one step, by scenario.
-STEP_S = {"chain.yaml": 1.0, "scenarios/small-shop.yaml": 4.0, "scenarios/busy-swarm.yaml": 0.1}
+STEP_S = {"chain.yaml": 0.5, "scenarios/small-shop.yaml": 2.0, "scenarios/busy-swarm.yaml": 0.05}
 WARMUP_STEP_COUNT, STEP_COUNT = 10, 50
 #: Simulates one step for each line of input, and prints its CPU time.
 WORKER_PROGRAM = """

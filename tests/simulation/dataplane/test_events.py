@@ -64,6 +64,7 @@ print(plane.memory.run.settings.max_call_depth)
 """
 
 
+@pytest.mark.slow
 def test_mypy_rejects_wrong_ids_and_times(tmp_path: Path) -> None:
     """Each line with a comment must give that error, and no other line may give one."""
     pytest.importorskip("mypy")

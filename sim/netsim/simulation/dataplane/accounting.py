@@ -56,13 +56,13 @@ class Accounting:
         """Return the account of each place. There are none until the warm-up has ended."""
         if not self._readings:
             return {}
-        times_ps, stacks = np.array(list(self._readings)), []
+        run, times_ps, stacks = self._memory.run, np.array(list(self._readings)), []
         for readings, rows in zip(
             zip(*self._readings.values(), strict=True),
-            (self._memory.run.clients, self._memory.run.servers, self._memory.run.message_queues),
+            (run.clients.rows, run.servers.rows, run.message_queues.rows),
             strict=True,
         ):
-            stacks.append(np.zeros((len(readings[0]), len(readings), rows.rows), np.int64))
+            stacks.append(np.zeros((len(readings[0]), len(readings), rows), np.int64))
             for index, reading in enumerate(readings):  # New tasks have added rows.
                 stacks[-1][:, index, : reading.shape[1]] = reading
         rows_by_place: dict[tuple[Place, int], list[int]] = {}
@@ -95,10 +95,10 @@ class Accounting:
                 (name := client.name.partition("@")[0]) in scenario.workloads
             ):
                 yield Place("workload" if name in scenario.load else "session", name), 0, row
-        for name, row in builder.server_ids.items():
-            yield Place("service", topology.servers[name].task.endpoint), 1, row
-        for (name, _), row in builder.queue_ids.items():
-            yield Place("queue", name), 2, row
+        for name, server_id in builder.server_ids.items():
+            yield Place("service", topology.servers[name].task.endpoint), 1, server_id
+        for (name, _), queue_id in builder.queue_ids.items():
+            yield Place("queue", name), 2, queue_id
 
     def _read_clients(self) -> Int64Array:
         rows = self._memory.view_table("clients", tables.ClientRow)

@@ -16,7 +16,7 @@ from netsim.simulation.dataplane.collect_services import collect_endpoint_record
 from netsim.simulation.dataplane.handlers.meters import update_utilization_counters_to_now
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL, build_request_rows
-from netsim.simulation.dataplane.tables.ids import QueueId, ResourceId
+from netsim.simulation.dataplane.tables.ids import LinkId, QueueId, ResourceId, WorkloadId
 
 #: Histograms that are scanned together. A larger batch is faster but needs more memory.
 HISTOGRAMS_PER_SCAN_BATCH = 512
@@ -138,7 +138,7 @@ def _collect_burst_credits(memory: DataPlaneMemory) -> dict[str, tuple[int | Non
     rows = memory.view_table("links", tables.LinkTransmitQueue)
     names = list(memory.builder.link_ids)
     for link_id in np.flatnonzero(rows["baseline_bytes_per_s"]).tolist():
-        link = memory.run.links[link_id]
+        link = memory.run.links[LinkId(link_id)]
         credit_left, _ = refill_burst_credit(
             link.burst_credit_microbytes,
             link.burst_credit_updated_at_ps,
@@ -160,7 +160,7 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     """
     memory.flush_finished_requests()
     ages_ps = _record_unfinished_requests(memory)
-    rows = [memory.run.workloads[number] for number in range(len(memory.builder.workloads.rows))]
+    rows = [memory.run.workloads[number] for number in WorkloadId.range(memory.run.workloads.rows)]
     records = memory.topology.request_stats.build_records(
         [row.completed_count for row in rows],
         [row.goodput_bytes for row in rows],

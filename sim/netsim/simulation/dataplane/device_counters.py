@@ -126,7 +126,7 @@ class DataPlaneCounters:
         run, node_id = self._memory.run, self._memory.builder.node_ids[node]
         cores = [get_core(run, node_id, index) for index in range(run.nodes[node_id].core_count)]
         elapsed_ps = min(max(0, run.now_ps), run.duration_ps)
-        busy_ps = sum(run.resources[core.resource_counters_id].busy_ps for core in cores)
+        busy_ps: int = sum(run.resources[core.resource_counters_id].busy_ps for core in cores)
         # After the end, `update_utilization_counters_to_now` may have added the work in progress.
         if run.now_ps < run.duration_ps:
             busy_ps += sum(

@@ -21,6 +21,7 @@ from netsim.simulation.dataplane.handlers.changes import break_connections_on_ne
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.state import DataPlaneState
+from netsim.simulation.dataplane.tables.ids import ClientId
 
 #: What the clients on a node lack while it does not have the DNS record or FDB entry.
 DISCONNECT_FLAG_BY_COMMAND = {
@@ -97,7 +98,7 @@ def copy_new_clients_to_tables(plane: DataPlaneState) -> None:
             flags |= missing.get((target, network, client.node), 0)
             if missing.get((target, network, "")):
                 flags |= _get_target_disconnect_flag(client, network)
-        memory.run.clients[row].target.disconnect_flags |= flags
+        memory.run.clients[ClientId(row)].target.disconnect_flags |= flags
         for address, holders in memory.builder.address_holders.items():
             invalidate_cached_routes(memory, row, address, holders)
 

@@ -50,6 +50,7 @@ from netsim.simulation.dataplane.random_streams import (
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.row_buffer import (
     Int64RowValues,
+    RowBuffer,
     get_field_offsets,
     pack_int64_row,
 )
@@ -132,7 +133,7 @@ class DataPlaneMemory:
         self.row_capacity_by_table = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
         self.max_finished = 0
         #: The tables that both the builder and compiled code append to during the run.
-        self.route_tables = {
+        self.route_tables: dict[str, RowBuffer[Any]] = {
             "routes": builder.route_tables.routes,
             "hops": builder.route_tables.hops,
             "stages": builder.route_tables.stages,

@@ -24,7 +24,7 @@ from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.random_streams import DistributionKind, sample_distribution
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NEVER, MessageQueue, RequestAttempt
-from netsim.simulation.dataplane.tables.ids import ClientId, RequestId
+from netsim.simulation.dataplane.tables.ids import ClientId, Ps, RequestId
 
 #: The publish time, number and delivery time of a message. The number is None for a job that is
 #: only assumed, because nothing publishes to its queue.
@@ -78,7 +78,7 @@ class Redelivery:
                 at_ps = self._connects_at_ps[client.target.name]
                 self._memory.run.clients[
                     self._get_id(client)
-                ].delivery.consumer_connects_at_ps = at_ps
+                ].delivery.consumer_connects_at_ps = Ps(at_ps)
                 self._schedule_redelivery_check(at_ps)
         self.redeliver_due_messages()
 

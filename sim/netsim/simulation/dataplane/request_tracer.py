@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+from collections.abc import Callable
 from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -53,7 +54,7 @@ class RequestTracer:
         self._lists_by_request: dict[int, list[AttemptTrace]] = {}
         self._publishers: dict[tuple[str, int], AttemptTrace] = {}  # By queue and time.
         self._task_names: dict[int, str] = {}
-        self._handlers = {
+        self._handlers: dict[int, Callable[..., None]] = {
             Event.use_connection.opcode: lambda *_: None,
             Event.start_request_processing.opcode: self._on_worker_start,
             Event.start_next_downstream_calls.opcode: self._on_server_work_finished,

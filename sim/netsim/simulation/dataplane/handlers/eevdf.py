@@ -110,7 +110,7 @@ def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: Ps) -> None:
         catch_up_ps = (
             compute_mean_vruntime_ps(core, ran_ps) - thread.vruntime_ps
             if core.runnable_thread_count > 0
-            else 0
+            else Ps(0)
         )
         thread.lag_ps = min(
             Ps(0), catch_up_ps * core.runnable_thread_count // (core.runnable_thread_count + 1)

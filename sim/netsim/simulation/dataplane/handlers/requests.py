@@ -437,11 +437,11 @@ def draw_retry_wait_ps(run: RunState, request: RequestRow, spent_ps: Ps) -> Ps:
     client = run.clients[request.client_id]
     first_ps, exponent = client.retry.backoff_ps, request.attempt_count - 1
     if client.retry.has_fixed_retry_interval:
-        first_ps, exponent = max(0, first_ps - spent_ps), 0
+        first_ps, exponent = max(Ps(0), first_ps - spent_ps), 0
     floats = float64_view_at(run.float_parameters_array_address)
     draw = draw_uniform(run, request.entity_key, BACKOFF_RANDOM_KEY, request.attempt_count)
     factor = 1 - floats[client.retry.retry_jitter_parameter_offset] * draw
-    return int(
+    return Ps(
         np.rint(compute_backoff_ps(first_ps, 2.0, exponent, factor, client.retry.max_backoff_ps))
     )
 

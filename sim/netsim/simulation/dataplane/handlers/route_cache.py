@@ -438,7 +438,7 @@ def instantiate_template_hop(
     From its high bits to its low bits, `hop_code` holds the ID of the template's hop, the kind of
     device (a node or one of its links), and which node it belongs to (source, ingress or target).
     """
-    hop_id = hop_code >> ENCODED_HOP_LOCATION_BIT_WIDTH
+    hop_id = HopId(hop_code >> ENCODED_HOP_LOCATION_BIT_WIDTH)
     role = hop_code & ((1 << ENCODED_HOP_NODE_ROLE_BIT_WIDTH) - 1)
     location_kind = hop_code >> ENCODED_HOP_NODE_ROLE_BIT_WIDTH & (
         (1 << (ENCODED_HOP_LOCATION_BIT_WIDTH - ENCODED_HOP_NODE_ROLE_BIT_WIDTH)) - 1

@@ -172,7 +172,7 @@ def finish_session_connect_attempt(run: RunState, request_id: RequestId, outcome
     After a success, the session is open. After a failure, the client tries again after a backoff,
     unless its `session.stop_on` setting makes it give up.
     """
-    session_id = run.requests[request_id].sequence_number
+    session_id = SessionId(run.requests[request_id].sequence_number)
     session = run.sessions[session_id]
     group = run.session_groups[session.group_id]
     if outcome == RequestOutcome.COMPLETED:
@@ -217,7 +217,7 @@ def draw_backoff_ps(run: RunState, session: SessionRow) -> Ps:
     )
     draw = draw_uniform(run, key, RECONNECT_RANDOM_KEY, session.attempt_count)
     factor = 1 + floats[offset + 1] * (2 * draw - 1)
-    return int(
+    return Ps(
         compute_backoff_ps(group.backoff_ps, floats[offset], exponent, factor, group.max_backoff_ps)
     )
 

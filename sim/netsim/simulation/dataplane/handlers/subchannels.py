@@ -78,7 +78,7 @@ def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: in
     )
     sample = draw_uniform(run, make_channel_random_key(run, channel), CHANNEL_RANDOM_KEY)
     factor = 1 + floats[offset + 1] * (2 * sample - 1)
-    return int(
+    return Ps(
         compute_backoff_ps(
             channel.backoff_ps, floats[offset], failure_count - 1, factor, channel.max_backoff_ps
         )

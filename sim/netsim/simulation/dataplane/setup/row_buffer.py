@@ -52,7 +52,7 @@ class RowBuffer(Generic[IdT]):
         self.row_class = row_class
         self.rows: list[Int64RowValues] = []
         self._empty = pack_int64_row(bytes(8 * row_class.WIDTH))
-        self._offsets = get_field_offsets(row_class)
+        self._offsets = get_field_offsets(row_class)  # type: ignore[arg-type]
 
     def add(self, template: Int64RowValues | None = None, /, **values: int) -> IdT:
         """Append a row with the given field values, and return its ID.
