@@ -152,6 +152,7 @@ def compute_and_record_cpu_by_stage_ps(
     full_skb_packets = max(1, -(-skb_bytes // mss_bytes)) if full_skb_count else 0
     last_skb_packets = 1 if last_skb_bytes <= mss_bytes else (last_skb_bytes - 1) // mss_bytes + 1
     total_ps = Ps(0)
+    attempt, breakdown = run.attempts[attempt_id], run.attempt_breakdowns[attempt_id]
     for stage_id in StageId.range(first_stage_id, first_stage_id + stage_count):
         time_ps = Ps(0)
         if full_skb_count:
@@ -163,7 +164,8 @@ def compute_and_record_cpu_by_stage_ps(
                 run, stage_id, last_skb_bytes, last_skb_packets
             )
         stage = run.stages[stage_id]
-        total_ps += add_cpu_time_to_latency(
-            run, attempt_id, stage.component, time_ps + stage.cold_start_ps
-        )
+        total_ps += time_ps + stage.cold_start_ps
+        if not attempt.skips_latency_breakdown:
+            breakdown[stage.component] += time_ps + stage.cold_start_ps
+    attempt.pending_cpu_work_ps += total_ps
     return total_ps

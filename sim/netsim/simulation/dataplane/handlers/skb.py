@@ -161,9 +161,9 @@ def compute_stage_processing_time_ps(
     stage = run.stages[stage_id]
     if payload_bytes <= stage.skip_up_to_payload_bytes:
         return Ps(0)
-    return (
-        stage.fixed_ps + stage.per_packet_ps * packets + stage.per_byte_fs * payload_bytes // 1000
-    )
+    cost_ps = stage.fixed_ps + stage.per_packet_ps * packets
+    # Most stages have no cost per byte, and division is slow.
+    return cost_ps + stage.per_byte_fs * payload_bytes // 1000 if stage.per_byte_fs else cost_ps
 
 
 def get_hop(run: RunState, route: RouteRow, hop_index: int) -> HopRow:
@@ -266,6 +266,7 @@ def compute_hop_contention_ps(
     return total_ps
 
 
+@always_inline
 def add_hop_processing_to_skb_latency(
     run: RunState, skb_id: SkbId, hop: HopRow, time_ps: Ps, extra_ps: Ps, other_cores: int
 ) -> None:
@@ -283,7 +284,7 @@ def add_hop_processing_to_skb_latency(
         stage = run.stages[stage_id]
         cost_ps = extra_ps + compute_stage_processing_time_ps(run, stage_id, payload_bytes, packets)
         extra_ps = Ps(0)
-        if hop.has_contention_cost:
+        if (other_cores or stage.conntrack_collision_cost_ps) and hop.has_contention_cost:
             cost_ps = compute_stage_time_with_contention_ps(
                 run, hop.link_or_node_id, stage_id, cost_ps, other_cores
             )
