@@ -85,7 +85,7 @@ class Case:
         """
         managers = list_managers(model)
         for index in count():
-            leader = managers and draw_first_leader(SwarmRandomStreams(seed, index), managers)
+            leader = draw_first_leader(SwarmRandomStreams(seed, index), managers or [""])
             if (leader in self.nodes) == (self.description.target == LEADER_TARGET):
                 yield index
 

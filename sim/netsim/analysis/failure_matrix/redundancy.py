@@ -95,7 +95,7 @@ def _evaluate_crash(
     indexes = list(islice(case.iter_run_indexes(model, runner.seed), max_runs))
     first = simulator.observe(scenario, case, indexes[0])
     if first is None:
-        reason = message("matrix.interrupted" if runner.stop() else "matrix.never_settles")
+        reason = message("matrix.interrupted") if runner.stop() else message("matrix.never_settles")
         return CrashOutcome(case.nodes, TrialOutcome("inconclusive", reason=reason))
 
     @cache
