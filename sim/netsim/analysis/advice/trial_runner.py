@@ -57,7 +57,9 @@ def _is_settled(outcome: TrialOutcome, max_runs: int) -> bool:
 
     def is_final(check: ThresholdResult) -> bool:
         if check.status == "inconclusive":
-            return check.margin is None or (check.more_runs or 0) > max_runs
+            # The first few runs predict too poorly how many are needed.
+            is_futile = 2 * outcome.runs >= max_runs and (check.more_runs or 0) > max_runs
+            return check.margin is None or is_futile
         if check.value is None or check.low is None or check.high is None:
             return True
         half_width = max(check.high - check.value, check.value - check.low)

@@ -261,6 +261,8 @@ def _explain_plan_point_pass_or_fail(plan: PlanData, point: PlanPoint) -> tuple[
         ), ""
     if threshold is None:
         return MISSING_VALUE_TEXT, ""
+    if threshold.implicit and threshold.value is None:
+        return render(threshold.implicit), ""
     return threshold.text, f"measured {format_quantity(threshold.value, threshold.unit)}"
 
 
