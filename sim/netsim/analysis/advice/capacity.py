@@ -298,7 +298,8 @@ class _LoadSearch:
                 self._record(factor, self._simulate(factor, runs))
             except ScenarioError:  # The load is higher than a scenario allows.
                 return SearchPointVerdict("inconclusive")
-        return self.outcomes[factor].to_search_point_verdict()
+        verdict = self.outcomes[factor].to_search_point_verdict()
+        return verdict._replace(status="fail") if self.outcomes[factor].is_saturated else verdict
 
     def _simulate(self, factor: float, runs: int) -> TrialOutcome:
         """Simulate a load. If it does not fail but could collapse, longer runs decide."""
@@ -331,6 +332,8 @@ class _LoadSearch:
 
     def _estimate(self, bracket: SearchResult, guess: float) -> Estimate:
         low, high = bracket.passing_bound, bracket.failing_bound
+        if high and self.outcomes[high].status != "fail":  # It only saturates a resource.
+            high = min(self.bound, high / SATURATED_UTILIZATION)
         if self.exhausted and low and (high or math.inf) >= self.bound and not bracket.crossing:
             return Estimate(self.bound, low, self.bound)
         if bracket.end_reason == "all_fail":

@@ -11,7 +11,7 @@ from netsim.analysis.advice.trial import Trial
 from netsim.analysis.experiment.bisection import SearchPointVerdict
 from netsim.core.messages import Message, message
 from netsim.network.limits import connections, dns, max_connections
-from netsim.results.criteria import MAX_ERROR_RATE
+from netsim.results.criteria import MAX_ERROR_RATE, SATURATED_UTILIZATION
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.judge import judge
 from netsim.results.thresholds.verdict import combine_statuses
@@ -74,6 +74,12 @@ class TrialOutcome:
     def margin(self) -> float:
         """The margin of the worst check, from -1 to 1. It is 0 if nothing was measured."""
         return (self.worst_check.margin if self.worst_check else None) or 0.0
+
+    @property
+    def is_saturated(self) -> bool:
+        """Whether a resource is so clearly saturated that no number of runs could pass."""
+        margins = (each.margin or 0.0 for each in self.checks if each.metric == "capacity")
+        return min(margins, default=0.0) < (SATURATED_UTILIZATION - 1) / 2
 
     @property
     def severity(self) -> tuple[int, float]:

@@ -46,6 +46,8 @@ def _is_settled(outcome: TrialOutcome, max_runs: int) -> bool:
     """Return whether going on up to `max_runs` is unlikely to change the status of an outcome."""
     trial = outcome.trial
     assert trial is not None
+    if outcome.is_saturated:
+        return True
     # Runs without a collapse agree closely, but say little about how rare a collapse is.
     periods_ps = (find_feedback_period_ps(trial.scenario, each) for each in trial.records)
     if outcome.status == "pass" and outcome.runs == MIN_RUNS_FOR_VERDICT and any(periods_ps):

@@ -104,6 +104,7 @@ class CapacityPlanner:
         self._conclude(search.bracket._replace(passing_bound=low, failing_bound=high))
         if search.bracket.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))
+        high = high and scale(search.max_load_factor.high)
         # An interpolated load was never simulated and might fail in a longer run.
         return summary.model_copy(update={"value": high and low, "low": low, "high": high})
 
