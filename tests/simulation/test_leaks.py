@@ -43,6 +43,14 @@ def test_case_has_no_leak(case: str) -> None:
     assert find_leaks(loads(TWO_TIER_YAML, overrides=OVERRIDES_BY_CASE[case])) == []
 
 
+def test_channel_of_a_proxy_frees_its_streams_beside_sessions() -> None:
+    text = TWO_TIER_YAML + (
+        '  browsers: {from: outside, to: "web:80", sessions: 2}\n'
+        "  batch: {from: web, to: api, rate: 5/s, connection: {streams: 4}}\n"
+    )
+    assert find_leaks(loads(text, overrides={"services.web.software": "nginx"})) == []
+
+
 def test_lost_workers_and_connections_are_found() -> None:
     simulation = SimulationRun(build_model(loads(TWO_TIER_YAML)), 1, 0)
     simulation.run()

@@ -130,7 +130,7 @@ def return_attempt_slot_to_pool(
     is_stream = (
         conn_id == NULL_ROW_INDEX
         and attempt.connection_id != NULL_ROW_INDEX
-        and not client.opens_or_proxies_sessions  # Its connection has moved to a session.
+        and run.connections[attempt.connection_id].is_shared != 0  # Or else a session has it.
     )
     keep_alive = (
         has_response and conn_id != NULL_ROW_INDEX and not run.connections[conn_id].is_closed
