@@ -37,7 +37,7 @@ def check_max_load(case: Case) -> Iterator[Observation]:
         is_within = served * (rps.value or rps.low or 0) <= bound * (1 + ROUNDING)
         yield WITHIN_BOUND.observe(is_within, f"{rps.value} req/s, bound {bound:.5g}")
     scenario = scale_scenario_load(case.steady, low, list(load))
-    for runs in (LONG_RUNS, 4 * LONG_RUNS):
+    for runs in (LONG_RUNS, 4 * LONG_RUNS, 16 * LONG_RUNS):
         long = run_longer(scenario, low * sum(rates.values()), runs)
         # A minimum throughput does not limit the load from above.
         checks = [c for c in long.thresholds if "throughput" not in c.metric and not is_count(c)]
