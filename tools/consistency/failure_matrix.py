@@ -124,9 +124,12 @@ def _get_severity(result: ExplicitResult) -> tuple[int, bool, float]:
 
 def _check_row(row: FailureImpact, explicit: ExplicitResult) -> Iterator[Observation]:
     detail = f"{row.kind} {row.target} {row.outcome}: {explicit}"
-    yield SAME_OUTCOME.observe(row.outcome == explicit.outcome, detail)
+    # The explicit runs count only requests. Jobs and sessions have figures and causes of their own.
+    is_other_work = bool(row.jobs or row.sessions) and not row.failed_requests.value
+    outcome = "unaffected" if is_other_work and row.outcome == "recovered" else row.outcome
+    yield SAME_OUTCOME.observe(outcome == explicit.outcome, f"{detail} {row.cause}")
     yield SAME_END.observe(row.is_ongoing == explicit.is_ongoing, detail)
-    yield HAS_CAUSE.observe(row.outcome == "unaffected" or row.cause is not None, detail)
+    yield HAS_CAUSE.observe(outcome == "unaffected" or row.cause is not None, detail)
     if not (row.is_ongoing or explicit.is_ongoing):  # Else the figures depend on the run's length.
         for name in ("errors_for_s", "failed_requests"):
             estimate = getattr(row, name)
