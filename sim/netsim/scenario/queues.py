@@ -78,13 +78,15 @@ def resolve_consumer_queue_settings(scenario: Scenario, consumer: str) -> QueueS
     """
     queue = scenario.queues[scenario.services[consumer].consume or ""]
     preset = compute_consumer_queue_defaults(scenario, consumer)
-    if queue.redeliver is None and (preset or QUEUE_DELIVERY_SETTING_KEYS & queue.model_fields_set):
+    if queue.redeliver is None and (preset or QUEUE_DELIVERY_SETTING_KEYS & queue.changed_fields):
         preset.setdefault("redeliver", load_program_files()["rabbitmq"]["redeliver"])
     # A product of options can exceed the largest value allowed, which amounts to no limit.
     bounded = {"prefetch": min(preset.get("prefetch", 0), MAX_PREFETCH)}
     values = {key: None if value == "never" else value for key, value in preset.items()}
     parsed = QueueSpec.model_validate({"at": queue.at, **values, **bounded})
-    return queue.model_copy(update={key: getattr(parsed, key) for key in preset})
+    return queue.replace(
+        **{"ack": queue.ack or "late"} | {key: getattr(parsed, key) for key in preset}
+    )
 
 
 def has_publisher(scenario: Scenario, queue: str) -> bool:

@@ -108,7 +108,7 @@ def _split_url_route_from_target(value: Any) -> Any:
     target = value.get("to") if isinstance(value, dict) else None
     if not isinstance(target, str) or "/" not in target:
         return value
-    if "route" in value:
+    if value.get("route"):
         text = 'the route is given both in "to" and as "route"'
         raise make_schema_error("BAD_VALUE", text, help="remove one of them", at=("to",))
     endpoint, _, route = target.partition("/")

@@ -187,7 +187,7 @@ class ConnectionPolicy(SchemaModel):
             PydanticCustomError: A key would have no effect on this kind of connection.
         """
         if self.is_channel:
-            if key := self._find_changed_key(_POOL_ONLY_KEYS):
+            if key := min(self.changed_fields.intersection(_POOL_ONLY_KEYS), default=None):
                 text = f'"{key}" applies only to a pool with one request per connection'
                 help = (
                     'remove it, or remove "streams", "balance", "reconnect" and "on_timeout: keep"'
@@ -198,17 +198,13 @@ class ConnectionPolicy(SchemaModel):
             return self
         size = None if self.requests == 1 else default_size
         keys = _REUSE_KEYS if self.requests == 1 else (*_REUSE_KEYS, "requests")
-        if size is None and (key := self._find_changed_key(keys)):
+        if size is None and (key := min(self.changed_fields.intersection(keys), default=None)):
             text = f'the key "{key}" requires a connection pool'
             help = 'add the size of the pool, such as "pool: 100"'
             raise make_schema_error("BAD_VALUE", text, help=help, at=(key,))
         return self.model_construct(
             self.model_fields_set - {"pool"}, **{**dict(self), "pool": size}
         )
-
-    def _find_changed_key(self, keys: tuple[str, ...]) -> str | None:
-        fields = type(self).model_fields
-        return next((key for key in keys if getattr(self, key) != fields[key].default), None)
 
     def without_reuse(self) -> Self:
         """Return the policy that opens the same type of connection anew for each request."""

@@ -43,6 +43,7 @@ class ScheduledEvent(SchemaModel):
         if not isinstance(value, dict):
             raise make_schema_error("WRONG_TYPE", expected=f"a mapping such as {cls.example}")
         given = [verb for verb in cls.verbs if verb in value]
+        given = [verb for verb in given if value[verb] is not None] or given
         if len(given) > 1:
             text = f"the actions {join_quoted(given)} cannot be combined in one entry"
             raise make_schema_error("BAD_VALUE", text, help="write a separate list entry for each")

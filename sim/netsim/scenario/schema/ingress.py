@@ -8,6 +8,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.schema.types import (
     DurationPs,
+    PollingIntervalPs,
     PositiveDurationPs,
     SchemaModel,
     StrictBoolean,
@@ -81,7 +82,7 @@ class TrackScript(SchemaModel):
         description="What the script checks. `dockerd` passes if `docker info` responds. `quorum` "
         "passes if `docker node ls` works, which requires a manager with a leader."
     )
-    interval: PositiveDurationPs = Field(
+    interval: PollingIntervalPs = Field(
         default=PS_PER_S, description="Time between runs of the script."
     )
     fall: Annotated[int, make_integer_range_parser(1, 1000)] = Field(

@@ -76,10 +76,11 @@ class QueueSpec(SchemaModel):
         description="What happens when the queue is full. `reject` returns an error to the "
         "publisher, `block` makes the publisher wait, and `drop` discards the oldest message.",
     )
-    ack: Annotated[str, choice("early", "late")] = Field(
-        default="late",
+    ack: Annotated[str, choice("early", "late")] | None = Field(
+        default=None,
         description="When a consumer acknowledges a message. With `early`, it does so before the "
-        "job runs, so the job is lost if the consumer dies. With `late`, the job runs again.",
+        "job runs, so the job is lost if the consumer dies. With `late`, the job runs again. "
+        "Default: as in the consumer's `software`. Otherwise, `late` is assumed.",
     )
     prefetch: Annotated[int, make_integer_range_parser(0, MAX_PREFETCH)] = Field(
         default=0,
@@ -89,8 +90,8 @@ class QueueSpec(SchemaModel):
     redeliver: RedeliverySpec | None = Field(
         default=None,
         description="When the messages of a dead consumer return. Default with `ack` or "
-        "`prefetch`: as in RabbitMQ, at once if the connection closes, and otherwise after two "
-        "to three heartbeats of 60s.",
+        "a `prefetch` above 0: as in RabbitMQ, at once if the connection closes, and otherwise "
+        "after two to three heartbeats of 60s.",
     )
     broker_timeout: RandomDuration | None = Field(
         default=ZERO_DURATION,

@@ -20,6 +20,7 @@ from netsim.scenario.schema.types import (
     DurationPs,
     MemoryBytes,
     NonEmptyText,
+    PollingIntervalPs,
     PositiveDurationPs,
     PositiveMemoryBytes,
     RatePerSecond,
@@ -342,7 +343,7 @@ class ScaleTarget(SchemaModel):
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
         """Reject a mapping that does not have exactly one key."""
-        if isinstance(value, dict) and len(value) != 1:
+        if isinstance(value, dict) and sum(item is not None for item in value.values()) != 1:
             raise make_schema_error(
                 "BAD_VALUE", expected=cls.expected_description, found=f"{len(value)} keys"
             )
@@ -368,7 +369,7 @@ class Autoscale(SchemaModel):
     max: Annotated[int, make_integer_range_parser(1, 100_000)] = Field(
         description="Maximum number of replicas."
     )
-    interval: PositiveDurationPs = Field(
+    interval: PollingIntervalPs = Field(
         default=15 * PS_PER_S,
         description="Time between evaluations. The metric is averaged over this interval.",
     )

@@ -263,6 +263,12 @@ def _parse_mtu(value: Any) -> int:
     return units.parse_integer(size_bytes, low=576, high=65535, noun="an MTU in bytes")
 
 
+def _parse_polling_interval(value: Any) -> int:
+    if (interval_ps := units.parse_duration(value, positive=True)) < units.DURATION_UNITS["ms"]:
+        raise UnitError("OUT_OF_RANGE", "an interval of at least 1ms")
+    return interval_ps
+
+
 def _make_quantity_parser(parse: Callable[..., Any], pattern: str, **options: bool) -> ValueParser:
     return ValueParser(partial(parse, **options), build_string_json_schema(pattern))
 
@@ -281,6 +287,8 @@ DurationPs = Annotated[int, _make_quantity_parser(units.parse_duration, DURATION
 PositiveDurationPs = Annotated[
     int, _make_quantity_parser(units.parse_duration, DURATION_PATTERN, positive=True)
 ]
+#: The period of a timer that does nothing but wait, so that a tiny one would stall the run.
+PollingIntervalPs = Annotated[int, _make_quantity_parser(_parse_polling_interval, DURATION_PATTERN)]
 #: Bits per second.
 BitsPerSecond = Annotated[
     int, _make_quantity_parser(units.parse_bit_rate, _NUMBER_PATTERN + r" *(|k|M|G|T)bit(/s)?$")
@@ -385,6 +393,16 @@ class SchemaModel(BaseModel):
     def defaults(cls) -> Self:
         """Return an instance with all defaults, without building the model's validator."""
         return cls.model_construct()
+
+    @property
+    def changed_fields(self) -> set[str]:
+        """The fields whose value differs from the default. Writing a default out does not count."""
+        fields = type(self).model_fields
+        return {
+            name
+            for name in self.model_fields_set
+            if getattr(self, name) != fields[name].get_default(call_default_factory=True)
+        }
 
     def replace(self, **values: Any) -> Self:
         """Return a copy with other values, given in internal units. They are not validated."""

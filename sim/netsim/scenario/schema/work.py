@@ -13,6 +13,7 @@ from netsim.scenario.schema.targets import TargetField
 from netsim.scenario.schema.types import (
     DURATION_PATTERN,
     DurationPs,
+    PollingIntervalPs,
     PositiveDurationPs,
     SchemaModel,
     SizeBytes,
@@ -48,7 +49,7 @@ class PassiveCheck(SchemaModel):
 class ActiveCheck(SchemaModel):
     """An active health check: a proxy probes its backends and uses only those that respond."""
 
-    interval: PositiveDurationPs = Field(default=30 * PS_PER_S, description="Time between probes.")
+    interval: PollingIntervalPs = Field(default=30 * PS_PER_S, description="Time between probes.")
     timeout: PositiveDurationPs = Field(
         default=5 * PS_PER_S, description="Time after which a probe without a response fails."
     )
@@ -151,7 +152,9 @@ class CallSpec(ClientSpec):
         A target such as `to: web/search` is split into `to` and `route`. A call that publishes to a
         queue gets a placeholder for `to` and a default response size. A group has no target.
         """
-        if isinstance(value, dict) and "calls" in value:
+        if isinstance(value, dict) and (
+            value.get("calls") or ("calls" in value and not value.keys() & {"to", "publish"})
+        ):
             if not value["calls"]:
                 raise make_schema_error("BAD_VALUE", expected="at least one call", at=("calls",))
             if extra := [key for key in value if key not in ("calls", "share")]:
@@ -159,9 +162,9 @@ class CallSpec(ClientSpec):
                 help = "move the key to the calls in the group"
                 raise make_schema_error("BAD_VALUE", text, help=help, at=(extra[0],))
             return {**value, "to": "group"}
-        if not isinstance(value, dict) or "publish" not in value:
+        if not isinstance(value, dict) or value.get("publish") is None:
             return super().expand_short_form(value)
-        if "to" in value or "route" in value:
+        if "to" in value or value.get("route"):
             text = '"publish" cannot be combined with "to" or "route"'
             raise make_schema_error("BAD_VALUE", text, help="write two calls", at=("publish",))
         # The loader later replaces `to` with the queue's broker.

@@ -22,7 +22,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
     """
     for option in FaultSpec.model_fields:
         verbs = sorted(verb for verb, kind in FAULT_KINDS.items() if option in kind.options)
-        if verbs and option in fault.model_fields_set and fault.verb not in verbs:
+        if verbs and option in fault.changed_fields and fault.verb not in verbs:
             valid = join_quoted(verbs, "or")
             collector.report(
                 (*path, option),

@@ -28,7 +28,7 @@ def check_load_balancer(collector: ProblemCollector) -> None:
     if balancer.vrrp is None:
         return
     for key in ("algorithm", "healthcheck"):
-        if key in balancer.model_fields_set:
+        if key in balancer.changed_fields:
             text = f'"{key}" cannot be combined with "vrrp", where one node gets all traffic'
             help = f'remove "{key}"; use "vrrp.track_script" for health checks'
             collector.report((*_LOAD_BALANCER_KEY_PATH, key), "BAD_VALUE", text, help, of_key=True)

@@ -76,7 +76,7 @@ def _check_proxies_can_pass_sessions(collector: ProblemCollector) -> None:
 def _check_key_combination(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> None:
-    given = {key for key in workload.model_fields_set if getattr(workload, key) is not None}
+    given = workload.changed_fields
     kinds = [key for key in ("rate", "users", "sessions", "bulk") if key in given]
     if len(kinds) != 1:
         text = (

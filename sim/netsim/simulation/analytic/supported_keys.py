@@ -6,7 +6,6 @@ added to the scenario language is never silently ignored.
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Iterator, Mapping
 
 from pydantic import BaseModel
@@ -65,7 +64,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     ),
     services.Image: "name size startup_time shutdown_time",
     work.WorkSpec: "cpu io_wait workers blocking connections backlog receive_buffer",
-    connection.ConnectionPolicy: "kind pool requests congestion",
+    connection.ConnectionPolicy: "pool requests congestion",
     load.WorkloadSpec: "from_ to connection bulk start flows",
 }
 #: These sections apply only to requests and operations, so their keys cannot affect a transfer.
@@ -115,7 +114,7 @@ def _find_unsupported_setting_paths(value: object, prefix: str) -> Iterator[str]
             yield from _find_unsupported_setting_paths(item, f"{prefix}{key}.")
     elif isinstance(value, list | tuple):
         yield from _find_unsupported_setting_paths(dict(enumerate(value)), prefix)
-    elif type(value) in SUPPORTED_FIELDS_BY_SECTION:
+    elif isinstance(value, BaseModel) and type(value) in SUPPORTED_FIELDS_BY_SECTION:
         supported = SUPPORTED_FIELDS_BY_SECTION[type(value)].split()
         for name, key, default in _list_section_fields(type(value)):
             if name in supported:
@@ -126,12 +125,9 @@ def _find_unsupported_setting_paths(value: object, prefix: str) -> Iterator[str]
         yield prefix.removesuffix(".")
 
 
-def _list_section_fields(section: type) -> list[tuple[str, str, object]]:
+def _list_section_fields(section: type[BaseModel]) -> list[tuple[str, str, object]]:
     """Return the attribute name, YAML key and default of each field of a scenario schema class."""
-    if issubclass(section, BaseModel):
-        return [
-            (name, field.alias or name, field.get_default(call_default_factory=True))
-            for name, field in section.model_fields.items()
-        ]
-    assert dataclasses.is_dataclass(section)
-    return [(field.name, field.name, field.default) for field in dataclasses.fields(section)]
+    return [
+        (name, field.alias or name, field.get_default(call_default_factory=True))
+        for name, field in section.model_fields.items()
+    ]
