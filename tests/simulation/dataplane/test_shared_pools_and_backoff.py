@@ -52,7 +52,7 @@ def test_calls_with_equal_settings_share_a_pool(second_call: dict[str, object], 
     result = netsim.run(loads(TWO_CALLS, overrides=overrides), runs=1, advice="none")
 
     # Users finish in waves of 100, and a run has about 2,250 requests.
-    assert result.workload_metrics["users"].throughput_rps.value == pytest.approx(rps, rel=0.045)
+    assert result.workload_metrics["users"].throughput_per_s.value == pytest.approx(rps, rel=0.045)
 
 
 @pytest.mark.parametrize(
