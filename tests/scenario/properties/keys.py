@@ -19,7 +19,6 @@ from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.introspection import find_schema_model_at_path
 from netsim.scenario.schema.types import SchemaModel
 from netsim.simulation.run import SimulationRun
-from tests.simulation.dataplane.recorded_runs import summarize_run
 
 #: Requests that never finish would keep a run going for an hour.
 MAX_SIMULATED_PS = 4 * 10**12
@@ -90,4 +89,10 @@ def run_sample(scenario: Scenario, engine: str = "fast") -> object:
         progress=lambda now_ps: now_ps > MAX_SIMULATED_PS - scenario.warmup_ps,
     )
     record = run.run()
-    return summarize_run(record), record.failovers, record.timeline, repr(record.accounts)
+    logs = [workload.log for workload in record.workloads.values()]
+    requests = [
+        [column.tolist() for column in (log.start_ps, log.finish_ps, log.outcome, log.attempts)]
+        for log in logs
+    ]
+    counters = repr((dict(record.resources), record.accounts))
+    return record.events, requests, record.failovers, record.timeline, counters
