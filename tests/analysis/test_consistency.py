@@ -66,7 +66,7 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("claims", "seeds"),
-    [(DEFAULT_CLAIMS, [10, 12, 18, 19]), (["queues"], [0]), (["failure-matrix"], [18])],
+    [(DEFAULT_CLAIMS, [10, 12, 18, 19]), (["queues"], [18]), (["failure-matrix"], [10])],
     ids=["default", "queues", "failure-matrix"],
 )
 def test_claims_hold_on_a_fixed_sample(claims: list[str], seeds: list[int]) -> None:

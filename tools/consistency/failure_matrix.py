@@ -16,6 +16,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.build import build_model
+from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.recovery import measure_client_impact
 from netsim.results.schema.failure_matrix import MATRIX_OUTCOMES_WORST_FIRST, FailureImpact
 from netsim.simulation.controlplane.simulate import build_control_plane
@@ -26,7 +27,7 @@ from tools.consistency.claims import Figure, Observation, claim
 
 SAME_OUTCOME = Figure("a row has the outcome of the explicit event", at_least=0.9)
 SAME_END = Figure("errors continue in both or in neither", at_least=0.95)
-HAS_CAUSE = Figure("a row with an impact has a cause")
+HAS_CAUSE = Figure("a row with failed requests has a cause")
 OVERLAPS = Figure("the intervals of a row and of the explicit event overlap", at_least=0.95)
 FINDS_WORST = Figure("the worst row is the worst crash, or as bad", at_least=0.95)
 EXPLICIT_RUNS, EXPLICIT_RUN_S, EXPLICIT_EVENT_AT_S, EXPLICIT_SEED = 3, 300, 20, 4711
@@ -60,15 +61,15 @@ def simulate_explicit(
         leader = build_control_plane(model, EXPLICIT_SEED, index, env).swarm.raft.leader
         return kind == "update" or (leader == model.nodes[name].index) == as_leader
 
-    impacts = [
-        measure_client_impact(simulate(scenario, model, EXPLICIT_SEED, index), 0)
-        for index in islice(filter(has_role, count()), EXPLICIT_RUNS)
-    ]
+    indexes = islice(filter(has_role, count()), EXPLICIT_RUNS)
+    records = [simulate(scenario, model, EXPLICIT_SEED, index) for index in indexes]
+    impacts = [measure_client_impact(record, 0) for record in records]
     failed = [impact.failed_requests for impact in impacts]
-    states = (impact.outcome.state or "degraded" for impact in impacts)
-    outcome = min(states, key=MATRIX_OUTCOMES_WORST_FIRST.index)
+    reported = compute_failover_metrics(records)[0]
+    is_harmless = fmean(failed) < 0.5 and not (reported.jobs or reported.sessions)
+    outcome = reported.outcome or "degraded"
     return ExplicitResult(
-        "unaffected" if outcome == "recovered" and fmean(failed) < 0.5 else outcome,
+        "unaffected" if outcome == "recovered" and is_harmless else outcome,
         any(impact.problem and impact.problem.code == "unserved" for impact in impacts),
         [sum(impact.outages_s or ()) for impact in impacts],
         failed,
@@ -124,12 +125,9 @@ def _get_severity(result: ExplicitResult) -> tuple[int, bool, float]:
 
 def _check_row(row: FailureImpact, explicit: ExplicitResult) -> Iterator[Observation]:
     detail = f"{row.kind} {row.target} {row.outcome}: {explicit}"
-    # The explicit runs count only requests. Jobs and sessions have figures and causes of their own.
-    is_other_work = bool(row.jobs or row.sessions) and not row.failed_requests.value
-    outcome = "unaffected" if is_other_work and row.outcome == "recovered" else row.outcome
-    yield SAME_OUTCOME.observe(outcome == explicit.outcome, f"{detail} {row.cause}")
+    yield SAME_OUTCOME.observe(row.outcome == explicit.outcome, f"{detail} {row.cause}")
     yield SAME_END.observe(row.is_ongoing == explicit.is_ongoing, detail)
-    yield HAS_CAUSE.observe(outcome == "unaffected" or row.cause is not None, detail)
+    yield HAS_CAUSE.observe((row.failed_requests.value or 0) < 0.5 or row.cause is not None, detail)
     if not (row.is_ongoing or explicit.is_ongoing):  # Else the figures depend on the run's length.
         for name in ("errors_for_s", "failed_requests"):
             estimate = getattr(row, name)
