@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.advice.steady_state import to_steady_state
+from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 import netsim
-from netsim.analysis.advice.steady_state import to_steady_state
+from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.network.build import build_model
 from netsim.network.demand import Demand, compute_demand
 from netsim.results.result import ResultData

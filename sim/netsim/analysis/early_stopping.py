@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 
 from pydantic import BaseModel
 
-from netsim.analysis.advice.steady_state import get_peak_rates
+from netsim.analysis.experiment.steady_state import get_peak_rates
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.entities import Model

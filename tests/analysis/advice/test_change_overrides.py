@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
-from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.analysis.advice.trial import Trial
+from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.loading import load
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

@@ -45,7 +45,9 @@ from netsim.analysis.advice.root_cause import (
     find_bottleneck,
     find_bottleneck_by_enlarging_resources,
 )
-from netsim.analysis.advice.steady_state import (
+from netsim.analysis.advice.trial import Trial
+from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
+from netsim.analysis.experiment.steady_state import (
     compute_load_rps,
     has_constant_load,
     has_only_users_without_think_time,
@@ -54,9 +56,8 @@ from netsim.analysis.advice.steady_state import (
     measure_rps,
     to_steady_state,
 )
-from netsim.analysis.advice.trial import Trial
-from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
 from netsim.core.cause import Cause
+from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
@@ -110,8 +111,6 @@ MIN_CAPACITY_TO_LOAD_RATIO = 1 / 0.7
 # The load curve gets a point near each of these fractions of the maximum load.
 LOAD_CURVE_CAPACITY_FRACTIONS = (0.5, 0.8)
 LOW_LOAD_CURVE_CAPACITY_FRACTIONS = (0.25, 0.5)
-# Users without think time are limited by a resource that is at least this busy.
-MIN_UTILIZATION_THAT_SLOWS_USERS = 0.9
 
 
 class CompletedSimulation(NamedTuple):
@@ -305,7 +304,7 @@ class _SummaryBuilder:
         findings.load_rps = compute_load_rps(scenario, records)
         if scenario is run.scenario and has_only_users_without_think_time(scenario):
             busiest = self._trial_from_original_runs.busiest_resource
-            is_limited = busiest and busiest.utilization >= MIN_UTILIZATION_THAT_SLOWS_USERS
+            is_limited = busiest and busiest.utilization >= BUSY_UTILIZATION
             resource = busiest.description if busiest and is_limited else None
             note = message("summary.no_think_time", workload=workload, resource=resource)
             return replace(findings, load_status="ok", notes=(note,))

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from typing import Literal
 
 from netsim.analysis.advice.capacity import MAX_LOAD_FACTOR, CapacitySearchResult, LoadTester
-from netsim.analysis.advice.steady_state import get_peak_rates
+from netsim.analysis.experiment.steady_state import get_peak_rates
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.importers.stack.draft import EXTERNAL_CLIENT_POOL_SIZE
 from netsim.network.build import build_model

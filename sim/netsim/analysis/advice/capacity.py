@@ -15,12 +15,6 @@ from functools import partial
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.outcome import TrialOutcome, judge_trial
-from netsim.analysis.advice.steady_state import (
-    compute_load_rps,
-    get_peak_rates,
-    list_workloads_counted_in_total_rps,
-    measure_rps,
-)
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import MIN_RUNS_FOR_VERDICT, TrialRunner
 from netsim.analysis.experiment.bisection import (
@@ -30,10 +24,16 @@ from netsim.analysis.experiment.bisection import (
     find_pass_fail_boundary,
 )
 from netsim.analysis.experiment.run_length import RunLength, find_feedback_period_ps
+from netsim.analysis.experiment.steady_state import (
+    compute_load_rps,
+    get_peak_rates,
+    list_workloads_counted_in_total_rps,
+    measure_rps,
+)
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
 from netsim.network.demand import compute_demand
-from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.measured_load import (
     MEASURED_RATE_TOLERANCE_FACTOR,
     compute_peak_to_measured_rate_ratios,

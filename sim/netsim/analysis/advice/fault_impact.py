@@ -18,8 +18,8 @@ from netsim.analysis.advice.remedies import (
     propose_call_timeouts,
 )
 from netsim.analysis.advice.replica_sets import explain_errors_by_primary_election
-from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
+from netsim.analysis.experiment.steady_state import count_requests
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S

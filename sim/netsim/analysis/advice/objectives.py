@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from netsim.analysis.advice.steady_state import list_non_bulk_transfer_workloads
+from netsim.analysis.experiment.steady_state import list_non_bulk_transfer_workloads
 from netsim.core.errors import EngineError
 from netsim.core.metrics import LATENCY_STATISTICS
 from netsim.scenario.schema.root import Scenario

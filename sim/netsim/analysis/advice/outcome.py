@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from netsim.analysis.advice.objectives import ServiceLevelObjectives, is_threshold_of_workload
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.experiment.bisection import SearchPointVerdict
+from netsim.core.criteria import MAX_ERROR_RATE, SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.network.limits import connections, dns, max_connections
-from netsim.results.criteria import MAX_ERROR_RATE, SATURATED_UTILIZATION
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.judge import judge
 from netsim.results.thresholds.verdict import combine_statuses

@@ -8,7 +8,7 @@ from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester
 from netsim.analysis.advice.outcome import TrialOutcome
 from netsim.analysis.advice.trial import Trial
-from netsim.results.criteria import SATURATED_UTILIZATION
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, replace
 
-from netsim.analysis.advice.steady_state import list_non_bulk_transfer_workloads, measure_rps
+from netsim.analysis.experiment.steady_state import list_non_bulk_transfer_workloads, measure_rps
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S

@@ -18,9 +18,9 @@ from netsim.analysis.advice.fault_impact import (
 )
 from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
 from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
-from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
+from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.failure_matrix.aftermath import build_aftermath_scenario, simulate_aftermath
 from netsim.analysis.failure_matrix.cases import (
     Case,

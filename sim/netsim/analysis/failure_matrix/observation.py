@@ -8,9 +8,9 @@ from copy import copy
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from netsim.analysis.advice.steady_state import count_requests
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
+from netsim.analysis.experiment.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case, count_task_requests
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S

@@ -11,7 +11,7 @@ import numpy as np
 
 from netsim.analysis.advice.fault_impact import explain_failed_requests
 from netsim.analysis.advice.outage_causes import explain_overload, explain_stale_dns
-from netsim.analysis.advice.steady_state import count_requests
+from netsim.analysis.experiment.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
 from netsim.core.cause import Cause, CauseCode

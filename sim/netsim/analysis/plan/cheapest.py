@@ -15,7 +15,7 @@ from functools import partial
 from typing import Any
 
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
-from netsim.analysis.advice.steady_state import get_peak_rates
+from netsim.analysis.experiment.steady_state import get_peak_rates
 from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.result import PlanCandidate, PlanPoint
 from netsim.analysis.plan.variants import reject_invalid_variant, resize_group

@@ -12,10 +12,10 @@ from netsim.analysis.advice.capacity import LoadSearchOptions
 from netsim.analysis.advice.objectives import (
     parse_objectives,
 )
-from netsim.analysis.advice.steady_state import to_steady_state
 from netsim.analysis.advice.trial_runner import (
     TrialRunner,
 )
+from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.loading import load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand

@@ -6,7 +6,7 @@ import json
 import math
 from typing import Literal, NamedTuple
 
-from netsim.analysis.advice.steady_state import to_steady_state
+from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.loading import load
 from netsim.analysis.run import run
 from netsim.analysis.what_if.controls import InvalidChangeError

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.formatting import (
     format_bit_rate,
     format_count,
@@ -27,7 +28,6 @@ from netsim.report.presentation.verdict import (
     find_absolute_threshold_for_metric,
 )
 from netsim.report.presentation.view import EventsView, RunView
-from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.result import ResultData
 from netsim.results.schema.workloads import WorkloadMetrics
 

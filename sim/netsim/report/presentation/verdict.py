@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from fnmatch import fnmatchcase
 
+from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.formatting import (
     format_count,
     format_percent,
@@ -22,7 +23,6 @@ from netsim.report.presentation.events import (
 from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.presentation.phrases import join_range
 from netsim.report.presentation.view import Verdict
-from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.results.criteria import MAX_BACKLOG_GROWTH_FRACTION
+from netsim.core.criteria import MAX_BACKLOG_GROWTH_FRACTION
 from netsim.results.metrics.periods import Period
 from netsim.results.records.accounts import Account
 

@@ -10,12 +10,12 @@ from collections.abc import Mapping
 from functools import cache
 from typing import NamedTuple
 
+from netsim.core.criteria import CONGESTED_UTILIZATION
 from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import STAGES_WITHOUT_CPU_TIME
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
-from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.schema.resources import ResourceMetrics
 from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
 from netsim.scenario.fan_out import count_requests_by_endpoint
@@ -234,6 +234,6 @@ def _compute_throughput_scale_factor(
             _compute_cpu_time_scale_factor(times_s, factors),
             max(link, min(served, 1.0)),
         )
-    if cpu >= MIN_UTILIZATION_OF_LIMITING_CPU and other_limit < SATURATED_UTILIZATION:
+    if cpu >= MIN_UTILIZATION_OF_LIMITING_CPU and other_limit < CONGESTED_UTILIZATION:
         return 1 / max(cpu_ratio, other_limit)
     return 1 / max(cpu * cpu_ratio, 1.0)

@@ -15,9 +15,9 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.cause import Cause, CauseCode
+from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.metrics.dead_connections import find_dead_connection_used_after
 from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import (

@@ -11,6 +11,7 @@ from itertools import chain, takewhile
 import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import message
 from netsim.core.stats.intervals import (
     COLUMN_SUFFIX_BY_ESTIMATE_FIELD,
@@ -28,7 +29,6 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
-from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.metrics.latency import find_quantile_bucket, ps_to_seconds
 from netsim.results.metrics.resource_columns import ValuesByColumn
 from netsim.results.metrics.task_limits import add_cpu_limit_and_pool_resources

@@ -10,10 +10,10 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.cause import Cause, CauseCode
+from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
 from netsim.core.stats.intervals import estimate_mean
 from netsim.core.time_units import PS_PER_S
-from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.records.run_record import (
     OUTAGE_IS_PERMANENT,
     RECONNECT_BUCKET_PS,

@@ -6,9 +6,9 @@ import math
 
 import numpy as np
 
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import message
 from netsim.core.stats.intervals import estimate_mean
-from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.metrics.backlog import measure_backlog_growth
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.metrics.periods import Period

@@ -11,12 +11,12 @@ from statistics import fmean
 
 import numpy as np
 
+from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
 from netsim.core.stats.intervals import estimate_mean
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
-from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.findings import collect_findings
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.health_checks import list_unhealthy_services

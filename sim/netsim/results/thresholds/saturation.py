@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from statistics import fmean
 
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.demand import compute_demand
-from netsim.results.criteria import SATURATED_UTILIZATION
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS

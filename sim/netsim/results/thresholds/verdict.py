@@ -7,6 +7,7 @@ import operator
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 
+from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.core.metrics import WORKLOAD_METRICS, MetricDefinition
 from netsim.core.stats.intervals import (
@@ -17,7 +18,6 @@ from netsim.core.stats.intervals import (
     round_for_output,
     t_quantile,
 )
-from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import DURATION_METRICS, Threshold

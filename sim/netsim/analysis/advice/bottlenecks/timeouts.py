@@ -11,10 +11,10 @@ from netsim.analysis.advice.bottlenecks.base import (
     TrialMeasurements,
 )
 from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.mtu_checks import iter_largest_packet_per_network, largest_fitting_mtu
-from netsim.results.criteria import MAX_ERROR_RATE
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.problems import PathTuple

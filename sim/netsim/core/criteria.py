@@ -3,6 +3,10 @@
 #: A resource that is this busy is saturated. Random arrivals leave even an overloaded one idle for
 #: a moment while its queue is still short.
 SATURATED_UTILIZATION = 0.98
+#: From this utilization on, work waits so long that throughput hardly follows the offered load.
+CONGESTED_UTILIZATION = 0.95
+#: From this utilization on, a resource is worth naming as what slows its users down.
+BUSY_UTILIZATION = 0.9
 #: The fraction of requests, calls, jobs or sessions that may fail, unless a threshold sets another.
 MAX_ERROR_RATE = 0.01
 #: The fraction of the arriving work by which a backlog may grow.
