@@ -173,10 +173,11 @@ class Topology:
     def _resolve_calls(self, task: Task) -> list[_DownstreamCall]:
         """Return the calls of a task. Tasks with the same spec get the same objects."""
         if (key := (task.endpoint, id(task.spec))) not in self._calls:
+            model = self.model  # A closure over `self` would delay freeing the topology.
             spec = transform_calls(
                 task.spec,
                 lambda _, call: call.replace(
-                    connection=choose_connection_policy(self.model, task.endpoint, call)
+                    connection=choose_connection_policy(model, task.endpoint, call)
                 ),
             )
             calls = dict(iter_calls(spec))
