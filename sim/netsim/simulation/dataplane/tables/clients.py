@@ -22,8 +22,8 @@ from netsim.simulation.dataplane.tables.ids import (
 # The values of `ClientResolver.dns_mode`: no lookup, a VIP, one of the tasks' addresses (DNS round
 # robin), or a task list that the client polls from the Swarm API.
 DNS_MODE_NONE, DNS_MODE_VIP, DNS_MODE_ROUND_ROBIN, DNS_MODE_API_DISCOVERY = range(4)
-# The value of `ClientTarget.ipvs_mode` for a port of the routing mesh. Its NAT rules exist only while
-# the service has tasks.
+# The value of `ClientTarget.ipvs_mode` for a port of the routing mesh. Its NAT rules exist only
+# while the service has tasks.
 IPVS_MODE_ROUTING_MESH = 2
 # The values of `ClientPool.connection_pool_mode`. A pool either uses all its connections in turn,
 # like many separate machines, or opens one only if none is idle, like a single process.
