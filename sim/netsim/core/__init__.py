@@ -2,6 +2,7 @@
 
 - `units`, `time_units` and `formatting` parse and format quantities.
 - `errors`, `messages`, `cause` and `metrics` define what other packages raise and report.
+- `criteria` has the limits behind words such as "saturated".
 - `stats` computes estimates and confidence intervals, and `grouping` groups values by key.
 - `jit` compiles the data plane to machine code.
 - `data_files`, `cache_dir`, `atomic_write` and `process_pool` deal with files and processes.
