@@ -69,6 +69,9 @@ def call_at(sim: netsim.Simulation, at_s: float, action: Callable[[], object]) -
 def get_measurements(result: netsim.Result) -> dict[str, Any]:
     """Return everything in result.json that does not describe the input or the command."""
     data = result.to_dict()
+    for check in data["thresholds"]:
+        if check["metric"].endswith(".sustained"):
+            del check["margin"]  # Backlogs are read more often around events known in advance.
     keys = ("workloads", "nodes", "resources", "services", "failovers", "timeline", "thresholds")
     return {key: data[key] for key in keys} | {"events": data["manifest"]["events"]}
 

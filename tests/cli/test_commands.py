@@ -48,7 +48,7 @@ def input_files(workspace: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
         (f"{PLAN} --min-nodes m --threshold 'p99 < 1ms' --set duration=2s", 99, "FAIL"),
         (f"{PLAN} --n-plus 1 --threshold 'p99 < 1s' --add nodes.w.cores=2", 99, "FAIL"),
         (
-            f"{PLAN} --max-load users --tolerance 10% --threshold 'p99 < 200ms' "
+            f"{PLAN} --max-load users --tolerance 1% --threshold 'p99 < 200ms' "
             "--set load.users.rate=60/s --set 'services.web.work.cpu={exponential: {mean: 10ms}}'",
             98,
             "INCONCLUSIVE",

@@ -28,7 +28,7 @@ operations: [{at: 1s, drain: web}]
 def test_hostnames_resolve_to_node_names() -> None:
     scenario = loads(TEXT)
 
-    assert scenario.faults[0].crash == "m-1"
+    assert scenario.faults[0].crash.text == "m-1"
     assert scenario.faults[3].partition == (("m-1", "w-2"), ("m-2",))
     assert scenario.operations[0].drain == "w-1"
     assert scenario.containers["box"].node == "m-2"
@@ -37,11 +37,11 @@ def test_hostnames_resolve_to_node_names() -> None:
 
 
 def test_node_name_takes_precedence_over_equal_hostname() -> None:
-    assert loads(TEXT).faults[2].link_down == "m-1"
+    assert loads(TEXT).faults[2].link_down.text == "m-1"
 
 
 def test_task_target_is_not_read_as_hostname() -> None:
-    assert loads(TEXT).faults[1].kill_task == "web"
+    assert loads(TEXT).faults[1].kill_task.text == "web"
 
 
 def test_unknown_hostname_is_rejected() -> None:

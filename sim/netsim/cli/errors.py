@@ -9,7 +9,7 @@ from enum import IntEnum
 
 import typer
 
-from netsim.core.errors import InputFileError, Interrupted, NetsimError
+from netsim.core.errors import InputFileError, Interrupted, NetsimError, StalledSimulationError
 from netsim.core.formatting import format_count
 
 # These come from a full, broken or read-only disk, so they are not bugs.
@@ -73,7 +73,7 @@ def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
         detail = " before the first run finished" if isinstance(error, Interrupted) else ""
         print_stderr(f"Interrupted{detail}.")
         return ExitCode.INTERRUPTED
-    if isinstance(error, NetsimError):
+    if isinstance(error, NetsimError) and not isinstance(error, StalledSimulationError):
         print_stderr(f"error: {error}")
         return ExitCode.INVALID_INPUT if isinstance(error, InputFileError) else ExitCode.USAGE
     if isinstance(error, OSError) and error.errno in _DISK_FAILURE_ERRNOS:

@@ -21,7 +21,7 @@ class ResultError(InputFileError):
     """A saved result cannot be read, is damaged or has a different schema version."""
 
 
-class StalledSimulationError(RuntimeError):
+class StalledSimulationError(NetsimError, RuntimeError):
     """An event loop keeps running, but its clock stays at the given time in picoseconds."""
 
     def __str__(self) -> str:

@@ -72,6 +72,10 @@ def _scale_workload(workload: WorkloadSpec, factor: float) -> WorkloadSpec:
     keys = ("users",) if workload.users is not None else ("bulk", "flows")
     keys = ("sessions",) if workload.sessions else keys
     update = {key: max(1, round(getattr(workload, key) * factor)) for key in keys}
+    if factor < 1 and (pool := workload.connection.pool) and pool > update.get("users", pool):
+        # A pool opens all its connections in turn, so those of the removed users must go too.
+        connection = workload.connection.replace(pool=max(update["users"], round(pool * factor)))
+        workload = workload.model_copy(update={"connection": connection})
     return workload.model_copy(update=update)
 
 

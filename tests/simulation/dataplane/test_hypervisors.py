@@ -10,6 +10,7 @@ import pytest
 import netsim
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
+from netsim.scenario.schema.targets import Selector
 from netsim.simulation.controlplane.faults.targets import resolve_nodes
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from tests.simulation.controlplane.swarms import build_swarm
@@ -98,5 +99,5 @@ def test_hypervisor_name_resolves_to_all_its_nodes() -> None:
     scenario = netsim.load(Path(__file__).parents[3] / "scenarios" / "hypervisor.yaml")
     model = build_model(scenario)
     swarm = build_swarm(model, 1, 1)
-    names = [list(model.nodes)[k] for k in resolve_nodes(swarm, "hv-b")]
+    names = [list(model.nodes)[k] for k in resolve_nodes(swarm, Selector("hv-b"))]
     assert names == ["manager-2", "worker-2", "worker-5", "worker-8"]

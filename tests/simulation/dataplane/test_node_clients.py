@@ -67,7 +67,7 @@ def test_localhost_port_leads_to_container_on_same_node(scenario: Scenario) -> N
         "a",
         "b",
     ]
-    assert list_port_publishers(scenario, "81") == ["a", "b"]
+    assert list_port_publishers(scenario, 81) == ["a", "b"]
     assert resolve_target_to_endpoint(scenario, Target.parse("localhost:8080")) == "web"
     assert [
         resolve_target_to_endpoint(scenario, Target.parse("localhost:81"), node)

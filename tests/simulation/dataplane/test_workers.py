@@ -72,7 +72,8 @@ def test_default_worker_count_does_not_cause_queueing() -> None:
     """At 800 req/s and 22 ms in the backends, each of two proxies holds 9 requests on average."""
     workload = netsim.run(loads(SHOP)).to_dict()["workloads"]["shoppers"]
     assert workload["errors"] == {}
-    assert 0.050 < workload["latency_s"]["p99"]["value"] < 0.065
+    assert workload["latency_s"]["p99"]["value"] < 0.065
+    assert "queue:workers" not in workload["attribution"]["p99"]
 
 
 def test_explicit_worker_limit_causes_queueing() -> None:

@@ -40,7 +40,7 @@ from netsim.simulation.dataplane.tables.ids import (
 )
 
 if TYPE_CHECKING:
-    from netsim.simulation.dataplane.handlers.event_types import UnitCall
+    from netsim.simulation.dataplane.handlers import event_types
 
 _ResultT = TypeVar("_ResultT")
 
@@ -169,7 +169,7 @@ def push_operation_without_retaining(run: RunState, operation: Operation) -> Non
 
 
 @always_inline
-def call_unit(run: RunState, operation: UnitCall[_ResultT]) -> _ResultT:
+def call_unit(run: RunState, operation: event_types.UnitCall[_ResultT]) -> _ResultT:
     """Run a handler of a separately compiled unit now, and return its result."""
     op, subject_id, operand, _ = operation
     return call_at(get_unit_address(run, op), run, op, subject_id, operand)
