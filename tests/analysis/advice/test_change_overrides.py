@@ -49,7 +49,7 @@ load_cached = cache(load)
 def list_places(scenario: Scenario, code: str) -> Iterable[str]:
     """Return the names that `Cause.where` can have for a cause code."""
     if code == "blocked":
-        return [fault.target for fault in scenario.faults]
+        return [str(fault.target) for fault in scenario.faults]
     if code == "failover":
         return scenario.replica_sets
     if code in ("sessions_closed", "dead_sessions", "reconnect_storm"):

@@ -42,12 +42,20 @@ def test_headroom_threshold_limits_the_load() -> None:
     assert 45 < rps.low < 50 < rps.high < 55
 
 
-@pytest.mark.parametrize("name", ["retries", "health", "memory", "other-workload"])
+@pytest.mark.parametrize("name", ["retries", "health", "other-workload"])
 def test_long_run_passes_at_the_lower_end_and_fails_well_above(name: str) -> None:
     factor = search(name).factor
 
     assert run_long(name, factor.low).status == "pass"
     assert run_long(name, 1.25 * factor.high).status == "fail"
+
+
+def test_memory_limits_the_load_at_the_peak_of_concurrent_requests() -> None:
+    """At 70 req/s, a 21st concurrent request comes every 8 minutes and costs about 5 s, or 1%."""
+    capacity = search("memory")
+
+    assert 60 < capacity.rps.low < 70 < capacity.rps.high < 85
+    assert capacity.cause.code == "memory"
 
 
 def test_intervals_overlap_if_a_threshold_is_barely_met_without_load() -> None:

@@ -96,10 +96,11 @@ def add_thresholds(row: FailureImpact, checks: Sequence[ThresholdResult]) -> Fai
             thresholds=[each.text for each in missed],
             reason=missed[0].reason,
         )
-        if row.outcome in ("recovered", "unaffected"):
+        if has_recovered := row.outcome in ("recovered", "unaffected"):
             cause = Cause(code=CauseCode.THRESHOLD, where=row.target, message=text)
             update |= {"outcome": "degraded", "cause": cause}
-        elif row.cause:
+        # A past outage does not explain a missed threshold, but tasks that keep being killed do.
+        if row.cause and (not has_recovered or row.cause.code == CauseCode.HEALTH_CHECK):
             both = message("cause.several", causes=[row.cause.message, text])
             update["cause"] = row.cause.model_copy(update={"message": both})
     return row.model_copy(update=update)
