@@ -22,9 +22,15 @@ LOAD_INDEPENDENT_METRICS = ("throughput", "goodput", "completed", "outage")
 
 
 class ServiceLevelObjectives(NamedTuple):
-    """The thresholds that a simulated load must meet, in addition to the default checks."""
+    """The thresholds that a simulated load must meet, in addition to the default checks.
+
+    Attributes:
+        thresholds: The thresholds.
+        duration_ps: The duration to which their limits on counts refer. None is that of the trial.
+    """
 
     thresholds: tuple[Threshold, ...]
+    duration_ps: int | None = None
 
     @property
     def threshold_texts(self) -> list[str]:
@@ -83,7 +89,7 @@ def parse_objectives(
                 f"threshold '{text}' refers to the failure matrix, which only netsim run "
                 "simulates: use --n-plus 1 to plan for the loss of a node"
             )
-    return ServiceLevelObjectives(tuple(thresholds))
+    return ServiceLevelObjectives(tuple(thresholds), scenario.duration)
 
 
 def select_load_sensitive_objectives(
@@ -104,7 +110,7 @@ def select_load_sensitive_objectives(
         and (threshold.op in ("<", "<=")) != (threshold.metric == "headroom")
         and (threshold.kind == "workload" or not user_facing)
     ]
-    return ServiceLevelObjectives(tuple(thresholds))
+    return ServiceLevelObjectives(tuple(thresholds), scenario.duration)
 
 
 def parse_scenario_threshold(scenario: Scenario, text: str) -> Threshold:

@@ -122,7 +122,7 @@ def judge_trial(trial: Trial, objectives: ServiceLevelObjectives) -> TrialOutcom
     if workloads and not any(each.sent for each in workloads):
         return TrialOutcome("inconclusive", reason=message("overload.nothing_observed"))
     model = replace(trial.model, scenario=objectives.apply_to(trial.model.scenario))
-    checks = judge(replace(trial.metrics, model=model))
+    checks = judge(replace(trial.metrics, model=model, count_period_ps=objectives.duration_ps))
     # This check doubts the calibration, which no trial can settle. The capacity range covers it.
     return TrialOutcome.from_checks(trial, [each for each in checks if each.text != "headroom"])
 

@@ -124,6 +124,10 @@ class RunLength:
     def apply_to(self, scenario: Scenario, factor: float) -> Scenario:
         """Set the duration and warm-up of a scenario that has `factor` times the current load."""
         duration_ps = min(max(self.duration_ps / factor, self.min_duration_ps), MAX_DURATION_PS)
+        if any((t.metric, t.detail) == ("latency", "max") for t in parse_thresholds(scenario)):
+            # A maximum grows with the run, so its limit refers to the scenario's own duration.
+            affordable_ps = EXPENSIVE_EVENTS / (self.events_per_ps * factor)
+            duration_ps = max(self.min_duration_ps, min(scenario.duration, affordable_ps))
         warmup_ps = max(self.min_warmup_ps, WARMUP_FRACTION * duration_ps)
         # Sessions use no CPU time, but need the scenario's own warm-up to connect.
         if any(each.kind == "session" for each in parse_thresholds(scenario)):

@@ -32,6 +32,8 @@ class RunMetrics:
     workloads: dict[str, WorkloadMetrics]
     resources: ResourceStatistics
     bottleneck: Bottleneck
+    #: The time to which thresholds on counts refer, if it is not the duration of the runs.
+    count_period_ps: int | None = None
 
     @cached_property
     def nodes(self) -> dict[str, NodeMetrics]:

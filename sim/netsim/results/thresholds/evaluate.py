@@ -52,6 +52,8 @@ from netsim.scenario.thresholds import (
     parse_thresholds,
 )
 
+_COUNT_METRICS = ("completed", "failed", "drops", "lost", "disconnections")
+
 
 def evaluate_thresholds(
     scenario: Scenario, metrics: RunMetrics, baseline: BaselineAndCurrentSamples | None = None
@@ -152,7 +154,7 @@ def _evaluate_threshold(
         verdicts = [
             judge_estimate_against_threshold(
                 threshold,
-                _get_estimate(threshold, name, metrics),
+                _scale_count(threshold, _get_estimate(threshold, name, metrics), metrics),
                 runs,
                 match=name if has_wildcards(threshold.name) else None,
             )
@@ -175,6 +177,15 @@ def _evaluate_failover_threshold(threshold: Threshold, metrics: RunMetrics) -> T
         times_s, QUANTILE_ACROSS_RUNS_BY_SUFFIX[threshold.detail]
     ).clip(0)
     return judge_estimate_against_threshold(threshold, estimate, len(metrics.records))
+
+
+def _scale_count(threshold: Threshold, estimate: Estimate, metrics: RunMetrics) -> Estimate:
+    """Convert a count to `metrics.count_period_ps`. Any other metric is returned unchanged."""
+    if not metrics.count_period_ps or threshold.metric not in _COUNT_METRICS:
+        return estimate
+    factor = metrics.count_period_ps / metrics.records[0].duration_ps
+    value, low, high = (x and x * factor for x in (estimate.value, estimate.low, estimate.high))
+    return Estimate(value, low, high, estimate.reason)
 
 
 def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estimate:
