@@ -93,6 +93,7 @@ def test_amqp_broker_fills_the_window_of_a_silent_consumer() -> None:
 
     (interruption,) = record.job_interruptions
     assert interruption.redelivered == 8
+    assert compute_failover_metrics([record])[0].outcome == "degraded"
     assert 90 * PS_PER_S <= (interruption.delay_ps or 0) <= 180 * PS_PER_S
 
 

@@ -224,7 +224,7 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
             recovered_s = max(recovered_s, (each.last_end_ps - start_ps) / PS_PER_S)
     jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]
     if outcome.state == "recovered" and (
-        cause_of_jobs := _explain_lost_or_delayed_jobs(record, jobs)
+        cause_of_jobs := explain_job_interruptions(each for each in jobs if not each.is_assumed)
     ):
         outcome = replace(outcome, state="degraded", cause=cause_of_jobs)
     if outcome is not of_swarm:
@@ -234,22 +234,6 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     failed = sum(each.count_failed_requests(start_ps, next_ps) for each in clients)
     return ClientImpact(
         outcome, recovered_s, failed, max(lengths_s, key=sum, default=None), problem, jobs, losses
-    )
-
-
-def _explain_lost_or_delayed_jobs(
-    record: RunRecord, jobs: Sequence[JobInterruption]
-) -> Cause | None:
-    """Return why queued jobs are lost or still delayed at the end of a run, or None.
-
-    `jobs` are the exits of consumers and brokers. Queues without a publisher are ignored, because
-    their jobs are only assumed to exist.
-    """
-    return explain_job_interruptions(
-        each
-        for each in jobs
-        if not each.is_assumed
-        and (each.lost or each.delay_ps is None or each.at_ps + each.delay_ps > record.duration_ps)
     )
 
 
