@@ -103,7 +103,8 @@ class OperationSpec(ScheduledEvent):
     update: dict[ValidatedName, dict[str, Any]] | None = Field(
         default=None,
         description="Service keys to change in a rolling update, by service. `force: true` "
-        "replaces the tasks even if nothing changes.",
+        "replaces the tasks even if nothing changes. `work`, `memory` and `resources` keep the "
+        "keys that are not given; any other section is replaced.",
     )
     rollback: NonEmptyText | None = Field(
         default=None, description="Service to roll back to its previous specification."
@@ -151,3 +152,19 @@ def parse_service_update(update: Mapping[str, Any]) -> ServiceSpec:
     return ServiceSpec.model_validate(
         {key: value for key, value in update.items() if key != "force" or value is not True}
     )
+
+
+def apply_service_update(spec: ServiceSpec, update: Mapping[str, Any]) -> ServiceSpec:
+    """Return a service after an `update` operation. See `OperationSpec.update`."""
+    parsed = parse_service_update(update)
+    changes = {key: getattr(parsed, key) for key in parsed.model_fields_set}
+    for key in changes.keys() & {"work", "memory", "resources"}:
+        changes[key] = _merge_sections(getattr(spec, key), changes[key])
+    return spec.model_copy(update=changes)
+
+
+def _merge_sections(old: object, new: object) -> object:
+    if not (isinstance(old, SchemaModel) and isinstance(new, SchemaModel)):
+        return new
+    changes = {k: _merge_sections(getattr(old, k), getattr(new, k)) for k in new.model_fields_set}
+    return old.model_copy(update=changes)

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from netsim.core.messages import message
-from netsim.scenario.schema.events import OperationSpec, parse_service_update
+from netsim.scenario.schema.events import OperationSpec, apply_service_update
 from netsim.scenario.schema.targets import Selector
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
@@ -144,10 +144,7 @@ class OperationRunner(SwarmComponent):
         """
         record = self._start_rollout_failover_record("update", name)
         service = self.store.services[name]
-        parsed = parse_service_update(changes)
-        spec = service.spec.model_copy(
-            update={key: getattr(parsed, key) for key in parsed.model_fields_set}
-        )
+        spec = apply_service_update(service.spec, changes)
         if "replicas" in changes:
             self._set_replicas(name, spec.replicas)
         if changes.keys() - {"replicas"}:
