@@ -19,14 +19,19 @@ def find_smallest_node(model: Model, endpoint: str) -> SwarmNode | None:
     return min(nodes, key=lambda node: node.cores, default=None)
 
 
+def is_cpu_limit_rejected(model: Model, cpus: float, node: SwarmNode) -> bool:
+    """Return whether a CPU limit exceeds a node's CPU count, unless that count is only assumed."""
+    path = ("nodes", node.group, "cores")
+    return cpus > node.cores and all(each.path != path for each in model.scenario.assumptions)
+
+
 @limit_rule
 def check_cpu_limits(model: Model) -> Iterator[Limit]:
-    """Find CPU limits above the CPU count of a node, unless netsim has only assumed that count."""
-    assumed = {each.path for each in model.scenario.assumptions}
+    """Find the CPU limits with which dockerd would reject an initial task."""
     for name, spec in model.scenario.endpoints.items():
         cpus = spec.resources.limits.cpus
         node = find_smallest_node(model, name) if cpus else None
-        if cpus and node and cpus > node.cores and ("nodes", node.group, "cores") not in assumed:
+        if cpus and node and is_cpu_limit_rejected(model, cpus, node):
             yield make_limit(
                 "cpu.limit",
                 name,

@@ -61,6 +61,8 @@ rejoin_error: >-
 # Reasons: the tasks.
 exits_by_itself: the process exits with code 0
 not_restarted: "the task {{ 'exited with code 0' if succeeded else 'failed' }}, and {{ setting }}"
+cpu_limit_rejected: >-
+  Docker rejects the CPU limit of {{ limit | number }} on {{ node }}, which has {{ cpus | plural("CPU") }}
 no_image: "the registry is unavailable, so {{ image }} cannot be pulled"
 unhealthy: the health check fails
 health_check: >-

@@ -10,6 +10,7 @@ import simpy
 
 from netsim.core.cause import CauseCode
 from netsim.core.messages import Message, message
+from netsim.network.limits.cpu_limits import is_cpu_limit_rejected
 from netsim.results.metrics.health_checks import explain_health_check_timeouts
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.health import HealthMonitor
@@ -318,6 +319,13 @@ class Agents(SwarmComponent):
                 return TaskState.REJECTED
             yield from self.pulls.pull(node, image.name, image.size)
         self.images[node].add(image.name)
+        cpus, host = task.spec.resources.limits.cpus, self.model.nodes[self.underlay.names[node]]
+        if cpus and is_cpu_limit_rejected(self.model, cpus, host):
+            reason = message(
+                "cause.cpu_limit_rejected", limit=cpus, node=host.name, cpus=host.cores
+            )
+            self.blockers.record_task_failure_cause(task, CauseCode.CPU_LIMIT, reason)
+            return TaskState.REJECTED
         yield from self.bindings.join_networks(task, node)
         yield from self.cpus.run_dockerd_operation(node, "create", self.constants.create_work_ps)
         return TaskState.SHUTDOWN if task.desired_state > TaskState.RUNNING else None
