@@ -206,6 +206,44 @@ def test_measurements_alone_decide_near_saturation(
     assert combine(check(tmp_path, BASE, settings, runs=4)) in statuses
 
 
+#: 0.9 jobs/s of 10 s need 9 workers. With 8, the backlog is too small to show in a run.
+SLOW_JOBS = {"services.worker.work": "{io_wait: 10s, workers: 4}", RATE: "0.9/s"}
+OPEN_USERS = '{from: outside, to: "web:80", rate: 0.9/s}'
+ADMIN = "{from: web, to: worker, users: 1, think_time: 1h}"
+USERS = '{from: outside, to: "web:80", users: 9, think_time: 10s}'
+
+
+@pytest.mark.parametrize("replicas", [2, 3])
+@pytest.mark.parametrize("case", ["scaled", "updated", "closed-loop", "mixed"])
+def test_utilization_law_finds_a_slight_overload(tmp_path: Path, case: str, replicas: int) -> None:
+    update = f"{{worker: {{work: {{workers: {4 * replicas}}}}}}}"
+    changes: dict[str, dict[str, object]] = {
+        "scaled": {
+            "services.worker.replicas": 4,
+            "operations": f"[{{at: 20s, scale: {{worker: {replicas}}}}}]",
+        },
+        "updated": {"services.worker.replicas": 1, "operations": f"[{{at: 1s, update: {update}}}]"},
+        "closed-loop": {"load.users": USERS},
+        "mixed": {"load": f"{{users: {OPEN_USERS}, admin: {ADMIN}}}"},
+    }
+    settings = {**SLOW_JOBS, "services.worker.replicas": replicas, **changes[case]}
+
+    verdict = check(tmp_path, JOBS, settings, runs=5).get("capacity")
+
+    assert (verdict is not None and verdict.status == "fail") == (replicas == 2)
+    if replicas == 2:
+        assert verdict.reason.params["demand"] == pytest.approx(9 / 8, rel=0.02)
+
+
+@pytest.mark.parametrize(("cpus", "status"), [(8, "pass"), (9, "fail")])
+def test_update_is_rejected_if_its_cpu_limit_exceeds_the_node(
+    tmp_path: Path, cpus: int, status: str
+) -> None:
+    update = f"[{{at: 5s, update: {{db: {{resources: {{limits: {{cpus: {cpus}}}}}}}}}}}]"
+
+    assert check(tmp_path, BASE, {"operations": update})["services.db.updated"].status == status
+
+
 def test_slow_tail_is_measured_in_full(tmp_path: Path) -> None:
     settings = {WORK: "{io_wait: {exponential: {mean: 20s}}}"}
 

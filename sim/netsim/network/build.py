@@ -14,7 +14,7 @@ from netsim.network.model.addresses import (
     create_networks_with_subnets,
     ingress_network_name,
 )
-from netsim.network.model.entities import Model, PublishedPort, SwarmNode, Task
+from netsim.network.model.entities import Model, PlacedService, PublishedPort, SwarmNode, Task
 from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
 from netsim.network.model.placement import InitialTaskPlacer
@@ -26,7 +26,13 @@ from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 
-__all__ = ["ModelError", "add_runtime_task", "build_model", "copy_model_with_runtime_tasks"]
+__all__ = [
+    "ModelError",
+    "add_runtime_task",
+    "build_model",
+    "copy_model_with_runtime_tasks",
+    "replace_services",
+]
 
 # The range from which the swarm assigns published ports (manager/allocator/portallocator.go).
 FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
@@ -141,6 +147,30 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
         check_packet_sizes(model, problems)
     problems.raise_if_any()
     return model
+
+
+def replace_services(model: Model, placed: dict[str, PlacedService]) -> Model:
+    """Return a copy of a model with other tasks, for calculating their demand.
+
+    The tasks of a service are copies of its first one, including its addresses, so the model cannot
+    be simulated. A service that started without tasks gets none.
+    """
+    services = {
+        name: [
+            replace(first, name=f"{name}.{slot}", slot=slot, node=model.nodes[node], spec=new.spec)
+            for first in model.services[name][:1]
+            for slot, node in enumerate(new.nodes, 1)
+        ]
+        for name, new in placed.items()
+    }
+    tasks = {task.name: task for each in services.values() for task in each} | model.containers
+    gone = model.tasks.keys() - tasks.keys()
+    update = {
+        "services": {name: new.spec for name, new in placed.items()},
+        "load": {k: load for k, load in model.scenario.load.items() if load.from_ not in gone},
+    }
+    scenario = model.scenario.model_copy(update=update)
+    return replace(model, scenario=scenario, services=services, tasks=tasks, packet_routes={})
 
 
 def copy_model_with_runtime_tasks(model: Model) -> Model:

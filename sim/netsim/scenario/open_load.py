@@ -2,9 +2,30 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from netsim.scenario.call_graph import iter_calls, list_queue_consumers, resolve_target_to_endpoint
+from netsim.scenario.schema.load import ArrivalRate
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
+
+
+def keep_lasting_load(scenario: Scenario, before_ps: int, closed_rps: dict[str, float]) -> Scenario:
+    """Return a copy with only the workloads that reach their last rate in time, at that rate.
+
+    Args:
+        scenario: The scenario.
+        before_ps: The time before which a workload must have started and reached its last rate.
+        closed_rps: The rates of the closed loops to keep. They become open loops.
+    """
+    lasting = {}
+    for name, load in scenario.load.items():
+        rate = load.rate or ArrivalRate("poisson", ((0, closed_rps.get(name, 0.0)),))
+        since_ps, rps = rate.points[-1]
+        if rps > 0 and max(load.start, since_ps) < before_ps:
+            update = {"rate": replace(rate, points=((0, rps),)), "users": None}
+            lasting[name] = load.model_copy(update=update)
+    return scenario.model_copy(update={"load": lasting})
 
 
 def split_endpoints_by_load(scenario: Scenario) -> tuple[set[str], set[str]]:

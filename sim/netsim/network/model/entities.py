@@ -74,6 +74,14 @@ class Task:
         return self.service or self.name
 
 
+@dataclass(frozen=True, slots=True)
+class PlacedService:
+    """A service at some time of a run: its specification, and the node of each of its tasks."""
+
+    spec: ServiceSpec
+    nodes: tuple[str, ...]
+
+
 def count_tasks_by_network_and_node(tasks: Iterable[Task]) -> dict[str, Counter[str]]:
     """Count the tasks that have an IP address on each network, by network and node name."""
     combinations = Counter((task.node.name, *task.addresses) for task in tasks)

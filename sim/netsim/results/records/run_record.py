@@ -19,6 +19,7 @@ from netsim.core.arrays import Float64Array, Int64Array, allocate_sparse_zeros
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import PlacedService
 from netsim.results.records.accounts import Account, Place
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.schema.failovers import RecoveryState
@@ -444,6 +445,8 @@ class RunRecord:
         warnings: Problems that the engine noticed.
         endpoints: The record of each service and standalone container that had a task, by name.
         accounts: The work that has started, ended or is in progress at each place, over time.
+        final_services: The services after the last fault or operation. Empty if there was none, or
+            if the swarm may still change.
     """
 
     seed: int
@@ -467,6 +470,7 @@ class RunRecord:
     warnings: list[Message] = field(default_factory=list)
     endpoints: dict[str, EndpointRecord] = field(default_factory=dict)
     accounts: dict[Place, Account] = field(default_factory=dict)
+    final_services: dict[str, PlacedService] = field(default_factory=dict)
 
     def with_events(self, indexes: Sequence[int]) -> RunRecord:
         """Return a copy with only these entries of `failovers`, and no removal times."""

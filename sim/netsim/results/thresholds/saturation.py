@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from statistics import fmean
 
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
-from netsim.network.demand import compute_demand
+from netsim.network.build import replace_services
+from netsim.network.demand import ResourceDemand, compute_demand
+from netsim.network.model.entities import Model
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
@@ -20,7 +23,7 @@ from netsim.results.thresholds.verdict import (
     judge_confidence_interval_against_limit,
     keep_worst,
 )
-from netsim.scenario.open_load import split_endpoints_by_load
+from netsim.scenario.open_load import keep_lasting_load, split_endpoints_by_load
 
 #: With fewer runs, the t interval of a utilization would reach 100% from almost any value.
 MIN_RUNS_FOR_INTERVAL = 3
@@ -36,27 +39,48 @@ def judge_capacity(metrics: RunMetrics) -> list[ThresholdResult]:
 
 
 def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
-    scenario = metrics.model.scenario
-    # The demand model describes the initial tasks at the peak load, so both must last.
-    is_lasting = all(
-        load.rate
-        and load.rate.points[-1][1] == load.rate.peak_per_s
-        and max(load.start, load.rate.points[-1][0]) < scenario.undisturbed_ps
-        for load in scenario.load.values()
-    )
+    """Apply the utilization law to the initial tasks, and to those that the last event leaves."""
+    model, scenario = metrics.model, metrics.model.scenario
     may_grow = any(spec.autoscale for spec in scenario.services.values()) or any(
         operation.at < MIN_CALM_PERIOD_PS for operation in scenario.operations
     )
-    if scenario.load and is_lasting and not may_grow:
-        for name, kind, demand in compute_demand(metrics.model).limiting[:1]:
-            # Ports, conntrack tables and CPU credits have checks of their own.
-            if demand > 1 and kind in ("cpu", *BOTTLENECK_RESOURCE_KINDS):
-                yield build_condition_verdict(
-                    "capacity",
-                    message("implicit.capacity"),
-                    message("implicit.excess_demand", resource=name, demand=demand),
-                    margin=compute_margin(demand, "<", SATURATED_UTILIZATION),
-                )
+    limiting = [] if may_grow else _find_limiting(model, scenario.undisturbed_ps, {})
+    # The demand model knows only the first primary of a replica set.
+    if (final := metrics.records[0].final_services) and not scenario.replica_sets:
+        limiting += _find_limiting(replace_services(model, final), scenario.duration, {})
+    closed_rps = {
+        name: metrics.workloads[name].throughput_per_s.low or 0.0
+        for name, load in scenario.load.items()
+        if load.users
+    }
+    open_endpoints, elastic = split_endpoints_by_load(scenario)
+    if closed_rps and open_endpoints - elastic and not scenario.has_planned_events:
+        # Users do not wait for their jobs and asynchronous calls, so these keep their rate.
+        found = _find_limiting(model, scenario.duration, closed_rps)
+        limiting += (x for x in found if _belongs_to(model, x.name, open_endpoints - elastic))
+    for name, kind, demand in limiting:
+        # Ports, conntrack tables and CPU credits have checks of their own.
+        if demand > 1 and kind in ("cpu", *BOTTLENECK_RESOURCE_KINDS):
+            yield build_condition_verdict(
+                "capacity",
+                message("implicit.capacity"),
+                message("implicit.excess_demand", resource=name, demand=demand),
+                margin=compute_margin(demand, "<", SATURATED_UTILIZATION),
+            )
+
+
+def _find_limiting(
+    model: Model, before_ps: int, closed_rps: dict[str, float]
+) -> list[ResourceDemand]:
+    """Return the busiest resource, if any, under the rates that are final before a given time."""
+    scenario = keep_lasting_load(model.scenario, before_ps, closed_rps)
+    model = model if scenario.load == model.scenario.load else replace(model, scenario=scenario)
+    return [*compute_demand(model).limiting[:1]] if scenario.load else []
+
+
+def _belongs_to(model: Model, resource: str, endpoints: set[str]) -> bool:
+    task = model.tasks.get(resource.rpartition("/")[0])
+    return task is not None and task.endpoint in endpoints
 
 
 def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
@@ -64,9 +88,8 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     open_endpoints, elastic = split_endpoints_by_load(model.scenario)
 
     def has_only_open_load(name: str) -> bool:
-        task = model.tasks.get(name.rpartition("/")[0])
         return resources.get_kind(name) in BOTTLENECK_RESOURCE_KINDS and (
-            not elastic or (task is not None and task.endpoint in open_endpoints - elastic)
+            not elastic or _belongs_to(model, name, open_endpoints - elastic)
         )
 
     for since_ps, until_ps, _ in metrics.calm_periods if open_endpoints - elastic else ():

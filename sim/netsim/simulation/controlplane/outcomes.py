@@ -9,6 +9,7 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import PlacedService
 from netsim.results.records.run_record import RecoveryOutcome
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
@@ -57,6 +58,23 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             RecoveryOutcome(state, cause, frozenset(missed), is_permanent, record.is_rolled_back)
         )
     return outcomes
+
+
+def collect_final_services(
+    swarm: SwarmCluster, outcomes: Sequence[RecoveryOutcome]
+) -> dict[str, PlacedService]:
+    """Return the services as the events with these outcomes left them, if that state is final."""
+    is_decided = outcomes and all(each.state for each in outcomes)
+    if not (is_decided and _has_no_upcoming_swarm_changes(swarm)):
+        return {}
+    names = swarm.underlay.names
+    return {
+        name: PlacedService(
+            service.spec,
+            tuple(names[t.node] for t in service.tasks if t.is_runnable and t.node is not None),
+        )
+        for name, service in swarm.store.services.items()
+    }
 
 
 def _classify_recovery(

@@ -11,7 +11,10 @@ from netsim.simulation.controlplane.faults.injection import FaultInjector
 from netsim.simulation.controlplane.faults.operations import OperationRunner
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.kv.cluster import KvCluster
-from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
+from netsim.simulation.controlplane.outcomes import (
+    collect_final_services,
+    evaluate_recovery_outcomes,
+)
 from netsim.simulation.controlplane.service_counters import collect_service_counters
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.environment import PicosecondEnvironment
@@ -49,11 +52,13 @@ def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
 
     The keys are field names of `RunRecord`.
     """
+    outcomes = evaluate_recovery_outcomes(swarm)
     return {
         "timeline": list(swarm.timeline),
         "failovers": collect_failovers(swarm),
         "removed_by_node_s": collect_backend_removal_times(swarm),
-        "outcomes": evaluate_recovery_outcomes(swarm),
+        "outcomes": outcomes,
+        "final_services": collect_final_services(swarm, outcomes),
         "services": collect_service_counters(swarm),
     }
 
