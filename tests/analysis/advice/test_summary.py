@@ -154,8 +154,8 @@ class TestRecommendationFigures:
 
         changed = run(SMALL, NEAR_CAPACITY | recommendation.set, advice="none")
 
-        assert (
-            recommendation.after.p99_s == changed.workload_metrics["users"].latency_s["p99"].value
+        assert recommendation.after.p99_s == pytest.approx(
+            changed.workload_metrics["users"].latency_s["p99"].value, rel=1e-12
         )
 
     def test_latency_is_left_out_if_repeating_all_runs_is_expensive(self, monkeypatch) -> None:

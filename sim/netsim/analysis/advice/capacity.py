@@ -275,6 +275,7 @@ class _LoadSearch:
             min(MAX_LOAD_FACTOR, affordable, self.bound),
             self.options.tolerance,
             None if self.scaled[1:] else self.scenario.load[self.scaled[0]].users,
+            refines_passing_end=self.options.workload is not None,
         )
 
     def _bisect(self, space: SearchSpace, start: list[float], runs: int) -> SearchResult:

@@ -39,12 +39,14 @@ class SearchSpace(NamedTuple):
         hardest: The other end.
         tolerance: The relative width of the bracket at which the search stops.
         steps_per_unit: If set, points are multiples of its reciprocal. It is 1 for node counts.
+        refines_passing_end: Whether the passing bound is the answer, and so deserves more points.
     """
 
     easiest: float
     hardest: float
     tolerance: float
     steps_per_unit: int | None = None
+    refines_passing_end: bool = False
 
     def clamp(self, x: float) -> float:
         """Return the point of the space that is nearest to `x`."""
@@ -145,7 +147,8 @@ class _Search:
         space = self.space
         end = bound or space.clamp(space.hardest if direction > 0 else space.easiest)
         is_decided = self.verdicts[inner].status != "inconclusive"
-        if end == inner or (bound and space.is_close(inner, bound, 1 if is_decided else 0.6)):
+        min_gap = 0.3 if space.refines_passing_end and direction < 0 else 0.6  # In tolerances.
+        if end == inner or (bound and space.is_close(inner, bound, 1 if is_decided else min_gap)):
             return 0
         points = self.list_bracket_points()
         if (
