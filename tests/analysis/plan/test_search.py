@@ -90,7 +90,8 @@ load: {jobs: {from: src, to: a, rate: 50/s, connection: {pool: 2000}}}
 
     assert plan.status == "found"
     assert plan.summary.low <= expected_rps <= plan.summary.high
-    assert plan.summary.value == pytest.approx(expected_rps, rel=0.03)
+    assert plan.summary.value == plan.summary.low
+    assert (plan.summary.low + plan.summary.high) / 2 == pytest.approx(expected_rps, rel=0.03)
     assert plan.limited_by.bottleneck == "host-2/cpu"
     assert plan.limited_by.worst_threshold.text == "jobs.latency.p99 < 150ms"
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -79,7 +80,8 @@ class TrialOutcome:
     def is_saturated(self) -> bool:
         """Whether a resource is so clearly saturated that no number of runs could pass."""
         margins = (each.margin or 0.0 for each in self.checks if each.metric == "capacity")
-        return min(margins, default=0.0) < (SATURATED_UTILIZATION - 1) / 2
+        # The allowance for noise starts as the gap to 100%, and shrinks as runs are added.
+        return min(margins, default=0.0) * math.sqrt(self.runs) < SATURATED_UTILIZATION - 1
 
     @property
     def severity(self) -> tuple[int, float]:
