@@ -46,3 +46,13 @@ def test_service_with_explicit_network_does_not_join_default() -> None:
 
 def test_callee_on_host_network_needs_no_default_network() -> None:
     assert loads(CALLS % "networks: [host]").networks == {}
+
+
+def test_workload_from_one_task_attaches_its_service() -> None:
+    scenario = loads("""netsim: 1
+nodes: {manager: {role: manager}}
+services: {a: {replicas: 3}, b: {}}
+load: {calls: {from: a.3, to: b, rate: 5/s}}
+""")
+
+    assert scenario.services["a"].networks == scenario.services["b"].networks == ("default",)

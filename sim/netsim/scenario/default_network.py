@@ -40,6 +40,8 @@ def attach_default_network(scenario: Scenario) -> Scenario:
 
 def _iter_communicating_pairs(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for _, source, client in iter_clients(scenario):
+        if source not in scenario.endpoints:  # It may be one task, such as `web.2`.
+            source = source.rpartition(".")[0]
         for target in list_targets(client.to):
             yield source, resolve_target_to_endpoint(scenario, target)
     for name, service in scenario.services.items():

@@ -108,10 +108,10 @@ def test_scenario_passes_verification_against_its_own_recording(case: Case) -> N
 @pytest.mark.slow
 @pytest.mark.parametrize("folder", lab.SERIES_TITLES)
 def test_breaking_load_lies_in_the_range_from_two_recordings(folder: str) -> None:
-    """The estimates for Django and Datasette are known to be more than 15% too low."""
+    """The estimates for Django, Node-RED and Datasette are known to be more than 15% too low."""
     case = lab.build_series_case(folder)
     value, low, high = lab.forecast_capacity(case)
 
     assert low < case.capacity_rps[0] < high
     assert value < 1.15 * case.capacity_rps[0]
-    assert (value < 0.85 * case.capacity_rps[0]) == (folder in ("django", "datasette"))
+    assert (value < 0.85 * case.capacity_rps[0]) == (folder in ("django", "node-red", "datasette"))

@@ -23,7 +23,11 @@ from netsim.analysis.experiment.bisection import (
     SearchSpace,
     find_pass_fail_boundary,
 )
-from netsim.analysis.experiment.run_length import RunLength, find_feedback_period_ps
+from netsim.analysis.experiment.run_length import (
+    PORT_SEARCH_PERIOD_PS,
+    RunLength,
+    find_feedback_period_ps,
+)
 from netsim.analysis.experiment.steady_state import (
     compute_load_rps,
     get_peak_rates,
@@ -326,7 +330,9 @@ class _LoadSearch:
         # Nothing queues far below the capacity, and each simulated second has a cost of its own.
         total = max(total, min(1.0, self.bound) / MAX_RUN_STRETCH)
         records = earlier.records if earlier else ()
-        periods_ps = (find_feedback_period_ps(self.scenario, each) for each in records)
+        periods_ps = [find_feedback_period_ps(self.scenario, each) for each in records]
+        if earlier and earlier.may_throttle_on_port_search:
+            periods_ps.append(PORT_SEARCH_PERIOD_PS)
         if period_ps := max(periods_ps, default=0):
             length = length.cover_feedback(period_ps, total)
         return length.apply_to(scale_scenario_load(self.scenario, factor, self.scaled), total)

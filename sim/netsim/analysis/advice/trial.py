@@ -29,6 +29,19 @@ class Trial(TrialMeasurements):
         )
         return next(measured, None)
 
+    @property
+    def may_throttle_on_port_search(self) -> bool:
+        """Whether a service with a CPU limit will use more than half of its ephemeral ports.
+
+        Linux then searches that half for every new connection, which takes far more CPU time.
+        """
+        services = self.scenario.services
+        return any(
+            services[each.owner_name].resources.limits.cpus
+            for each in self.bottleneck_candidates
+            if each.cause_code == "ports" and each.utilization > 0.5 and each.owner_name in services
+        )
+
     def find_bottlenecks_with_fixes_for_overload(
         self, overload: float
     ) -> list[BottleneckCandidate]:

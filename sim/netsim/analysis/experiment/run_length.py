@@ -27,6 +27,8 @@ MIN_REQUESTS, MIN_REQUESTS_PER_WORKLOAD = 3000, 150
 MIN_EVENTS, EXPENSIVE_EVENTS, MAX_EVENTS = 1e5, 6e5, 4e6
 #: A run in which a feedback loop could start is this many times as long as usual, and as the loop.
 FEEDBACK_LENGTH_FACTOR = 4
+#: With this period, a run covers the 60 s of TIME_WAIT, after which port usage no longer grows.
+PORT_SEARCH_PERIOD_PS = 60 * PS_PER_S // FEEDBACK_LENGTH_FACTOR
 #: About 99% of exponential durations end within this many standard deviations above the mean.
 TAIL_STANDARD_DEVIATIONS = 3.6
 

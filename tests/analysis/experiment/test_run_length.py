@@ -1,0 +1,42 @@
+"""A run is lengthened for the timers that it comes close to, and for no others."""
+
+from __future__ import annotations
+
+import pytest
+
+from netsim.analysis.advice.objectives import ServiceLevelObjectives
+from netsim.analysis.advice.trial import Trial
+from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.experiment.run_length import find_feedback_period_ps
+from netsim.analysis.loading import loads
+from netsim.core.time_units import PS_PER_S
+
+SCENARIO = """netsim: 1
+duration: 1s
+warmup: 0s
+nodes: {manager: {role: manager}}
+services:
+  web: {ports: ["80:80"], calls: [{to: db, connection: new}], resources: {limits: {cpus: 1}}}
+  db: {work: {io_wait: 600ms}}
+load: {users: {from: outside, to: "web:80", rate: 20/s}}
+"""
+
+
+def simulate(overrides: dict[str, str]) -> Trial:
+    with TrialRunner("fast", 1, 1, lambda: False) as runner:
+        scenario = loads(SCENARIO, overrides=overrides)
+        return runner.evaluate(scenario, ServiceLevelObjectives(())).trial
+
+
+@pytest.mark.parametrize(("timeout", "period_s"), [("1s", 3 * (10 + 1)), ("30s", 0)])
+def test_health_check_counts_only_if_requests_approach_its_timeout(timeout, period_s) -> None:
+    trial = simulate({"services.web.healthcheck": f"{{interval: 10s, timeout: {timeout}}}"})
+
+    assert find_feedback_period_ps(trial.scenario, trial.records[0]) == period_s * PS_PER_S
+
+
+@pytest.mark.parametrize("rps", [200, 300])
+def test_port_search_counts_once_time_wait_holds_half_of_the_ports(rps: int) -> None:
+    trial = simulate({"load.users.rate": f"{rps}/s"})
+
+    assert trial.may_throttle_on_port_search == (rps * 60 > 28_232 / 2)
