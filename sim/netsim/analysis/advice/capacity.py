@@ -323,6 +323,9 @@ class _LoadSearch:
         return message("overload.saturated", resource=busiest.description) if busiest else None
 
     def _record(self, factor: float, outcome: TrialOutcome) -> None:
+        busiest = outcome.trial.busiest_resource if outcome.trial and outcome.is_saturated else None
+        if busiest and outcome.status == "inconclusive":
+            outcome.reason = message("overload.saturated", resource=busiest.description)
         self.outcomes[factor] = self.options.review(factor, limit_users(outcome, self.objectives))
 
     def _build_variant(self, factor: float, earlier: Trial | None = None) -> Scenario:

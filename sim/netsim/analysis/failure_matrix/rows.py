@@ -96,13 +96,15 @@ def add_thresholds(row: FailureImpact, checks: Sequence[ThresholdResult]) -> Fai
             thresholds=[each.text for each in missed],
             reason=missed[0].reason,
         )
-        if has_recovered := row.outcome in ("recovered", "unaffected"):
-            cause = Cause(code=CauseCode.THRESHOLD, where=row.target, message=text)
-            update |= {"outcome": "degraded", "cause": cause}
-        # A past outage does not explain a missed threshold, but tasks that keep being killed do.
-        if row.cause and (not has_recovered or row.cause.code == CauseCode.HEALTH_CHECK):
-            both = message("cause.several", causes=[row.cause.message, text])
-            update["cause"] = row.cause.model_copy(update={"message": both})
+        if row.cause:
+            text = message("cause.several", causes=[row.cause.message, text])
+        cause = row.cause
+        if row.outcome in ("recovered", "unaffected"):
+            update["outcome"] = "degraded"
+            # A past outage does not explain a missed threshold, but continuing kills do.
+            cause = cause if cause and cause.code == CauseCode.HEALTH_CHECK else None
+        code, where = (cause.code, cause.where) if cause else (CauseCode.THRESHOLD, row.target)
+        update["cause"] = Cause(code=code, where=where, message=text)
     return row.model_copy(update=update)
 
 
