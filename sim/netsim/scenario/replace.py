@@ -37,6 +37,8 @@ def iter_values_along_key_path(scenario: Scenario, path: PathTuple) -> Iterator[
     for key in path:
         is_model = isinstance(value, BaseModel)
         value = getattr(value, _get_field_name(value, key)) if is_model else value[key]
+        if value is scenario.load:  # Sessions are written under the same key.
+            value = scenario.workloads
         yield value
 
 

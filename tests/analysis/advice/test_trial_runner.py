@@ -7,9 +7,11 @@ import pickle
 import numpy as np
 import pytest
 
+from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import WorkloadRecord
+from netsim.scenario.overrides import Overrides
 
 SCENARIO = """netsim: 1
 duration: 1s
@@ -45,3 +47,14 @@ def test_pickled_record_is_small_and_keeps_its_latencies() -> None:
     assert len(data) < record.components_ps.nbytes / 10
     assert np.array_equal(pickle.loads(data).histogram, record.histogram)
     assert np.array_equal(pickle.loads(data).components_ps, record.components_ps)
+
+
+def test_sessions_can_be_the_main_users_of_a_conntrack_table() -> None:
+    sessions = "{from: outside, to: 'web:80', sessions: 200}"
+    overrides = Overrides(set={"load.users.connection": "{pool: 1}"}, add={"load.b": sessions})
+    scenario = loads(SCENARIO, overrides=overrides)
+
+    with TrialRunner("fast", 1, 1, lambda: False) as runner:
+        trial = runner.evaluate(scenario, ServiceLevelObjectives(())).trial
+
+    assert ("conntrack", "b") in [(c.cause_code, c.owner_name) for c in trial.bottleneck_candidates]

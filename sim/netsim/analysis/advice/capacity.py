@@ -52,6 +52,9 @@ from netsim.scenario.schema.root import Scenario
 MAX_LOAD_FACTOR, MIN_FRACTION_OF_GUESS = 1024.0, 1 / 32
 # Runs grow by at most this factor to have the same number of requests at a lower load.
 MAX_RUN_STRETCH = 4
+# Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
+# falls exponentially with the spare capacity, so the interval is extended downward by this factor.
+COLLAPSE_SAFETY_FACTOR = 0.9
 # Below this utilization, requests rarely wait, so more of a resource would hardly help.
 MAX_UTILIZATION_WITHOUT_QUEUEING = 0.2
 
@@ -344,6 +347,9 @@ class _LoadSearch:
         low, high = bracket.passing_bound, bracket.failing_bound
         if high and self.outcomes[high].status != "fail":  # It only saturates a resource.
             high = min(self.bound, high / SATURATED_UTILIZATION)
+        trial = self.outcomes[low].trial if low and high else None
+        if low and trial and any(find_feedback_period_ps(self.scenario, r) for r in trial.records):
+            low *= COLLAPSE_SAFETY_FACTOR
         if self.exhausted and low and (high or math.inf) >= self.bound and not bracket.crossing:
             return Estimate(self.bound, low, self.bound)
         if bracket.end_reason == "all_fail":

@@ -69,6 +69,9 @@ class IncrementalRunText:
         summary = result.summary
         if any(each.metric.startswith("failure_matrix.") for each in result.thresholds):
             return ""
+        # A later step adds its explanation of unhealthy tasks to the capacity section.
+        if any(each.metric == "healthy" for each in result.thresholds):
+            return ""
         if summary.capacity is not None:
             titles = SECTIONS_KNOWN_WITH_CAPACITY
         elif result.status == "pass" and not (summary.assumptions or result.failovers):
