@@ -168,7 +168,10 @@ def list_node_failures(
         )
         if has_manager := not managers.isdisjoint(nodes):
             as_leader = {"target": LEADER_TARGET, "equivalent": (row.target, *row.equivalent)}
-            cases.append((risk, Case(row.model_copy(update=as_leader), row.target, sole)))
+            # Losing the quorum is as risky as losing all tasks of a service.
+            loses_quorum = 2 * len(managers.intersection(nodes)) >= len(managers)
+            leader = Case(row.model_copy(update=as_leader), row.target, sole)
+            cases.append(((max(risk[0], loses_quorum), *risk[1:]), leader))
         if not has_manager or (with_followers and managers.difference(nodes)):
             cases.append((risk, Case(row, row.target, sole)))
         if size > 1 and len(cases) > MAX_NODE_SETS:

@@ -57,7 +57,7 @@ not_compared: >-
   {{ "first" if is_in_first else "second" }} result has one.
 lasting_failure: >-
   After {{ "the loss of" if is_node else "an update of" }} {{ "the leader" if is_node and target == "leader" else target }},
-  {{ "requests now keep failing" if is_ongoing else "the swarm no longer recovers" }}{{ ": " ~ cause if cause }}.
+  {{ "requests now keep failing" if is_ongoing else "the swarm no longer recovers fully" }}{{ ": " ~ cause if cause }}.
 threshold_fails: "This threshold is no longer met: {{ threshold }}."
 no_common_service: The two sides have no service in common, so they may be different applications.
 unmatched_workloads: "Not compared, because only one side has them: {{ workloads | listed }}."

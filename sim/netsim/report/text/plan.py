@@ -245,7 +245,7 @@ def _format_cost(plan: PlanData, monthly_cost: float | None) -> str:
 def _format_headroom(candidate: PlanCandidate) -> str:
     if candidate.headroom is not None or candidate.max_headroom is None:
         return format_percent(candidate.headroom, 2)
-    return f"< {format_percent(candidate.max_headroom, 2)}"
+    return f"< {format_percent(round(candidate.max_headroom, 4), 2)}"
 
 
 def _explain_plan_point_pass_or_fail(plan: PlanData, point: PlanPoint) -> tuple[str, str]:
