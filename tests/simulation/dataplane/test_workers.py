@@ -70,10 +70,13 @@ load: {users: {from: outside, to: "web:80", rate: {poisson: 200/s}, connection: 
 
 def test_default_worker_count_does_not_cause_queueing() -> None:
     """At 800 req/s and 22 ms in the backends, each of two proxies holds 9 requests on average."""
-    workload = netsim.run(loads(SHOP)).to_dict()["workloads"]["shoppers"]
+    scenario = loads(SHOP)
+    result = netsim.run(scenario)
+    workload = result.to_dict()["workloads"]["shoppers"]
     assert workload["errors"] == {}
     assert workload["latency_s"]["p99"]["value"] < 0.065
-    assert "queue:workers" not in workload["attribution"]["p99"]
+    proxy = scenario.load["shoppers"].to.name
+    assert result.all_resources[f"{proxy}.1/workers"].wait_s["mean"].value == 0
 
 
 def test_explicit_worker_limit_causes_queueing() -> None:
