@@ -30,7 +30,7 @@ def test_hostnames_resolve_to_node_names() -> None:
 
     assert scenario.faults[0].crash.text == "m-1"
     assert scenario.faults[3].partition == (("m-1", "w-2"), ("m-2",))
-    assert scenario.operations[0].drain == "w-1"
+    assert scenario.operations[0].drain.text == "w-1"
     assert scenario.containers["box"].node == "m-2"
     assert scenario.hypervisors["host"].nodes == ("m-1", "w-*")
     assert scenario.outside.load_balancer.nodes == ("m-1", "m-2")
