@@ -6,7 +6,7 @@ An endpoint is a service or a standalone container. A target is the `to` of a ca
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, TypeVar
 from zlib import crc32
 
@@ -190,9 +190,18 @@ def group_calls_by_pool(spec: EndpointSpec) -> list[dict[PathTuple, CallSpec]]:
     client object in a program. A call without a pool is a group of its own.
     """
     pools: dict[object, dict[PathTuple, CallSpec]] = {}
-    for path, call in iter_calls(spec):
-        settings = tuple(value for key, value in call if key not in _KEYS_THAT_POOLS_IGNORE)
-        pools.setdefault(settings if call.connection.pool else path, {})[path] = call
+    calls = dict(iter_calls(spec))
+    for path, call in calls.items():
+        policy = call.connection
+        # Writing out a value that already applies, or the only port in use, is no difference.
+        ports = {each.to.port for each in calls.values() if each.to.name == call.to.name} - {None}
+        values = dict(call) | {
+            "to": replace(call.to, port=None) if len(ports) == 1 else call.to,
+            "connection": policy.replace(max_idle=policy.max_kept_connections, on_timeout=None),
+            "closes_on_timeout": policy.closes_on_timeout,
+        }
+        settings = tuple(values[key] for key in values if key not in _KEYS_THAT_POOLS_IGNORE)
+        pools.setdefault(settings if policy.pool else path, {})[path] = call
     return list(pools.values())
 
 

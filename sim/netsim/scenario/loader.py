@@ -124,13 +124,12 @@ def parse_scenario(
     scenario = _build_scenario(tree, driver_checks, problems)
     if scenario is None or problems:
         raise ScenarioError(_sort_problems(problems, file))
-    scenario._tree = tree
+    scenario._tree, scenario._source = tree, source
     scenario = apply_presets(resolve_node_port_targets(scenario))
     scenario = scenario.with_workloads(scenario.load)
 
     all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()
     scenario._sha256 = hashlib.sha256(all_text.encode("utf-8", "surrogatepass")).hexdigest()
-    scenario._source = source
     # scale_scenario_load records the factor.
     scenario._overrides = replace(overrides, load=1.0, load_rps=None)
     rules, findings = read_ignore_rules(tree)

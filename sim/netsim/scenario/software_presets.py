@@ -27,7 +27,7 @@ from netsim.scenario.call_graph import (
     transform_endpoints,
 )
 from netsim.scenario.fan_out import RequestFanOut
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.problems import PathTuple, Problem, ScenarioError, format_key_path
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.queues import compute_consumer_queue_defaults
 from netsim.scenario.replica_sets import (
@@ -228,6 +228,13 @@ def _apply_to_call(
     merged = merge_client_settings(values, given)
     changed = {key: merged[key] for key in values if merged[key] != given.get(key)}
     update = _parse_values(CallSpec, changed, to=callee)
+    needs_pool = "connection" in changed and "connection" not in update and not call.client
+    if needs_pool and values["connection"] == "new" and call.connection.is_pool_assumed:
+        at = (*scenario.get_endpoint_path(caller), *path, "connection")
+        text = f'these keys require a connection pool, which the software of "{caller}" lacks'
+        help = 'add the size of the pool, such as "pool: 100"'
+        position = (scenario.source or "<text>", *scenario.get_position(at))
+        raise ScenarioError([Problem(*position, "BAD_VALUE", format_key_path(at), text, help)])
     used |= {
         f"calls.{key}": _omit_keys(values[key], given.get(key))
         for key in update

@@ -46,6 +46,8 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
             _check_partition_groups(collector, target_path, fault.target)
         case "switch_down":
             _check_switch_down_target(collector, target_path, fault)
+        case "registry_down" if fault.target is False:
+            collector.report(target_path, "BAD_VALUE", "expected true", "or remove the fault")
         case "kill_task":
             check_task_target(
                 collector, target_path, fault.target, tuple(collector.scenario.containers)
