@@ -7,6 +7,7 @@ can have both: `wordpress:fpm` is the program php-fpm and belongs to the family 
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
@@ -190,6 +191,16 @@ def identify_endpoint(scenario: Scenario, name: str) -> Program:
     """
     spec = scenario.services.get(name) or scenario.containers[name]
     return identify_program(spec.image.name, name, spec.software)
+
+
+def parse_image_version(image: str) -> tuple[float, ...]:
+    """Return the major, minor and patch version in an image's tag, as in `nginx:1.27.3-alpine`.
+
+    A part that the tag leaves open is infinite, because such a tag stands for the newest release.
+    """
+    tag = image.partition("@")[0].rpartition("/")[2].partition(":")[2]
+    match = re.match(r"v?(\d{1,9})(?:\.(\d{1,9}))?(?:\.(\d{1,9}))?(?![^-._])", tag)
+    return tuple(int(match[part]) if match and match[part] else math.inf for part in (1, 2, 3))
 
 
 def find_well_known_image_name(image: str) -> str:

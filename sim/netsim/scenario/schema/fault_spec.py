@@ -57,6 +57,9 @@ FAULT_KINDS = {
     ),
     "kill_task": FaultKind("the exit of {}", targets_nodes=False),
     "unhealthy": FaultKind("the failed health checks of {}", ("delay",), targets_nodes=False),
+    "degrade_task": FaultKind(
+        "the degradation of {}", ("errors", "delay", "refuse"), targets_nodes=False
+    ),
     "random": FaultKind("random failures of {}", ("mtbf", "mttr"), targets_nodes=False),
     "steal": FaultKind("the CPU steal on {}", ("share",)),
     "slow_disk": FaultKind("the slow disk of {}", ("delay", "factor")),
@@ -117,6 +120,10 @@ class FaultSpec(ScheduledEvent):
         default=None,
         description="Task whose health checks fail. It keeps serving requests until it is stopped.",
     )
+    degrade_task: SelectorField | None = Field(
+        default=None,
+        description="Task that keeps running but serves badly. See `errors`, `delay` and `refuse`.",
+    )
     random: SelectorField | None = Field(
         default=None,
         description="Node group or service whose members fail at random. See `mtbf` and `mttr`.",
@@ -142,7 +149,17 @@ class FaultSpec(ScheduledEvent):
     delay: DurationPs | None = Field(
         default=None,
         description="With `link` or `slow_disk`: added latency. With `unhealthy`: time that a "
-        "health check takes to fail, up to its timeout.",
+        "health check takes to fail, up to its timeout. With `degrade_task`: time for which each "
+        "request additionally occupies its worker.",
+    )
+    errors: ZeroToOneFraction | None = Field(
+        default=None,
+        description="With `degrade_task`: fraction of requests that get an error response, "
+        "without their usual work.",
+    )
+    refuse: StrictBoolean = Field(
+        default=False,
+        description="With `degrade_task`: close the port and reset the open connections.",
     )
     rate: BitsPerSecond | None = Field(
         default=None, description="With `link`: remaining bandwidth."

@@ -6,6 +6,7 @@ from pydantic import ConfigDict, Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
+from netsim.scenario.schema.call_limits import ConcurrencyLimit, RateLimit
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
@@ -23,6 +24,7 @@ from netsim.scenario.schema.types import (
     ZeroToOneFraction,
     build_any_of_json_schema,
     build_string_json_schema,
+    choice,
     make_integer_range_parser,
     make_schema_error,
 )
@@ -40,7 +42,21 @@ class PassiveCheck(SchemaModel):
     )
     fail_timeout: PositiveDurationPs = Field(
         default=10 * PS_PER_S,
-        description="Time for which the backend stays ejected. One request then probes it.",
+        description="Time for which the backend stays ejected.",
+    )
+    recovery: Annotated[str, choice("probe", "full")] = Field(
+        default="probe",
+        description="What a backend gets after `fail_timeout`: one request as a `probe`, as in "
+        "nginx, or its `full` share at once, as in Caddy.",
+    )
+    eject_single: StrictBoolean = Field(
+        default=False,
+        description="Also eject the target's only address, such as a VIP, as Caddy does.",
+    )
+    count_abandoned: StrictBoolean = Field(
+        default=True,
+        description="Count a failure even if the caller's own client has given up by then. If "
+        "false, such an attempt counts as a success, as in nginx.",
     )
 
     expected_description = "a passive health check such as {max_fails: 1, fail_timeout: 10s}"
@@ -52,6 +68,26 @@ class ActiveCheck(SchemaModel):
     interval: PollingIntervalPs = Field(default=30 * PS_PER_S, description="Time between probes.")
     timeout: PositiveDurationPs = Field(
         default=5 * PS_PER_S, description="Time after which a probe without a response fails."
+    )
+    failures: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
+        default=1, description="Consecutive failed probes that eject a backend (HAProxy's `fall`)."
+    )
+    successes: Annotated[int, make_integer_range_parser(1, 1000)] = Field(
+        default=1, description="Consecutive passed probes that restore it (HAProxy's `rise`)."
+    )
+    interval_from: Annotated[str, choice("start", "end")] = Field(
+        default="start",
+        description="Whether `interval` counts from the `start` of the previous probe, or from "
+        "its `end`, as in HAProxy.",
+    )
+    sequential: StrictBoolean = Field(
+        default=False,
+        description="Probe the backends one after another, as Traefik does, so timeouts add up.",
+    )
+    calls_service: StrictBoolean = Field(
+        default=False,
+        description="Whether a probe is a request, which waits for a worker and fails with the "
+        "task's errors. If false, it only opens a TCP connection.",
     )
 
     expected_description = "an active health check such as {interval: 30s, timeout: 5s}"
@@ -107,14 +143,23 @@ class CallSpec(ClientSpec):
     )
     active_check: ActiveCheck | None = Field(
         default=None,
-        description="Probe the discovered backends, as Traefik's `healthcheck` does. A probe fails "
-        "if the task is unreachable or does not listen, but not because of load. Requires an "
-        "interval in `discovery`.",
+        description="Probe the discovered backends, as Traefik's `healthcheck` does. Requires "
+        "`discovery`.",
     )
     passive_check: PassiveCheck | None = Field(
         default=None,
         description="Temporarily eject discovered backends whose requests fail (nginx "
         "`max_fails`, outlier detection).",
+    )
+    limit: ConcurrencyLimit | None = Field(
+        default=None,
+        description="Limit the calls that each calling task has in progress (nginx `limit_conn`, "
+        "HAProxy `maxconn`, PgBouncer's pool). A rejected call is not retried.",
+    )
+    rate_limit: RateLimit | None = Field(
+        default=None,
+        description="Limit the rate of each calling task's calls (nginx `limit_req`, Traefik "
+        "`rateLimit`). It applies before `limit`. A rejected call is not retried.",
     )
     publish: ValidatedName | None = Field(
         default=None,
