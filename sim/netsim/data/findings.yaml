@@ -19,6 +19,11 @@ stack:
     severity: error
     why: "`docker stack deploy` stops at this line. It accepts fewer keys than `docker compose`, does not read `.env`, and needs the files of all configs and secrets."
     fix: Correct the line, and confirm with `docker stack config -c FILE`.
+  unread-file:
+    title: File was not read completely
+    severity: note
+    why: netsim reads Dockerfiles, scripts and configuration files to learn what a service runs. It skips what it cannot parse, what is too large and what is outside the repository, and uses defaults instead.
+    fix: If the file sets something that matters, such as a worker count, set it under `x-netsim` or in a scenario.
   ignored-setting:
     title: Docker ignores a setting
     severity: note

@@ -13,7 +13,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from netsim.core.messages import message
+from netsim.importers.repository.files import Repository
 from netsim.importers.stack.compose_schema import find_schema_violations
+from netsim.importers.stack.containers import inspect_services
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.interpolation import VariableInterpolator, load_compose_schema
 from netsim.importers.stack.merge import merge_services
@@ -60,6 +62,7 @@ class Stack:
             and that are close to a valid key.
         parts: If this combines several stacks on one swarm, those stacks by name.
         origins: The one of those stacks that each service comes from.
+        repository: The files around the stack file. Each of `parts` has its own.
     """
 
     files: tuple[str, ...]
@@ -75,6 +78,7 @@ class Stack:
     misspelled_keys: Sequence[PathTuple] = ()
     parts: Mapping[str, Stack] = field(default_factory=dict)
     origins: Mapping[str, Stack] = field(default_factory=dict)
+    repository: Repository = field(default_factory=Repository)
 
     @property
     def folder(self) -> str:
@@ -176,9 +180,13 @@ def parse_stack(
             sections[section] |= get_mapping_entries(tree.get_child(section))
     interpolator.log_unset_variables(normalizer.folder)
     by_name = {name: StackService(name, entry) for name, entry in services.items()}
+    # A running swarm or a set of traces has a name instead of a path, and no files around it.
+    first = texts[0][0]
+    is_on_disk = os.path.dirname(first) or os.path.isfile(first)
+    repository = Repository(os.path.dirname(first) if is_on_disk else None)
     return Stack(
         tuple(file for file, _ in texts),
-        by_name,
+        inspect_services(repository, by_name, sections["configs"]),
         sections,
         tuple(findings),
         interpolator.unset_variables,
@@ -188,6 +196,7 @@ def parse_stack(
         ignore_rules,
         unread,
         misspelled,
+        repository=repository,
     )
 
 

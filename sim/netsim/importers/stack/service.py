@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from netsim.core.messages import Message
 from netsim.core.units import UnitError
+from netsim.importers.repository.container_files import ContainerFiles
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.programs import Program
@@ -48,6 +49,8 @@ class StackService:
 
     name: str
     entry: YamlEntry
+    #: The files that configs, bind mounts and the Dockerfile put into its containers.
+    files: ContainerFiles = field(default_factory=ContainerFiles, compare=False)
     #: Holds the result of `identify_service`, which most checks need.
     program_cache: list[Program] = field(default_factory=list, init=False, compare=False)
 

@@ -8,6 +8,7 @@ External networks and networks with a `name` keep their name, so stacks can shar
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import (
@@ -64,6 +65,8 @@ def _rename_service(prefix: str, stack: Stack, service: StackService) -> StackSe
         names = service.get_scalars_at_path(key)
         prefixed = [node.with_value(f"{prefix}_{node.value}") for node in names]
         entries[key] = entries[key].with_value(prefixed)
-    renamed = StackService(f"{prefix}_{service.name}", service.entry.with_value(entries))
+    renamed = replace(
+        service, name=f"{prefix}_{service.name}", entry=service.entry.with_value(entries)
+    )
     renamed.program_cache.append(identify_service(service))  # The prefix says nothing about it.
     return renamed

@@ -1,0 +1,190 @@
+"""Confined and bounded access to the files of the repository that contains a stack file."""
+
+from __future__ import annotations
+
+import os
+import re
+import tempfile
+from collections import deque
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import cached_property
+from itertools import islice
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from netsim.core.data_files import load_data_table
+from netsim.core.messages import Message, message
+from netsim.scenario.findings import Finding, make_finding
+
+MAX_FILE_BYTES = 500_000
+#: The size of all files that are read from one repository.
+MAX_TOTAL_BYTES = 20_000_000
+#: How deeply files can include or start each other.
+MAX_INCLUDE_DEPTH = 8
+#: A search goes breadth first, and ends at any of these limits.
+MAX_SEARCH_DEPTH, MAX_SEARCH_FOLDERS, MAX_SEARCH_ENTRIES = 5, 1500, 20_000
+MAX_FOLDER_ENTRIES = 2000
+
+#: A file and a line in it, counted from 1. Line 0 stands for the whole file.
+Location = tuple[str, int]
+
+
+class SourceFile(NamedTuple):
+    """A text file of a repository. `path` is absolute or relative to the working directory."""
+
+    path: str
+    text: str
+
+
+def load_conventions() -> dict[str, Any]:
+    """Return the naming conventions in `data/repositories.yaml`."""
+    return load_data_table("repositories.yaml")
+
+
+class Repository:
+    """The files around a stack file. No method raises, or leaves `root` through a link.
+
+    Paths are absolute or relative to the working directory, like that of the stack file.
+
+    Attributes:
+        folder: The directory of the stack file.
+        root: The top of the checkout, or `folder` if it is not in one.
+        is_checkout: Whether `root` has a marker such as `.git`.
+        notes: The files that could not be read or parsed so far.
+    """
+
+    def __init__(self, folder: str | None = None) -> None:
+        """Find the repository that contains `folder`. None gives a repository without files."""
+        self.folder = os.path.normpath(folder or ".")
+        top = None if folder is None else _find_checkout(self.folder)
+        self.is_checkout = top is not None
+        self.root = top or self.folder
+        self.notes: list[Finding] = []
+        self._real_root = None if folder is None else os.path.realpath(self.root)
+        self._files: dict[str, SourceFile | None] = {}
+        self._bytes_left = MAX_TOTAL_BYTES
+
+    def contains(self, path: str) -> bool:
+        """Return whether a path is inside the repository once its links are resolved."""
+        with suppress(ValueError, OSError):
+            real = Path(os.path.realpath(path))
+            if self._real_root is not None:
+                return ".git" not in real.relative_to(self._real_root).parts
+        return False
+
+    def is_file(self, path: str) -> bool:
+        """Return whether a path is a regular file of the repository."""
+        return os.path.isfile(path) and self.contains(path)
+
+    def is_folder(self, path: str) -> bool:
+        """Return whether a path is a directory of the repository."""
+        return os.path.isdir(path) and self.contains(path)
+
+    def read(self, path: str) -> SourceFile | None:
+        """Read a text file. Return None if it is missing or binary, or with a note if refused."""
+        path = os.path.normpath(path)
+        if path not in self._files:
+            self._files[path] = self._read(path)
+        return self._files[path]
+
+    def _read(self, path: str) -> SourceFile | None:
+        if self._real_root is None or not os.path.isfile(path):  # Opening a pipe would block.
+            return None
+        name, limit = os.path.basename(path), min(MAX_FILE_BYTES, self._bytes_left)
+        if not self.contains(path):
+            self.add_note((path, 0), message("repository.outside", name=name))
+            return None
+        try:
+            with open(path, "rb") as stream:
+                raw = stream.read(limit + 1)
+        except OSError:
+            self.add_note((path, 0), message("repository.unreadable", name=name))
+            return None
+        if b"\0" in raw:
+            return None
+        if len(raw) > limit:
+            self.add_note((path, 0), message("repository.too_large", name=name, size_bytes=limit))
+            return None
+        self._bytes_left -= len(raw)
+        return SourceFile(path, raw.decode("utf-8-sig", "replace").replace("\r\n", "\n"))
+
+    def add_note(self, location: Location, detail: Message, code: str = "unread-file") -> None:
+        """Record a note about a file, once. `detail` must not quote the file's contents."""
+        if (note := make_finding(code, location, detail)) not in self.notes:
+            self.notes.append(note)
+
+    def add_syntax_note(self, location: Location, language: str) -> None:
+        """Record that a line could not be parsed as `language`, such as "nginx"."""
+        name = os.path.basename(location[0])
+        self.add_note(location, message("repository.syntax", name=name, language=language))
+
+    def list_folder(self, folder: str) -> list[str]:
+        """Return the sorted names in a directory of the repository."""
+        return [entry.name for entry in _scan(folder)] if self.is_folder(folder) else []
+
+    def walk(self, folder: str) -> Iterator[str]:
+        """Yield the files below a directory, the shallowest first, up to the search limits.
+
+        Dependencies, tests, examples, linked directories and other checkouts are skipped.
+        """
+        skipped = re.compile(load_conventions()["skipped_folders"])
+        queue = deque([(folder, 0)] if self.is_folder(folder) else [])
+        folders = entries = 0
+        while queue and folders < MAX_SEARCH_FOLDERS and entries < MAX_SEARCH_ENTRIES:
+            path, depth = queue.popleft()
+            found = _scan(path)
+            folders, entries = folders + 1, entries + len(found)
+            if depth and any(each.name == ".git" and os.path.isdir(each) for each in found):
+                continue
+            for entry in found:
+                if not entry.is_dir(follow_symlinks=False):
+                    yield entry.path
+                elif depth < MAX_SEARCH_DEPTH and not skipped.fullmatch(entry.name):
+                    queue.append((entry.path, depth + 1))
+
+    @cached_property
+    def project(self) -> str:
+        """The directory of the stack's application: `folder`, or the one above `deploy/prod`."""
+        pattern = re.compile(load_conventions()["deployment_folders"], re.IGNORECASE)
+        parts = Path(os.path.relpath(self.folder, self.root)).parts
+        last_three = range(max(0, len(parts) - 3), len(parts))
+        end = next((i for i in last_three if pattern.fullmatch(parts[i])), len(parts))
+        return os.path.normpath(os.path.join(self.root, *parts[:end]))
+
+    def search(self, pattern: str) -> list[str]:
+        """Return the files below `project` whose whole name matches a regular expression."""
+        matches = re.compile(pattern, re.IGNORECASE).fullmatch
+        found = (path for path in self._project_files if matches(path.rpartition(os.sep)[2]))
+        return [os.path.normpath(path) for path in found]
+
+    @cached_property
+    def _project_files(self) -> list[str]:
+        return [] if _is_shared_folder(self.project) else list(self.walk(self.project))
+
+
+def _scan(folder: str) -> list[os.DirEntry[str]]:
+    try:
+        with os.scandir(folder) as entries:
+            return sorted(islice(entries, MAX_FOLDER_ENTRIES), key=lambda entry: entry.name)
+    except OSError:
+        return []
+
+
+def _is_shared_folder(folder: str) -> bool:
+    """Return whether a directory holds unrelated things, as a home directory does."""
+    shared = (os.sep, os.path.expanduser("~"), tempfile.gettempdir())
+    return os.path.realpath(folder) in map(os.path.realpath, shared)
+
+
+def _find_checkout(folder: str) -> str | None:
+    """Return the nearest directory at or above `folder` that is the top of a checkout."""
+    parents = []
+    while not _is_shared_folder(folder) and len(parents) < 32:
+        parents.append(folder)
+        folder = os.path.normpath(os.path.join(folder, os.pardir))
+    for markers in load_conventions()["root_markers"]:
+        for parent in parents:
+            if any(os.path.exists(os.path.join(parent, name)) for name in markers):
+                return parent
+    return None
