@@ -155,6 +155,8 @@ services:
             "ReconnectSpec": "Reconnection",
             "RetrySpec": "Retries",
             "ActiveCheck": "Active health check",
+            "ConcurrencyLimit": "Concurrency limit",
+            "RateLimit": "Rate limit",
             "PassiveCheck": "Passive health check",
             "DnsSpec": "DNS",
             "ReplicaSetSpec": "Replica set",
