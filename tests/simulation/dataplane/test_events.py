@@ -6,6 +6,7 @@ import inspect
 import os
 import pkgutil
 import re
+import shutil
 import subprocess
 import sys
 from operator import attrgetter
@@ -14,6 +15,7 @@ from typing import Any
 
 import pytest
 
+import netsim
 from netsim.core.jit import records
 from netsim.network import devices
 from netsim.network.devices.socket import Socket
@@ -70,14 +72,18 @@ def test_mypy_rejects_wrong_ids_and_times(tmp_path: Path) -> None:
     pytest.importorskip("mypy")
     (tmp_path / "program.py").write_text(TYPED_PROGRAM)
     sources = [module.__file__ for module in (records, handlers, registry, attempt)]
-    sources += [event_types.STUB_PATH, *tables.__path__, "program.py"]
+    sources += [event_types.STUB_PATH, *tables.__path__]
+    # mypy takes the other files of an installed package's directory for modules of the program.
+    package = Path(netsim.__file__).parent
+    shutil.copytree(package, tmp_path / "netsim", ignore=shutil.ignore_patterns("__pycache__"))
+    sources = [Path(each).relative_to(package.parent) for each in sources]
     options = ["--follow-imports=skip", "--no-site-packages", f"--cache-dir={os.devnull}"]
-    command = [sys.executable, "-m", "mypy", *options, *sources]
+    command = [sys.executable, "-m", "mypy", *options, *sources, "program.py"]
     output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     lines = enumerate(TYPED_PROGRAM.splitlines(), start=1)
     assert re.findall(r"(?m)^program.py:(\d+): error: .*\[(.*)\]$", output.stdout) == [
         (str(number), line.partition("# ")[2]) for number, line in lines if "#" in line
-    ]
+    ], output.stdout + output.stderr
 
 
 @pytest.mark.slow
