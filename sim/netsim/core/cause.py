@@ -60,6 +60,18 @@ class CauseCode(StrEnum):
     UNSERVED = auto()
     LOW_THROUGHPUT = auto()
     THRESHOLD = auto()
+    NO_BACKEND = auto()
+    LINK_DOWN = auto()
+    PARTITION = auto()
+    PACKET_LOSS = auto()
+    CONNECTION_RESET = auto()
+    RECONNECT_BACKOFF = auto()
+    PORT_REUSE = auto()
+    QUEUE_FULL = auto()
+    RATE_LIMIT = auto()
+    CONCURRENCY_LIMIT = auto()
+    DEGRADED_TASK = auto()
+    UNEXPLAINED = auto()
 
     # Replica sets.
     FAILOVER = auto()
@@ -94,6 +106,10 @@ class Cause(BaseModel):
     where: str = Field(
         description="The service, workload, network, node or node group concerned, or managers."
     )
+    share: float | None = Field(
+        default=None,
+        description="The fraction of the failed requests that it explains. Null for other causes.",
+    )
     message: Message = Field(description="The explanation, as a code with parameters.")
     text: str = Field(
         default="",
@@ -106,11 +122,11 @@ class Cause(BaseModel):
         return info.context(self.message) if callable(info.context) else text
 
     def __hash__(self) -> int:
-        """Hash everything but the text, which is derived from the message."""
+        """Hash the code, the location and the message."""
         return hash((self.code, self.where, self.message))
 
     def __eq__(self, other: object) -> bool:
-        """Compare everything but the text, which is derived from the message."""
+        """Compare the code, the location and the message."""
         return isinstance(other, Cause) and (self.code, self.where, self.message) == (
             other.code,
             other.where,

@@ -8,6 +8,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
+from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.sessions import SessionImpact
 
 RecoveryState = Literal["recovered", "degraded", "not_recovered"]
@@ -29,7 +30,7 @@ class JobImpact(ResultModel):
     """Why jobs were lost, or waited for more than a minute."""
 
 
-class FailoverMetrics(ResultModel):
+class FailoverMetrics(ExplainedEvent):
     """The recovery from one fault or operation. Milestones are in seconds after `at_s`."""
 
     fault: str
@@ -69,8 +70,6 @@ class FailoverMetrics(ResultModel):
     not served as before, the cluster lost redundancy or an update was rolled back.
     `not_recovered` means that tasks are missing, or that most requests are unserved a minute or
     more after all tasks run. Null if recovery was still in progress."""
-    cause: Cause | None
-    """What prevented or delayed recovery. Null if nothing did."""
     failed_requests: RoundedFloat
     """The number of requests per run that failed because of the event: the failures until the
     next event, minus those expected at the earlier error rate, plus requests that never get a

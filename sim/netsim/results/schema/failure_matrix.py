@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Literal
 
-from netsim.core.cause import Cause
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
+from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.thresholds import ThresholdResult
@@ -41,7 +41,7 @@ class FailureCase(ResultModel):
     """The services and containers with a task on the node."""
 
 
-class FailureImpact(FailureCase):
+class FailureImpact(ExplainedEvent, FailureCase):
     """A row of the failure matrix: a simulated case, and its impact on clients.
 
     With fewer than three runs, `low` and `high` of both figures are not computed from the samples,
@@ -67,8 +67,6 @@ class FailureImpact(FailureCase):
     simulated_fraction: RoundedFloat = 1.0
     """Below 1 if an update would have taken too long, so that only its busiest tasks were replaced.
     It is then their share of the service's requests, and both figures have been divided by it."""
-    cause: Cause | None = None
-    """Why requests failed or the swarm did not recover. Null if the outcome is `unaffected`."""
     thresholds: tuple[ThresholdResult, ...] = ()
     """The checks that held before the event, evaluated on the state after the recovery. Empty if
     clients did not recover, or if simulating that state would have taken too long."""

@@ -1,0 +1,64 @@
+"""Why requests failed after an event. Failovers and rows of the failure matrix share this."""
+
+from __future__ import annotations
+
+from netsim.core.cause import Cause
+from netsim.core.stats.intervals import RoundedFloat
+from netsim.results.schema.base import ResultModel
+
+
+class SampleHop(ResultModel):
+    """The last attempt of one call on the way to a failure."""
+
+    caller: str
+    """The service or workload that made the call."""
+    callee: str
+    """The service that it called."""
+    node: str | None
+    """The node that the call was sent to. Null if it got no connection."""
+    start_s: RoundedFloat
+    """When the attempt started, counted from the start of the request."""
+    end_s: RoundedFloat
+    """When it failed, or when its caller stopped waiting."""
+    devices: tuple[str, ...] = ()
+    """The kernel stages and links on its path, in order."""
+    failed_at: str | None = None
+    """For the last hop: the task, node, link or queue at which it failed."""
+
+
+class SampleRequest(ResultModel):
+    """One failed request."""
+
+    workload: str
+    """The workload that sent it."""
+    at_s: RoundedFloat
+    """When it started, counted from the end of the warm-up."""
+    error: str
+    """What the client saw, such as `timeout`. `stalled` if it got a response late or never."""
+    hops: tuple[SampleHop, ...]
+    """The chain of calls from the client to the failure. Each is nested in the one before."""
+
+
+class ErrorsByCause(ResultModel):
+    """The failed requests over time, by their start, in equal steps from the event."""
+
+    step_s: RoundedFloat
+    """The length of a step."""
+    failed_per_s: tuple[tuple[RoundedFloat, ...], ...]
+    """A series for each entry of `causes`, as a mean over the runs."""
+
+
+class ExplainedEvent(ResultModel):
+    """The causes of the harm that a fault or operation did."""
+
+    cause: Cause | None = None
+    """The first of `causes`. Null if there is none."""
+    causes: tuple[Cause, ...] = ()
+    """Why requests failed, largest share first. The shares add up to 1. If no request failed, this
+    is the cause of any other harm, with a share of 1."""
+    outcome_cause: Cause | None = None
+    """What prevented or delayed the recovery, such as a lost quorum. Null if nothing did."""
+    errors_by_cause: ErrorsByCause | None = None
+    """Null if no request failed."""
+    sample_request: SampleRequest | None = None
+    """A request that failed for the first cause. Null if no request failed."""
