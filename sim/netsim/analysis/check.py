@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 
 from pydantic import Field, computed_field
 
-from netsim.analysis.loading import load
+from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, check_limits
@@ -72,7 +71,7 @@ class CheckData(AnalysisModel):
 
 
 def check(
-    scenario: Scenario | str | os.PathLike[str],
+    scenario: Scenario | InputFiles,
     overrides: Mapping[str, object] | Overrides | None = None,
 ) -> CheckData:
     """Validate a scenario and compare it with capacity limits, such as subnet sizes.

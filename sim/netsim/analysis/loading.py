@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.scenario.loader import IncludedStack, parse_scenario
@@ -24,17 +24,26 @@ from netsim.scenario.yaml_tree import YamlNode
 _SERVICES_KEY_PATTERN = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
 _NETSIM_VERSION_YAML_KEY_PATTERN = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
 
+#: The path of a scenario or stack file, or the paths of several stack files to merge.
+InputFiles = str | os.PathLike[str] | Sequence[str | os.PathLike[str]]
 
-def load(
-    path: str | os.PathLike[str], overrides: Mapping[str, object] | Overrides | None = None
-) -> Scenario:
+
+def list_input_files(files: InputFiles) -> list[str]:
+    """Return one or several paths as a list of strings."""
+    if isinstance(files, (str, os.PathLike)):
+        return [os.fspath(files)]
+    return [os.fspath(each) for each in files]
+
+
+def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = None) -> Scenario:
     """Read and validate a scenario file or a Docker stack file.
 
     A file with `services` but without `netsim: 1` is read as a stack file. Its nodes, load and
     CPU times are then assumed.
 
     Args:
-        path: The file to read.
+        path: The file to read, or a list of stack files. These are merged in order, as by
+            `docker stack deploy -c A -c B`.
         overrides: New values by key path, as with `--set`. A value is a number, a boolean, a list,
             a mapping or a string of YAML such as `"200/s"`; None removes the key. Pass `Overrides`
             to also add new entries, to change the load, or to give a stack file its nodes.
@@ -51,21 +60,41 @@ def load(
         >>> scenario.services["web"].replicas
         8
     """
-    file = name = os.fspath(path)
+    files = list_input_files(path)
+    if len(files) != 1:
+        _require_stack_files(files)
+    file = name = files[0]
     text, nodes = read_scenario_or_stack_file(file), Overrides.coerce(overrides).nodes
     if not _NETSIM_VERSION_YAML_KEY_PATTERN.search(text):
-        if _SERVICES_KEY_PATTERN.search(text):
+        if files[1:] or _SERVICES_KEY_PATTERN.search(text):
             # Imported here because plain scenarios should not pay for importing it.
             from netsim.importers.stack.importer import generate_scenario_yaml
 
-            text, name = generate_scenario_yaml(file, nodes), f"scenario generated from {file}"
+            text, name = generate_scenario_yaml(files, nodes), f"scenario generated from {file}"
         else:
             reject_non_scenario_file(text, file)
     elif nodes is not None:
         problem = f"{file} is a scenario, which lists its own nodes"
         help = "use --set nodes.GROUP.count=N and --set nodes.GROUP.cores=N"
         raise ScenarioError([Problem("--nodes", 0, 0, "BAD_VALUE", "", problem, help)])
-    return loads(text, name, overrides, source=file)
+    scenario = loads(text, name, overrides, source=file)
+    scenario._merged_files = tuple(files[1:])
+    return scenario
+
+
+def _require_stack_files(files: Sequence[str]) -> None:
+    """Raise `ScenarioError` if there is no file, or if any is unreadable or a scenario."""
+    problems = [] if files else [Problem("<files>", 0, 0, "MISSING", "", "no file was given")]
+    for file in files:
+        try:
+            if _NETSIM_VERSION_YAML_KEY_PATTERN.search(read_scenario_or_stack_file(file)):
+                text = "this is a scenario, and only stack files can be merged"
+                help = 'pass it alone, and list the stack files in it: "stack: [A, B]"'
+                problems.append(Problem(file, 0, 0, "BAD_VALUE", "", text, help))
+        except ScenarioError as error:
+            problems += error.problems
+    if problems:
+        raise ScenarioError(problems)
 
 
 def loads(

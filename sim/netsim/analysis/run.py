@@ -17,7 +17,7 @@ from netsim.analysis.advice.advise import (
 )
 from netsim.analysis.early_stopping import build_early_stopping_rules
 from netsim.analysis.failure_matrix.build import count_useful_worker_processes, start_failure_matrix
-from netsim.analysis.loading import load
+from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.progress import ProgressTracker
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
@@ -122,7 +122,7 @@ def resolve_advice_level(name: str | None) -> AdviceLevel:
 
 
 def run(
-    scenario: Scenario | Model | str | os.PathLike[str],
+    scenario: Scenario | Model | InputFiles,
     *,
     seed: int | None = None,
     runs: int | None = None,
@@ -143,7 +143,7 @@ def run(
     level = resolve_advice_level(advice)
     if isinstance(baseline, (str, os.PathLike)):
         baseline = load_result(baseline)
-    if isinstance(scenario, (str, os.PathLike)):
+    if not isinstance(scenario, (Scenario, Model)):
         scenario = load(scenario)
     model = scenario if isinstance(scenario, Model) else build_model(scenario)
     scenario = model.scenario
@@ -181,6 +181,7 @@ def run(
     is_cut_short = early_stops and (interrupted or rule.stop_reason)
     command = RunCommand(
         file=scenario.source,
+        merged_files=scenario.merged_files,
         set=dict(overrides.set),
         add=dict(overrides.add),
         load=None if overrides.load == 1 else f"{overrides.load:.9g}x",

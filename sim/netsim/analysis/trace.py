@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 
 from pydantic import Field
 
-from netsim.analysis.loading import load
+from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.network.build import build_model
 from netsim.network.path import trace as path_trace
@@ -69,7 +68,7 @@ class TraceData(AnalysisModel):
 
 
 def trace(
-    scenario: Scenario | str | os.PathLike[str],
+    scenario: Scenario | InputFiles,
     source: str,
     target: str,
     payload_bytes: int,

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from html import escape
 from typing import TYPE_CHECKING
 
 from netsim.analysis import check as analysis
+from netsim.analysis.loading import InputFiles
 from netsim.api.json_document import JsonDocument
 from netsim.report.messages import render
 from netsim.report.text.check import render_check
@@ -38,13 +38,13 @@ class CheckReport(analysis.CheckData, JsonDocument):
 
 
 def check(
-    scenario: Scenario | str | os.PathLike[str],
+    scenario: Scenario | InputFiles,
     overrides: Mapping[str, object] | Overrides | None = None,
 ) -> CheckReport:
     """Validate a scenario and check its limits, without simulating it.
 
     Args:
-        scenario: A `Scenario`, or the path of a scenario file or stack file.
+        scenario: A `Scenario`, or one or several paths as for `netsim.load`.
         overrides: Values to change in the file, as for `netsim.load`.
 
     Returns:

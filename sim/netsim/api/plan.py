@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping, Sequence
 from html import escape
 
+from netsim.analysis.loading import InputFiles
 from netsim.analysis.plan import search as analysis
 from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanData, PlanQuestion
@@ -31,7 +32,7 @@ class Plan(PlanData, JsonDocument):
 
 
 def plan(
-    file: str | os.PathLike[str],
+    file: InputFiles,
     *,
     max_load: str | None = None,
     min_nodes: str | None = None,
@@ -48,7 +49,7 @@ def plan(
     """Find the maximum load, the minimum node count or the cheapest machines, or check redundancy.
 
     Args:
-        file: The path of a scenario file or stack file.
+        file: One or several paths, as for `netsim.load`.
         max_load: The workload whose maximum request rate or user count is searched for.
         min_nodes: The node group whose minimum size is searched for.
         cheapest: The node group whose cheapest machine type and count are searched for. The answer

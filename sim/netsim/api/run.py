@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 
 from netsim.analysis import run as analysis
+from netsim.analysis.loading import InputFiles
 from netsim.analysis.run import Execution, ProgressCallbacks, Stopping
 from netsim.api.result import Result
 from netsim.network.model.entities import Model
@@ -13,7 +14,7 @@ from netsim.scenario.schema.root import Scenario
 
 
 def run(
-    scenario: Scenario | Model | str | os.PathLike[str],
+    scenario: Scenario | Model | InputFiles,
     *,
     seed: int | None = None,
     runs: int | None = None,
@@ -28,7 +29,7 @@ def run(
     """Simulate a scenario and return its metrics with 95% confidence intervals.
 
     Args:
-        scenario: A `Scenario`, or the path of a scenario file or stack file.
+        scenario: A `Scenario`, or one or several paths as for `netsim.load`.
         seed: The random seed. Defaults to the scenario's seed.
         runs: The number of independent runs. Defaults to the scenario's setting.
         engine: "fast" (compiled), "reference" (the same code, interpreted), "flow" (a fluid model

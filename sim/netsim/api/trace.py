@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from netsim.analysis import trace as analysis
+from netsim.analysis.loading import InputFiles
 from netsim.api.json_document import JsonDocument
 from netsim.network.path.trace import DEFAULT_PAYLOAD_BYTES
 from netsim.scenario.overrides import Overrides
@@ -39,7 +39,7 @@ class Trace(analysis.TraceData, JsonDocument):
 
 
 def trace(
-    scenario: Scenario | str | os.PathLike[str],
+    scenario: Scenario | InputFiles,
     source: str,
     target: str,
     *,
@@ -51,7 +51,7 @@ def trace(
     The request uses an open connection and goes to the first backend.
 
     Args:
-        scenario: A `Scenario`, or the path of a scenario file or stack file.
+        scenario: A `Scenario`, or one or several paths as for `netsim.load`.
         source: A service, task, container or node, or "outside" for an external client.
         target: `SERVICE:PORT`, or anything that is valid as a source.
         payload_bytes: The size of the request and of the reply.

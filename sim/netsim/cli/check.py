@@ -11,7 +11,7 @@ from netsim.cli.output import print_result
 
 
 def check_scenario(
-    file: options.ScenarioArgument,
+    files: options.ScenarioArgument,
     *,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
@@ -31,6 +31,7 @@ def check_scenario(
 
     Examples:
         netsim check docker-stack.yml
+        netsim check base.yml production.yml
         netsim check scenario.yaml --set services.web.replicas=300 -v
     """
     from netsim.api.check import check
@@ -38,14 +39,14 @@ def check_scenario(
     from netsim.scenario.problems import ScenarioError
 
     report = check(
-        file, options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
+        files, options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
     )
     is_text = output_format is OutputFormat.TEXT
     if report.problems and is_text:
         raise ScenarioError(report.problems)
     print_result(
         report.to_json,
-        lambda: render_check(report, str(file), verbose=verbose),
+        lambda: render_check(report, " + ".join(map(str, files)), verbose=verbose),
         output_format,
         quiet=quiet,
         file=out,

@@ -27,7 +27,9 @@ def compare_scenarios(
     before: Annotated[
         Path,
         typer.Argument(
-            metavar="BEFORE", help="A scenario, a stack file, a result.json or its directory."
+            metavar="BEFORE",
+            help="A scenario, a stack file, a result.json or its directory. "
+            "Separate several stack files with commas.",
         ),
     ],
     after: Annotated[
@@ -87,8 +89,8 @@ def compare_scenarios(
     create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         comparison = compare(
-            before,
-            after,
+            _split_paths(before),
+            _split_paths(after),
             overrides=overrides,
             seed=seed,
             runs=runs,
@@ -107,3 +109,7 @@ def compare_scenarios(
         quiet=quiet,
     )
     raise typer.Exit(ExitCode.FAIL if is_gate and comparison.regression else ExitCode.OK)
+
+
+def _split_paths(argument: Path) -> list[str]:
+    return [str(argument)] if argument.exists() else str(argument).split(",")

@@ -62,7 +62,11 @@ JobsOption = Annotated[
     ),
 ]
 ScenarioArgument = Annotated[
-    Path, typer.Argument(metavar="FILE", help="A scenario file or a Docker stack file.")
+    list[Path],
+    typer.Argument(
+        metavar="FILE...",
+        help="A scenario file, or Docker stack files to merge as docker stack deploy does.",
+    ),
 ]
 SetOverrideOption = Annotated[
     list[str] | None,

@@ -33,7 +33,7 @@ _EXIT_CODES = {
 
 
 def plan_capacity(
-    file: options.ScenarioArgument,
+    files: options.ScenarioArgument,
     *,
     max_load: Annotated[
         str | None,
@@ -160,7 +160,7 @@ def plan_capacity(
                 show_point(point)
 
         result = plan(
-            file,
+            files,
             max_load=max_load,
             min_nodes=min_nodes,
             cheapest=cheapest,

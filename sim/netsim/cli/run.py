@@ -41,7 +41,7 @@ _EXIT_CODE_BY_VERDICT = {
 
 
 def run_scenario(
-    file: options.ScenarioArgument,
+    files: options.ScenarioArgument,
     *,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
@@ -170,7 +170,7 @@ def run_scenario(
     if exports and out is None:
         raise UsageError("--export requires --out, the directory for the exported files")
     scenario = load(
-        str(file), options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
+        files, options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
     )
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
     stack = None if override_file is None else _read_stack(scenario)

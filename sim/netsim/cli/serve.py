@@ -18,7 +18,7 @@ DEFAULT_PORT = 8765
 
 
 def serve_what_if_page(
-    file: options.ScenarioArgument,
+    files: options.ScenarioArgument,
     *,
     port: Annotated[
         int,
@@ -47,7 +47,8 @@ def serve_what_if_page(
     from netsim.simulation.runner.precompile import precompile_engine
 
     # A missing file is an error now. The page shows any other problem.
-    read_scenario_or_stack_file(str(file))
+    for file in files:
+        read_scenario_or_stack_file(str(file))
     try:
         listener = socket.create_server(("127.0.0.1", port))
     except OSError as error:
@@ -58,4 +59,4 @@ def serve_what_if_page(
     with listener, suppress(KeyboardInterrupt):
         precompile_engine(CompileProgress(), everything=True)
         typer.echo(f"Open http://127.0.0.1:{listener.getsockname()[1]}/ (press Ctrl-C to stop)")
-        WhatIfServer(str(file)).serve(listener)
+        WhatIfServer(*map(str, files)).serve(listener)

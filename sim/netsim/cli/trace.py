@@ -12,7 +12,7 @@ from netsim.cli.output import print_result
 
 
 def trace_request(
-    file: options.ScenarioArgument,
+    files: options.ScenarioArgument,
     source: Annotated[
         str,
         typer.Argument(
@@ -43,7 +43,7 @@ def trace_request(
     from netsim.api.trace import trace
     from netsim.report.text.trace import render_trace
 
-    result = trace(file, source, target, overrides=options.parse_overrides(set_values, add_values))
+    result = trace(files, source, target, overrides=options.parse_overrides(set_values, add_values))
     print_result(
         result.to_json,
         lambda: render_trace(result, verbose=verbose),

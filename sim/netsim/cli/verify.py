@@ -17,7 +17,7 @@ VERIFICATION_HELP_HEADING = "Verification options"
 
 
 def verify_scenario(
-    file: options.ScenarioArgument,
+    files: options.ScenarioArgument,
     *,
     against: Annotated[
         Path,
@@ -66,7 +66,7 @@ def verify_scenario(
 
     max_error = options.parse_quantity("--tolerance", tolerance, parse_fraction)
     create_output_directory(out)
-    recording, scenario = read_recording(against), load(file, options.parse_overrides(set_values))
+    recording, scenario = read_recording(against), load(files, options.parse_overrides(set_values))
     execution = Execution(jobs=jobs)
     simulate = partial(run, seed=seed, runs=runs, engine=engine, advice="none", execution=execution)
     result = Verification.wrap(

@@ -5,19 +5,20 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 from dataclasses import replace
-from pathlib import Path
 
 from netsim.analysis.compare.diff import compare_results
 from netsim.analysis.compare.result import ComparisonData
-from netsim.analysis.loading import load
+from netsim.analysis.loading import InputFiles, list_input_files, load
 from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, run
 from netsim.core.errors import EngineError
 from netsim.results.io import load_result
 from netsim.results.result import ResultData
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 
-ComparisonInput = ResultData | Scenario | str | os.PathLike[str]
+ComparisonInput = ResultData | Scenario | InputFiles
 
 
 def compare(
@@ -40,6 +41,8 @@ def compare(
         raise EngineError(
             f"--set and --add need a scenario, but {_get_input_name(b)} is a saved result"
         )
+    if isinstance(first, Scenario) and isinstance(second, Scenario):
+        first, second = _align_assumed_clients(first, second)
     scenarios = [side for side in (first, second) if isinstance(side, Scenario)]
     callbacks = progress or ProgressCallbacks()
 
@@ -81,11 +84,32 @@ def compare(
 
 
 def _get_input_name(side: ComparisonInput) -> str:
-    return side.name if isinstance(side, (ResultData, Scenario)) else os.fspath(side)
+    return (
+        side.name if isinstance(side, (ResultData, Scenario)) else ",".join(list_input_files(side))
+    )
 
 
 def _load_comparison_input(side: ComparisonInput, overrides: Overrides) -> ResultData | Scenario:
     if isinstance(side, (ResultData, Scenario)):
         return side
-    path = Path(side)
-    return load_result(path) if path.is_dir() or path.suffix == ".json" else load(path, overrides)
+    files = list_input_files(side)
+    is_result = len(files) == 1 and (os.path.isdir(files[0]) or files[0].endswith(".json"))
+    return load_result(files[0]) if is_result else load(files, overrides)
+
+
+def _align_assumed_clients(first: Scenario, second: Scenario) -> tuple[Scenario, Scenario]:
+    """Give two versions of a stack the same clients, which the importer fits to each one.
+
+    Both get the first one's rate and the smaller pool. Clients that the user set are left alone.
+    """
+    for side in (first, second):
+        is_generated = os.path.basename(side.source or "") in side.stack
+        is_set = side.overrides.load != 1 or any(k.startswith("load") for k in side.overrides.set)
+        if is_set or not (is_generated and side.is_load_assumed):
+            return first, second
+    values: dict[PathTuple, object] = {}
+    for name in first.load.keys() & second.load.keys():
+        pools = (side.load[name].connection for side in (first, second))
+        values["load", name, "connection"] = min(pools, key=lambda each: each.max_kept_connections)
+        values["load", name, "rate"] = first.load[name].rate
+    return replace_values(first, values), replace_values(second, values)

@@ -16,7 +16,7 @@ from netsim.analysis.advice.trial_runner import (
     TrialRunner,
 )
 from netsim.analysis.experiment.steady_state import to_steady_state
-from netsim.analysis.loading import load
+from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
@@ -48,7 +48,7 @@ from netsim.simulation.runner.threads import resolve_parallel_job_count
 
 
 def plan(
-    file: str | os.PathLike[str],
+    file: InputFiles,
     question: PlanQuestion,
     *,
     thresholds: Sequence[str],

@@ -37,8 +37,11 @@ def build_sweep_schema() -> dict[str, Any]:
     }
     sweep_keys = {
         "scenario": {
-            "type": "string",
-            "description": "Path of the scenario file, relative to the sweep file.",
+            "type": ["string", "array"],
+            "items": {"type": "string"},
+            "minItems": 1,
+            "description": "Path of the scenario file, relative to the sweep file, or a list of "
+            "stack files to merge.",
         },
         "vary": {
             "type": "object",

@@ -98,7 +98,7 @@ def sweep(
             if progress is not None and progress.on_progress is not None:
                 progress.on_progress(count / len(tasks))
     result = SweepData(
-        scenario=spec.scenario.name,
+        scenario=" ".join(path.name for path in spec.scenario),
         design=spec.design if sensitivity is None else sensitivity.method,
         varied=tuple(spec.axes),
         interrupted=any(point.status == "not run" for point in points),

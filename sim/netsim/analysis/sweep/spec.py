@@ -41,7 +41,7 @@ class SweepSpec:
     """The content of a sweep file.
 
     Attributes:
-        scenario: Path of the scenario file.
+        scenario: Path of the scenario file, or paths of the stack files.
         axes: The values of each varied path.
         design: "grid", "lhs" or "sobol".
         sample_count: Number of points to sample. A grid ignores it.
@@ -50,7 +50,7 @@ class SweepSpec:
         runs: Runs per point, or None for the scenario's setting.
     """
 
-    scenario: Path
+    scenario: list[Path]
     axes: dict[str, SweepAxis]
     design: str = "grid"
     sample_count: int = 0
@@ -121,12 +121,14 @@ class _SweepReader:
         seed = self._read_integer("seed", 0, MAX_SEED)
         runs = self._read_integer("runs", 1, MAX_RUNS)
         constraints = self._read_constraints(axes)
-        if not isinstance(self._settings.get("scenario"), str):
+        given = self._settings.get("scenario")
+        names = given if given and isinstance(given, list) else [given]
+        if not all(isinstance(name, str) for name in names):
             self._report_problem(
                 ("scenario",), "MISSING", "the path of a scenario file is required"
             )
             return None
-        scenario = directory / self._settings["scenario"]
+        scenario = [directory / str(name) for name in names]
         self._check_scenario(scenario, axes)
         seed = 1 if seed is None else seed
         return SweepSpec(scenario, axes, design, sample_count, seed, constraints, runs)
@@ -209,7 +211,7 @@ class _SweepReader:
                 self._report_problem(path, "BAD_VALUE", str(error), column_offset=error.column - 1)
         return constraints
 
-    def _check_scenario(self, scenario: Path, axes: dict[str, SweepAxis]) -> None:
+    def _check_scenario(self, scenario: list[Path], axes: dict[str, SweepAxis]) -> None:
         """Record a problem if the sweep's scenario is invalid or lacks a key to be varied."""
         try:
             load(scenario)

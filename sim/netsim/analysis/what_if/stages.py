@@ -7,7 +7,7 @@ import math
 from typing import Literal, NamedTuple
 
 from netsim.analysis.experiment.steady_state import to_steady_state
-from netsim.analysis.loading import load
+from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.run import run
 from netsim.analysis.what_if.controls import InvalidChangeError
 from netsim.core.time_units import PS_PER_S
@@ -43,7 +43,9 @@ def simulate_preview(scenario: Scenario) -> ResultData:
     return run(steady.model_copy(update=length), runs=1, advice="none")
 
 
-def add_what_if_fault_or_operation(file: str, overrides: Overrides, action: Action) -> Overrides:
+def add_what_if_fault_or_operation(
+    file: InputFiles, overrides: Overrides, action: Action
+) -> Overrides:
     """Extend `overrides` so that a crash, drain or deploy is the only event in the scenario `file`.
 
     The action replaces all faults and operations. The new overrides also set a duration that is

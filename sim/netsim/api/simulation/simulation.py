@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -11,7 +10,7 @@ from typing import NamedTuple, TypeVar
 
 import simpy
 
-from netsim.analysis.loading import load
+from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.run import summarize_single_run
 from netsim.api.result import Result
 from netsim.api.simulation.actions import FaultAndOperationMethods
@@ -68,7 +67,7 @@ class Simulation(FaultAndOperationMethods):
     counters, wait for events in the swarm, inject faults, run operations and change the load.
 
     Args:
-        scenario: A `Scenario`, or the path of a scenario file or stack file.
+        scenario: A `Scenario`, or one or several paths as for `netsim.load`.
         seed: The random seed. Defaults to the scenario's seed. Without further processes, the run
             equals the first run of `netsim.run` with that seed.
         engine: "fast" (compiled) or "reference" (the same code, interpreted).
@@ -101,7 +100,7 @@ class Simulation(FaultAndOperationMethods):
 
     def __init__(
         self,
-        scenario: Scenario | str | os.PathLike[str],
+        scenario: Scenario | InputFiles,
         *,
         seed: int | None = None,
         engine: str = "fast",

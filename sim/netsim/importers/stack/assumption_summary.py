@@ -52,7 +52,7 @@ def summarize_assumptions(
     if not inputs:
         return
     if os.path.abspath(source) in map(os.path.abspath, files):
-        names = shlex.join(map(os.path.basename, files))
+        names = shlex.join(os.path.relpath(f, os.path.dirname(source) or ".") for f in files)
         fix = message("stack_fix.import_command", files=names, rate_per_s=rate_per_s or 50)
     else:
         fix = message("stack_fix.replace_assumptions", file=os.path.basename(source))

@@ -194,13 +194,13 @@ def import_parsed_stack(
     )
 
 
-def generate_scenario_yaml(path: str, nodes: str | None = None) -> str:
-    """Import the stack file at `path`, and return the YAML text of a scenario for it.
+def generate_scenario_yaml(paths: Sequence[str], nodes: str | None = None) -> str:
+    """Import the files of one stack, and return the YAML text of a scenario for it.
 
     The load and CPU times are estimated. `nodes` is the cluster size, such as "3x4" for three nodes
     with four CPUs each. If it is None, the size is estimated too.
     """
-    return import_stack(path, nodes=nodes).to_yaml(os.path.dirname(path))[0]
+    return import_stack(*paths, nodes=nodes).to_yaml(os.path.dirname(paths[0]))[0]
 
 
 def _make_relative_path(path: str, folder: str) -> str:

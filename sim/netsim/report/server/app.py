@@ -34,7 +34,7 @@ _PAGE_HEADERS = {"Cache-Control": "no-store", "X-Frame-Options": "DENY"}
 
 
 class WhatIfServer:
-    """Serves the what-if page for one scenario file or stack file.
+    """Serves the what-if page for a scenario file or the files of a stack.
 
     One thread runs all simulations, and each question cancels the one before it.
 
@@ -42,8 +42,8 @@ class WhatIfServer:
         app: The ASGI application.
     """
 
-    def __init__(self, file: str) -> None:
-        self._session = WhatIfSession(file)
+    def __init__(self, *files: str) -> None:
+        self._session = WhatIfSession(*files)
         self._simulation_thread = ThreadPoolExecutor(1)
         self._cancel_current = threading.Event()
         self.app = Starlette(

@@ -84,8 +84,8 @@ class WhatIfSession:
     `read_file_change_token` may be called while another method is running.
     """
 
-    def __init__(self, file: str) -> None:
-        self._file, self._watched_files = file, [file]
+    def __init__(self, *files: str) -> None:
+        self._files, self._watched_files = files, list(files)
         self._revision = ""
         self._original: Scenario | None = None
         self._baseline: _Summary | None = None
@@ -107,7 +107,7 @@ class WhatIfSession:
             named = {each.file for each in problem.problems if os.path.isfile(each.file)}
             self._watched_files = list({*self._watched_files, *named})
         return load_template("what_if/page.html.j2").render(
-            title=os.path.basename(self._file),
+            title=os.path.basename(self._files[0]),
             controls=list(list_adjustable_settings(scenario)) if scenario else [],
             assumed={".".join(map(str, each.path)) for each in scenario.assumptions}
             if scenario
@@ -134,17 +134,17 @@ class WhatIfSession:
     def _load_unmodified_scenario(self) -> Scenario:
         if self._original is None or self._revision != self.read_file_change_token():
             self._original = self._baseline = None
-            scenario = load(self._file)
-            folder = os.path.dirname(self._file)
+            scenario = load(self._files)
+            folder = os.path.dirname(self._files[0])
             named = (os.path.join(folder, name) for name in (*scenario.stack, *scenario.env_file))
-            self._watched_files = [self._file, *named]
+            self._watched_files = [*self._files, *named]
             self._revision, self._original = self.read_file_change_token(), scenario
         return self._original
 
     def _answer(self, question: Question, cancel: threading.Event, publish: Publish) -> None:
         original = self._load_unmodified_scenario()
         overrides = build_overrides(original, question.values)
-        scenario = load(self._file, overrides)
+        scenario = load(self._files, overrides)
 
         def show(result: ResultData, stage: Stage, *parts: str) -> None:
             if cancel.is_set():  # The result may be incomplete.
@@ -162,9 +162,9 @@ class WhatIfSession:
             publish(self._render_changes(overrides))
             show(simulate_preview(scenario), "preview", "map", "playback")
         else:
-            overrides = add_what_if_fault_or_operation(self._file, overrides, question.action)
+            overrides = add_what_if_fault_or_operation(self._files, overrides, question.action)
             publish(self._render_changes(overrides))
-            scenario = load(self._file, overrides)
+            scenario = load(self._files, overrides)
             show(run(scenario, runs=1, advice="none"), "preview", "map", "playback")
         if self._baseline is None and not cancel.is_set():
             self._set_baseline(simulate_preview(original), "preview", cancel)
@@ -208,12 +208,12 @@ class WhatIfSession:
             ]
             override = build_override_file(stack, changes)
         return _render(
-            "changes", file=shlex.quote(self._file), flags=shlex.join(flags), override=override
+            "changes", file=shlex.join(self._files), flags=shlex.join(flags), override=override
         )
 
     def _render_min_node_count(self, question: Question, group: str) -> dict[str, str]:
         found = plan(
-            self._file,
+            self._files,
             PlanQuestion(max_load=None, min_nodes=group, n_plus=1),
             thresholds=(),
             growth=None,

@@ -23,6 +23,8 @@ class RunCommand(ResultModel):
 
     file: str | None
     """The scenario file, as it was given. Null if the scenario did not come from a file."""
+    merged_files: tuple[str, ...] = ()
+    """The further stack files that were given after `file`."""
     set: dict[str, Any]
     """The `--set` overrides: YAML values by key path."""
     add: dict[str, Any]
@@ -46,7 +48,7 @@ class RunCommand(ResultModel):
 
     def format_for_shell(self) -> str:
         """Return the complete command line, quoted for a POSIX shell."""
-        args = ["netsim", "run", self.file or "FILE"]
+        args = ["netsim", "run", self.file or "FILE", *self.merged_files]
         for flag, overrides in (("--add", self.add), ("--set", self.set)):
             for path, value in overrides.items():
                 args += [flag, f"{path}={value}"]

@@ -209,6 +209,7 @@ class Scenario(SchemaModel):
     )
 
     _source: str | None = PrivateAttr(default=None)
+    _merged_files: tuple[str, ...] = PrivateAttr(default=())
     _sha256: str = PrivateAttr(default="")
     _tree: YamlNode | None = PrivateAttr(default=None)
     _overrides: Overrides = PrivateAttr(default=Overrides())
@@ -233,6 +234,11 @@ class Scenario(SchemaModel):
     def source(self) -> str | None:
         """The path of the scenario file, or None if the scenario was not read from a file."""
         return self._source
+
+    @property
+    def merged_files(self) -> tuple[str, ...]:
+        """If several stack files were loaded without a scenario, the paths after `source`."""
+        return self._merged_files
 
     @property
     def sessions(self) -> dict[str, WorkloadSpec]:
