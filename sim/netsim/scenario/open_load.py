@@ -56,3 +56,19 @@ def split_endpoints_by_load(scenario: Scenario) -> tuple[set[str], set[str]]:
                 pending += ((c, is_job_open) for c in list_queue_consumers(scenario, call.publish))
     busy = {name for name, spec in specs.items() if spec.work.background_threads}
     return reached[True], reached[False] | busy
+
+
+def list_awaited_endpoints(scenario: Scenario, workload: str) -> set[str]:
+    """Return the sender of a workload, and the endpoints that its requests can wait for."""
+    load, specs = scenario.load[workload], scenario.endpoints
+    pending = {resolve_target_to_endpoint(scenario, t, load.from_) for t in list_targets(load.to)}
+    reached: set[str] = set()
+    while pending := pending - reached:
+        reached.add(name := pending.pop())
+        for _, call in iter_calls(specs[name]) if name in specs else ():
+            if call.wait:
+                pending |= {resolve_target_to_endpoint(scenario, t) for t in list_targets(call.to)}
+                queue = scenario.queues.get(call.publish or "")
+                if queue and queue.size and queue.overflow == "block":
+                    pending.update(list_queue_consumers(scenario, call.publish))
+    return reached | {load.from_}

@@ -10,6 +10,7 @@ Start with `advise`, which calls the other modules in this order:
 2. `capacity` searches for the maximum load. `trial_runner` simulates each load as a `trial`, whose
    `outcome` is the verdict of `netsim.results.thresholds.judge`.
 3. `root_cause` relieves the candidates from `bottlenecks` one at a time to find the bottleneck.
+   `slowdowns` explains the delays and the imbalance that no utilization shows.
 4. `recommendations` simulates each `change` that the bottleneck suggests, and `assumption_ranges`
    varies the inputs that a stack file does not give.
 5. `fault_impact` tries `remedies` for the scenario's faults and operations. `outage_causes`

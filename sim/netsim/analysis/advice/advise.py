@@ -42,9 +42,11 @@ from netsim.analysis.advice.recommendations import (
 from netsim.analysis.advice.retry_storm import find_retry_storm
 from netsim.analysis.advice.root_cause import (
     RootCause,
+    explain_limit,
     find_bottleneck,
     find_bottleneck_by_enlarging_resources,
 )
+from netsim.analysis.advice.slowdowns import explain_slowdowns
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
 from netsim.analysis.experiment.steady_state import (
@@ -253,6 +255,7 @@ class _SummaryBuilder:
             failing_workloads=findings.failing_workloads,
             capacity=findings.capacity,
             notes=findings.notes,
+            slowdowns=self._slowdowns,
             causes=findings.causes,
             range_per_s=findings.capacity_range_rps,
             assumptions=tuple(
@@ -306,7 +309,10 @@ class _SummaryBuilder:
             busiest = self._trial_from_original_runs.busiest_resource
             is_limited = busiest and busiest.utilization >= BUSY_UTILIZATION
             resource = busiest.description if busiest and is_limited else None
-            note = message("summary.no_think_time", workload=workload, resource=resource)
+            is_delayed = any(each.code == "slowdown.syn_retransmitted" for each in self._slowdowns)
+            note = message(
+                "summary.no_think_time", workload=workload, resource=resource, is_delayed=is_delayed
+            )
             return replace(findings, load_status="ok", notes=(note,))
         objectives, steady = select_load_sensitive_objectives(scenario), to_steady_state(scenario)
         is_stable = self._is_original_scenario_with_stable_tasks(scenario)
@@ -429,6 +435,11 @@ class _SummaryBuilder:
     def _trial_from_original_runs(self) -> Trial:
         return Trial(self.run.scenario, self.run.model, self.run.records)
 
+    @cached_property
+    def _slowdowns(self) -> tuple[Message, ...]:
+        has_requests = self.run.records[0].connections
+        return explain_slowdowns(self._trial_from_original_runs) if has_requests else ()
+
     def _describe_capacity(
         self,
         scenario: Scenario,
@@ -436,7 +447,7 @@ class _SummaryBuilder:
         bottleneck: RootCause | None,
         load_rps: float,
     ) -> Capacity:
-        cause = utilization = limit = None
+        cause = utilization = None
         if bottleneck is not None:
             baseline = self._get_current_load_trial(scenario, search)
             now = bottleneck.bottleneck.find_candidate_for_same_resource(
@@ -444,19 +455,12 @@ class _SummaryBuilder:
             )
             cause = (now or bottleneck.bottleneck).to_cause()
             utilization = now.utilization if now and not now.is_detected_by_errors else None
-        if (
-            search.lowest_failing_load_factor is not None
-            and search.analytically_predicted_bottleneck is None
-        ):
-            limit = explain_failure(
-                search.outcome_by_load_factor[search.lowest_failing_load_factor]
-            )
         return Capacity(
             factor=search.max_load_factor,
             rps=search.compute_capacity_rps(load_rps),
             cause=cause,
             utilization=utilization,
-            limit=limit,
+            limit=explain_limit(search),
         )
 
     def _build_recommendation(

@@ -103,7 +103,7 @@ class ScenarioChange(NamedTuple):
             tuple(map(self._restate_from_original_value, other.instructions))
             if is_superseded
             else self.instructions + other.instructions,
-            self.notes + other.notes,
+            tuple(dict.fromkeys(self.notes + other.notes)),
         )
 
     def _restate_from_original_value(self, step: Message) -> Message:
@@ -122,6 +122,22 @@ def change_replicas(service: str, old: int, new: int) -> ScenarioChange:
     """Return the change that scales a service from `old` to `new` replicas."""
     step = message("change.replicas", service=service, old=old, new=new)
     return ScenarioChange.from_keys_and_value([("services", service, "replicas")], new, step)
+
+
+def get_process_setting(scenario: Scenario, name: str) -> str | None:
+    """Return the program's setting for its number of workers, if each of them is a process."""
+    work = scenario.endpoints[name].work
+    has_threads = work.threads is not None and work.threads < work.workers
+    return None if has_threads else identify_endpoint(scenario, name).facts.get("process_setting")
+
+
+def change_workers(scenario: Scenario, name: str, new: int) -> ScenarioChange:
+    """Return the change that gives each task of a service or container `new` workers."""
+    old, setting = scenario.endpoints[name].work.workers, get_process_setting(scenario, name)
+    step = message("change.workers", service=name, old=old, new=new, process_setting=setting)
+    path = (*scenario.get_endpoint_path(name), "work", "workers")
+    notes = (message("change.processes_need_memory", service=name),) if setting else ()
+    return ScenarioChange.from_keys_and_value([path], new, step)._replace(notes=notes)
 
 
 def change_node_count(group: str, old: int, new: int) -> ScenarioChange:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.analysis.advice.change import ScenarioChange, propose_cpu_limits
+from netsim.analysis.advice.change import ScenarioChange, change_workers, propose_cpu_limits
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -46,8 +46,6 @@ def propose_fixes_for_check_timeouts(scenario: Scenario, where: str) -> Iterator
             for limit in propose_cpu_limits(build_model(scenario), where, 2 * old):
                 larger = larger.combine(limit)
         if (old := spec.work.workers) < UNLIMITED_WORKERS:
-            step = message("change.workers", service=where, old=old, new=2 * old)
-            key = ("services", where, "work", "workers")
-            larger = larger.combine(ScenarioChange.from_keys_and_value([key], 2 * old, step))
+            larger = larger.combine(change_workers(scenario, where, 2 * old))
         if larger is not change:
             yield larger

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import NamedTuple
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.capacity import CapacitySearchResult, LoadTester
-from netsim.analysis.advice.outcome import TrialOutcome
+from netsim.analysis.advice.outcome import TrialOutcome, explain_failure
 from netsim.analysis.advice.trial import Trial
 from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.core.messages import Message
+from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, HARDWARE_RESOURCE_KINDS
+from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 
@@ -114,6 +118,49 @@ def find_bottleneck(
     if rivals[1:] and not (cause and cause.is_sufficient):
         return _find_joint_bottleneck(tester, scenario, factor, rivals) or cause
     return cause
+
+
+def explain_limit(search: CapacitySearchResult) -> Message | None:
+    """Return what goes wrong first above the max load, or None if no simulation showed it."""
+    if search.analytically_predicted_bottleneck is not None:
+        return None
+    for factor, outcome in sorted(search.outcome_by_load_factor.items()):
+        for check in outcome.checks if factor >= search.sustained_load_factor else ():
+            is_missed = check.status != "pass" and (check.margin or 0) < 0
+            if outcome.trial and is_missed and check.text == search.bracket.limiting_check:
+                return explain_failure(TrialOutcome.from_checks(outcome.trial, [check]))
+    failing = search.lowest_failing_load_factor
+    return explain_failure(search.outcome_by_load_factor[failing]) if failing else None
+
+
+def find_resource_behind_worst_check(outcome: TrialOutcome) -> str | None:
+    """Return the busiest resource that can affect the worst check, without further simulations.
+
+    A check on a workload is not affected by the jobs and calls that its requests do not wait for.
+    """
+    if (trial := outcome.trial) is None or (check := outcome.worst_check) is None:
+        return trial.metrics.bottleneck.resource if trial else None
+    workload, resources = check.worst_match or check.text.partition(".")[0], trial.metrics.resources
+    if workload not in trial.scenario.load:
+        return trial.metrics.bottleneck.resource
+    awaited, tasks = list_awaited_endpoints(trial.scenario, workload), trial.model.tasks.values()
+    unrelated = {name for task in tasks for name in (task.name, task.node.cpu_resource_name)} - {
+        name for t in tasks if t.endpoint in awaited for name in (t.name, t.node.cpu_resource_name)
+    }
+    names = (
+        name
+        for name in takewhile(resources.get_utilization, resources)
+        if resources.get_kind(name) in BOTTLENECK_RESOURCE_KINDS
+        and unrelated.isdisjoint((name, name.rpartition("/")[0]))
+    )
+
+    def weigh(name: str) -> float:
+        # A full pool usually waits for hardware that is about as busy.
+        is_hardware = resources.get_kind(name) in HARDWARE_RESOURCE_KINDS
+        weight = 1 if is_hardware else MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO
+        return weight * resources.get_utilization(name)
+
+    return max(names, key=weigh, default=None)
 
 
 def _list_equally_busy_candidates(trial: Trial | None) -> list[BottleneckCandidate]:

@@ -68,12 +68,14 @@ class SearchResult(NamedTuple):
         passing_bound: The passing point next to the boundary, if there is one.
         failing_bound: The failing point next to the boundary, if there is one.
         crossing: Where the first check reaches its limit, by interpolation. None if unknown.
+        limiting_check: The name of that check.
     """
 
     end_reason: SearchEndReason
     passing_bound: float | None
     failing_bound: float | None
     crossing: float | None
+    limiting_check: str | None = None
 
 
 def find_pass_fail_boundary(
@@ -158,7 +160,7 @@ class _Search:
             return 0
         if bound and is_decided and (crossing := self._interpolate(inner, bound)):
             # Regula falsi can creep along one side, so each point removes at least a quarter.
-            fraction = sorted((0.25, math.log(crossing / inner) / math.log(bound / inner), 0.75))[1]
+            fraction = sorted((0.25, math.log(crossing[0] / inner, bound / inner), 0.75))[1]
             x = space.clamp(inner * (bound / inner) ** fraction)
         else:
             step = self._step_by_end.get(direction, math.log1p(space.tolerance) / 2 or math.log(2))
@@ -170,14 +172,15 @@ class _Search:
             x = space.clamp(inner + math.copysign(1 / (space.steps_per_unit or 1), end - inner))
         return 0 if x in self.verdicts else x
 
-    def _interpolate(self, a: float, b: float) -> float | None:
-        """Return where the first check crosses its limit between two points, if one does."""
+    def _interpolate(self, a: float, b: float) -> tuple[float, str] | None:
+        """Return where the first check crosses its limit between two points, and its name."""
         a, b = sorted((a, b), reverse=self.sign < 0)
         before, after = self.verdicts[a].margins, self.verdicts[b].margins
         # A check without a margin is met or not, so it crosses in the middle.
-        pairs = [(before.get(name, -margin), margin) for name, margin in after.items()]
-        fractions = [old / (old - new) for old, new in pairs if old >= 0 > new]
-        return a * (b / a) ** min(fractions) if fractions else None
+        checks = [(before.get(name, -margin), margin, name) for name, margin in after.items()]
+        crossed = [(old / (old - new), name) for old, new, name in checks if old >= 0 > new]
+        first = min(crossed, default=None)
+        return (a * (b / a) ** first[0], first[1]) if first else None
 
     def summarize(self, *, is_stopped: bool) -> SearchResult:
         (passing, failing), points = self.get_bracket(), self.list_bracket_points()
@@ -191,5 +194,5 @@ class _Search:
             "stopped" if is_stopped else ending,
             passing,
             failing,
-            next(filter(None, crossings), None),
+            *(next(filter(None, crossings), None) or (None, None)),
         )

@@ -19,6 +19,8 @@ from netsim.analysis.advice.objectives import (
 from netsim.analysis.advice.outcome import (
     TrialOutcome,
 )
+from netsim.analysis.advice.root_cause import find_resource_behind_worst_check
+from netsim.analysis.advice.slowdowns import explain_slowdowns
 from netsim.analysis.advice.trial_runner import (
     TrialRunner,
 )
@@ -264,6 +266,7 @@ class CapacityPlanner:
         )
         metrics = outcome.trial.metrics if outcome.trial else None
         workloads = metrics.workloads.values() if metrics else ()
+        resource = find_resource_behind_worst_check(outcome)
         point = PlanPoint(
             at=at,
             status=outcome.status,
@@ -272,8 +275,11 @@ class CapacityPlanner:
             reason=outcome.reason,
             thresholds=tuple(outcome.checks),
             worst_threshold=outcome.worst_check,
-            bottleneck=metrics.bottleneck.resource if metrics else None,
-            utilization=metrics.bottleneck.utilization.value if metrics else None,
+            bottleneck=resource,
+            utilization=metrics.resources.get_utilization(resource)
+            if metrics and resource
+            else None,
+            slowdowns=explain_slowdowns(outcome.trial) if outcome.trial else (),
             errors=sum((Counter(workload.errors) for workload in workloads), Counter[str]()),
             hostnames=names,
             notes=tuple(dict.fromkeys(notes)),

@@ -60,8 +60,9 @@ class PlanPoint(AnalysisModel):
         reason: Why the point failed or is inconclusive, unless a threshold explains it.
         thresholds: The thresholds, followed by the default checks. Empty without runs.
         worst_threshold: The threshold that is closest to its limit, or furthest beyond it.
-        bottleneck: Name of the busiest resource, such as `worker-1/cpu`.
+        bottleneck: The busiest resource that can affect that threshold, such as `worker-1/cpu`.
         utilization: Utilization of that resource, from 0 to 1.
+        slowdowns: What delays requests or wastes capacity, as in `summary.slowdowns` of a run.
         errors: Number of failed requests by cause.
         hostnames: The user's name for each node in `reason` and `bottleneck`, where shrinking a
             group has renumbered its nodes. It is not part of the JSON.
@@ -77,6 +78,7 @@ class PlanPoint(AnalysisModel):
     worst_threshold: ThresholdResult | None = None
     bottleneck: str | None = None
     utilization: float | None = None
+    slowdowns: tuple[Message, ...] = ()
     errors: dict[str, int] = {}
     hostnames: dict[str, str] = Field(default_factory=dict, exclude=True)
     notes: tuple[Message, ...] = Field(default=(), exclude=True)

@@ -3,6 +3,7 @@ extends: [worker, python]
 priority: 15
 commands: ['celery( \S+)* worker']
 connection_per_worker: true
+process_setting: --concurrency
 options:
   concurrency:
     flags: [-c, --concurrency, --autoscale]

@@ -7,6 +7,7 @@ variables: [GUNICORN_CMD_ARGS, GUNICORN_WORKERS]
 flag_variables: [GUNICORN_CMD_ARGS]
 config_argument: ' (-c|--config)[ =]'
 connection_per_worker: true
+process_setting: --workers
 images: [gunicorn]
 measured_on: gunicorn 27.0.1 on Debian 12
 image.startup_time: {value: 800ms, source: measured}

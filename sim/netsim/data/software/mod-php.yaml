@@ -3,6 +3,7 @@ role: app
 images: [wordpress, nextcloud, drupal, joomla, mediawiki, matomo, "php:apache"]
 commands: [apache2-foreground]
 connection_per_worker: true
+process_setting: MaxRequestWorkers
 options:
   max_request_workers:
     directive: MaxRequestWorkers

@@ -7,6 +7,7 @@ variables: &variables
   [PHP_FPM_PM_MAX_CHILDREN, PHP_FPM_MAX_CHILDREN, FPM_PM_MAX_CHILDREN, PHP_MAX_CHILDREN,
   PM_MAX_CHILDREN]
 connection_per_worker: true
+process_setting: pm.max_children
 options:
   max_children:
     directive: 'pm\.max_children'

@@ -4,6 +4,7 @@ priority: 15
 commands: ['rq worker(-pool)?', 'rqworker(-pool)?']
 measured_on: RQ 3.1.0 with Valkey 9.1.0
 connection_per_worker: true
+process_setting: --num-workers
 options:
   num_workers:
     flags: [--num-workers]

@@ -16,6 +16,7 @@ import yaml
 
 from netsim.core import formatting
 from netsim.core.messages import Message, Param
+from netsim.network.model.resource_labels import resource_label
 from netsim.report.template_cache import open_template_cache
 from netsim.scenario.findings import get_finding_kind
 from netsim.scenario.sanitize import sanitize_strings
@@ -32,6 +33,7 @@ TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
     "quantity": formatting.format_quantity,
     "plural": formatting.format_count,
     "listed": formatting.join_with_conjunction,
+    "resource": lambda name: render(resource_label(name)),
     "finding_title": lambda code: get_finding_kind(code).title,
 }
 

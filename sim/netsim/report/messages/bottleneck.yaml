@@ -4,11 +4,18 @@ node_cpu: >-
 hypervisor_cpu: CPU on hypervisor {{ hypervisor }}
 cpu_limit: >-
   CPU limit of {{ service }} ({{ replicas | plural("replica") }} x {{ cpus | number }} {{ "CPU" if cpus == 1 else "CPUs" }})
+per_replica: >-
+  {{ "capacity" if workers else "CPU" }} of {{ service }} (each replica is limited to
+  {{ [cpus and (cpus | number) ~ (" CPU" if cpus == 1 else " CPUs"), threads and threads | plural("thread"),
+  workers and workers | plural("worker")] | select | list | listed }})
 together: "{{ limits | listed }}"
 open_files: open file limit of {{ service }} (room for {{ connections | plural("connection") }} per replica)
 connections: connection limit of {{ service }} ({{ connections | number }} per replica)
 memory_limit: memory limit of {{ service }} ({{ limit_bytes | bytes }})
-workers: thread pool of the {{ service }} service ({{ workers | plural("thread") }} per replica)
+workers: >-
+  worker pool of {{ service }} ({{ workers | number }}
+  {{ ("process" if workers == 1 else "processes") if process_setting else "worker" if workers == 1 else "workers" }} per replica)
+link: "{{ link }} ({{ rate_bps | bit_rate }}{% if pps %}, {{ pps | number }} packets/s{% endif %})"
 threads: >-
   CPU of {{ service }} ({{ "single-threaded, so" if threads == 1 else "its threads can use" }} {{ threads | plural("CPU") }} per replica)
 health_check: health check of {{ service }} ({{ timeout_s | duration }} timeout)

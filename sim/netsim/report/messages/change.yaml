@@ -9,7 +9,8 @@ managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
 must_be_stateless: This requires {{ service }} to be stateless.
 workers: >-
-  give each {{ service }} replica {{ new }} threads instead of {{ old }}
+  give each {{ service }} replica {{ new }} {{ "worker processes" if process_setting else "workers" }} instead of {{ old }}
+  {%- if process_setting %} ({{ process_setting }}){% endif %}
 processes: run {{ new }} processes in each replica of {{ service }} instead of {{ old }}
 max_idle: >-
   let {{ client }} keep {{ new }} idle connections to {{ callee }} instead of {{ old }} (max_idle)
@@ -67,6 +68,7 @@ serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }
 poll_faster: let {{ caller }} refresh its task list every second
 
 # Notes on recommendations: complete sentences.
+processes_need_memory: Each worker process of {{ service }} needs its own memory.
 processes_need_support: >-
   The program must support this, as gunicorn --workers and pm2 -i do. More cores alone do not help.
 connect_cpu: Accepting connections to {{ service }} takes {{ fraction | percent }} of the CPU time.

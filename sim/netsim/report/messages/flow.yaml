@@ -4,10 +4,10 @@ same_node: >-
   which cores its threads run on. Check the transfer rates with --engine fast.
 several_bottlenecks: >-
   The flow engine may be inaccurate: a transfer loses packets at more than one saturated resource,
-  including {{ resource }}. Check the transfer rates with --engine fast.
+  including the {{ resource | resource }}. Check the transfer rates with --engine fast.
 queued_acks: >-
-  The flow engine may be inaccurate: ACKs queue behind other traffic at {{ resource }}, which slows
+  The flow engine may be inaccurate: ACKs queue behind other traffic at the {{ resource | resource }}, which slows
   their transfer. Check the transfer rates with --engine fast.
 saturated_cpu: >-
-  The flow engine may be inaccurate: {{ resource }} is saturated, or would be after packet loss.
+  The flow engine may be inaccurate: the {{ resource | resource }} is saturated, or would be after packet loss.
   Check the transfer rates with --engine fast.

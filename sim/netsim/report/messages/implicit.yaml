@@ -33,8 +33,8 @@ piles_up: >-
   {%- else %}requests from the "{{ name }}" workload{% endif %}
   pile up ({{ growth | percent(2) }} are not served)
   {%- if not is_final %}; use a longer duration to see whether that lasts{% endif %}
-excess_demand: the load needs at least {{ demand | percent }} of the capacity of {{ resource }}
+excess_demand: the load needs at least {{ demand | percent }} of the {{ resource | resource }}
 saturated: >-
-  {{ resource }} is {{ utilization | percent }} utilized, and these runs cannot rule out an overload
+  the {{ resource | resource }} is {{ utilization | percent }} utilized, and these runs cannot rule out an overload
 near_cpu_baseline: >-
   {{ node }} uses {{ ratio | number(2) }} times its CPU baseline, which is too close to decide; use more runs

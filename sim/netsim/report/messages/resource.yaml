@@ -1,13 +1,13 @@
 # Labels of resources (netsim.network.model.resource_labels): noun phrases without an article.
 cpu: CPU{% if core %} core {{ core }}{% endif %} on {{ node }}
-workers: thread pool of {{ service }}
-threads: threads of {{ service }}
+workers: worker pool of {{ service }}
+threads: CPU available to the threads of {{ service }}
 cpu_limit: CPU limit of {{ service }}
 connection_pool: connection pool of {{ client }}
 connection_limit: limit on connections or open files of {{ service }}
-nic_tx: NIC of {{ node }} (outbound)
+nic_tx: outbound link of {{ node }}
 nic_rx: NIC receive queues of {{ node }}
-switch_port: switch port to {{ node }}
+switch_port: inbound link of {{ node }}
 switch_link: >-
   {% if direction == "wan" %}WAN link of site {{ domain }}
   {%- elif direction == "up" %}uplink from rack {{ domain }} to the spine

@@ -7,4 +7,5 @@ extrapolated: >-
 no_think_time: >-
   Clients in the "{{ workload }}" workload have no think time, so they send as fast as they can.
   {% if resource %}They saturate the {{ resource }}, so the current load is the maximum.
+  {%- elif is_delayed %}SYN retransmissions hold them back.
   {%- else %}Nothing is saturated, so more users would raise the throughput.{% endif %}

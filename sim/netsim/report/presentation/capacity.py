@@ -220,12 +220,9 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     # These messages repeat the bottleneck, or have a growth rate that is valid for only one trial.
     if limit.code == "implicit.piles_up" and limit.params["kind"] == "queue":
         return f'the backlog in the "{limit.params["name"]}" queue keeps growing'
-    if limit.code in (
-        "implicit.piles_up",
-        "implicit.saturated",
-        "implicit.excess_demand",
-        "overload.saturated",
-    ):
+    if limit.code in ("implicit.saturated", "implicit.excess_demand", "overload.saturated"):
+        return "the bottleneck is saturated, so requests queue up"
+    if limit.code == "implicit.piles_up":
         return "requests queue up and latency keeps rising"
     return render(limit)
 

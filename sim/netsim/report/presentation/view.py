@@ -214,6 +214,7 @@ class RunView(NamedTuple):
         current_load: The load in req/s. None if there are no requests.
         max_load: The maximum load with its headroom. None if there are no requests.
         bottleneck: The resource that limits the load, with its utilization. None if it is unknown.
+        slowdowns: What delays requests or wastes capacity at the current load.
         capacity_notes: Sentences that qualify the maximum load or explain an overload.
         network_range_notes: Sentences with the ranges of results that the network dominates.
         events: Faults and operations. None if the scenario has none.
@@ -235,6 +236,7 @@ class RunView(NamedTuple):
     current_load: KeyFigure | None
     max_load: KeyFigure | None
     bottleneck: KeyFigure | None
+    slowdowns: list[str]
     capacity_notes: list[str]
     network_range_notes: list[str]
     events: EventsView | None

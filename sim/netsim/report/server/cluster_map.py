@@ -19,8 +19,8 @@ class MapNode(NamedTuple):
     Attributes:
         row: The node's name, hardware and metrics.
         nic_utilization: The utilization of its NIC in the busier direction.
-        utilization_by_task: For each task on the node, the utilization of its workers or of its CPU
-            limit, whichever is higher.
+        utilization_by_task: For each task on the node, the highest utilization of its workers,
+            threads, CPU limit and connection pools.
     """
 
     row: NodeUtilizationRow

@@ -66,10 +66,18 @@ def render_plan_text(
         )
         if plan.candidates
         else "",
-        format_notes(map(render, plan.notes)),
+        format_notes(list_plan_notes(plan)),
         verdict=describe_verdict(plan),
         report_path=report_path,
     )
+
+
+def list_plan_notes(plan: PlanData) -> Iterator[str]:
+    """Yield what slows down the point that limits the plan, and then the plan's caveats."""
+    if point := plan.limited_by:
+        for each in point.slowdowns:
+            yield replace_node_names(render(each), plan.hostnames | point.hostnames)
+    yield from map(render, plan.notes)
 
 
 def format_load_or_node_count(plan: PlanData, value: float | None) -> str:

@@ -17,6 +17,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
+from netsim.core.messages import Message
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import MIN_THROTTLED_FRACTION_SHOWN
 from netsim.report.presentation.events import format_event, name_all_events
@@ -238,6 +239,7 @@ def _list_capacity_section_content(
         rows.append((view.bottleneck.label, ", ".join(filter(None, view.bottleneck[1:]))))
     yield from _truncate_table((), rows)
     yield from view.capacity_notes
+    yield from view.slowdowns
 
 
 def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[SectionContentBlock]:
@@ -290,8 +292,18 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
 def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:
     """Return a table of the request rate, latency and CPU use of the CPU-throttled services.
 
-    With `verbose`, it has all services that receive requests.
+    The services of the bottleneck are listed with them. With `verbose`, the table has all services
+    that receive requests.
     """
+    shown: set[object] = {
+        name
+        for name, service in result.services.items()
+        if verbose or (service.throttled.value or 0) >= MIN_THROTTLED_FRACTION_SHOWN
+    }
+    if shown and (capacity := result.summary.capacity) and capacity.cause:
+        limits = capacity.cause.message.params.get("limits")
+        parts = limits if isinstance(limits, tuple) else (capacity.cause.message,)
+        shown |= {part.params.get("service") for part in parts if isinstance(part, Message)}
     rows = [
         (
             name,
@@ -301,8 +313,7 @@ def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[Secti
             format_percent(service.throttled.value, 2),
         )
         for name, service in result.services.items()
-        if service.rps.value
-        and (verbose or (service.throttled.value or 0) >= MIN_THROTTLED_FRACTION_SHOWN)
+        if service.rps.value and name in shown
     ]
     header = ("Service", "Requests", "p99", "CPUs used", "Throttled periods")
     return _truncate_table(header, rows, None if verbose else MAX_TABLE_ROWS_SHOWN, (1, 2, 3, 4))

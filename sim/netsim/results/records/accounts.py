@@ -43,3 +43,23 @@ class Account(NamedTuple):
     failed: Int64Array
     in_progress: Int64Array
     waiting: Int64Array
+
+
+class ConnectionUsage(NamedTuple):
+    """How a workload, or the calls between two services, used their connections in one run.
+
+    Attributes:
+        callee: The service, container or host that they connect to.
+        balancer: What chooses the task for a connection: `vip`, `ingress` or `dns`. Empty if there
+            is no choice, or if the client chooses for each request.
+        requests: The requests, including those of the warm-up.
+        opened: The connections that were opened for them.
+        delayed_by_reason: The connections of the measured period that retransmitted their SYN:
+            `port_reused`, `conntrack_full`, `snat_exhausted`, `backlog_full` or `packet_lost`.
+    """
+
+    callee: str
+    balancer: str
+    requests: int
+    opened: int
+    delayed_by_reason: dict[str, int]

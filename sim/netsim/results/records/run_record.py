@@ -20,7 +20,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import PlacedService
-from netsim.results.records.accounts import Account, Place
+from netsim.results.records.accounts import Account, ConnectionUsage, Place
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.schema.failovers import RecoveryState
 
@@ -432,6 +432,9 @@ class RunRecord:
         slice_ps: The length of the time slices of the resources' busy time.
         workloads: The record of each workload, by name.
         resources: The record of each resource, by name.
+        connections: How each workload and call used its connections.
+        mesh_bytes: The bytes on the wire that the routing mesh forwarded between nodes, by node and
+            direction (`inbound` or `outbound`).
         conntrack_peak: The largest number of conntrack entries, by node.
         timeline: The control-plane events, with the fields of `TimelineEvent`.
         failovers: An entry for each fault and operation, in time order.
@@ -468,6 +471,8 @@ class RunRecord:
     job_interruptions: list[JobInterruption] = field(default_factory=list)
     services: dict[str, dict[str, float | None]] = field(default_factory=dict)
     warnings: list[Message] = field(default_factory=list)
+    connections: dict[Place, ConnectionUsage] = field(default_factory=dict)
+    mesh_bytes: dict[tuple[str, str], int] = field(default_factory=dict)
     endpoints: dict[str, EndpointRecord] = field(default_factory=dict)
     accounts: dict[Place, Account] = field(default_factory=dict)
     final_services: dict[str, PlacedService] = field(default_factory=dict)

@@ -162,6 +162,9 @@ class Summary(ResultModel):
     """Null if there was no capacity search."""
     notes: tuple[Message, ...] = ()
     """Conditions under which the capacity holds."""
+    slowdowns: tuple[Message, ...] = ()
+    """What delays requests or wastes capacity at the current load: SYN retransmissions, uneven
+    balancing, CPU throttling and the traffic that the routing mesh adds."""
     causes: tuple[Cause, ...] = ()
     """Causes of problems at the current load and after faults or operations."""
     recommendations: tuple[Recommendation, ...] = ()

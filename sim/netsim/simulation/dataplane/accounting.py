@@ -8,12 +8,14 @@ from collections.abc import Iterator
 import numpy as np
 
 from netsim.core.arrays import Int64Array
+from netsim.core.grouping import group_by_key
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.results.records.accounts import Account, Place
+from netsim.results.records.accounts import Account, ConnectionUsage, Place
 from netsim.scenario.call_graph import resolve_target_to_endpoint
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.redelivery import Redelivery
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 
 #: The readings before the first fault or operation, after the last one, and over the whole run.
 READINGS_PER_PERIOD = 16
@@ -82,6 +84,23 @@ class Accounting:
             )
         return accounts
 
+    def collect_connection_usage(self) -> dict[Place, ConnectionUsage]:
+        """Return how each workload and call has used its connections."""
+        memory, usage = self._memory, {}
+        clients = memory.view_table("clients", tables.ClientRow)
+        opened, delayed = clients["socket"]["opened_connection_count"], clients["socket"]["delayed"]
+        places = ((place, row) for place, table, row in self._iter_rows() if table == 0)
+        for place, rows in group_by_key(places).items():
+            client, network = memory.builder.client_and_network_by_row[rows[0]]
+            usage[place] = ConnectionUsage(
+                resolve_target_to_endpoint(memory.topology.scenario, client.target, client.source),
+                _name_balancer(client, network),
+                int(clients["started_count"][rows].sum()),
+                int(opened[rows].sum()),
+                {name: n for name in delayed.dtype.names if (n := int(delayed[name][rows].sum()))},
+            )
+        return usage
+
     def _iter_rows(self) -> Iterator[tuple[Place, int, int]]:
         """Yield each place with the position of its table in a reading, and one of its rows."""
         builder, topology = self._memory.builder, self._memory.topology
@@ -141,3 +160,10 @@ class Accounting:
                 waiting,
             )
         return totals
+
+
+def _name_balancer(client: SimulatedClient, network: str) -> str:
+    reach = client.get_reachability(network)
+    if reach.balancer:
+        return "ingress" if reach.entry_nodes else "vip"
+    return "dns" if client.dns_lookup and len(reach.candidates) > 1 else ""

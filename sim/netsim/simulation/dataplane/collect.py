@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.records import view_table_rows_as_numpy
+from netsim.network.devices import VxlanTunnel
+from netsim.network.drivers.registry import INGRESS_NETWORK_NAME
+from netsim.network.flows import OVERLAY_HEADER_BYTES
 from netsim.network.linux.shaping import MILLION, refill_burst_credit
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
@@ -36,10 +41,27 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
         resources=collect_resource_table(memory),
         endpoints=collect_endpoint_records(memory, collect_resource_table(memory, meters=True)),
         workloads=_collect_workload_records(memory),
+        mesh_bytes=_collect_mesh_bytes(memory),
         conntrack_peak=topology.flow_tables.get_conntrack_peaks(),
         warnings=topology.flow_tables.collect_warnings(),
         queues=collect_queue_records(memory),
     )
+
+
+def _collect_mesh_bytes(memory: DataPlaneMemory) -> dict[tuple[str, str], int]:
+    """Return the traffic through the tunnel of the ingress network, by node and direction."""
+    # Compiled code appends hops, so `free` is the number of rows in use.
+    rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
+    hops, nodes = rows.ravel().view(tables.HopRow.DTYPE), list(memory.builder.node_ids)
+    wire_bytes = hops["passed_payload_bytes"] + hops["passed_packet_count"] * OVERLAY_HEADER_BYTES
+    totals: Counter[tuple[str, str]] = Counter()
+    for stage_id, keys in memory.builder.route_tables.device_counters.items():
+        for key in keys:
+            if (key.device, key.network) == (VxlanTunnel.counter_name, INGRESS_NETWORK_NAME):
+                for hop in np.flatnonzero((hops["first_stage_id"] == stage_id) & (wire_bytes > 0)):
+                    node = nodes[hops["link_or_node_id"][hop]]
+                    totals[node, key.direction] += int(wire_bytes[hop])
+    return dict(totals)
 
 
 def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:

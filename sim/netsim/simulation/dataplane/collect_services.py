@@ -92,6 +92,9 @@ def _measure_max_connection_pool_utilization(
     """Return the utilization of the busiest connection pool of each server, by server ID."""
     clients = memory.view_table("clients", tables.ClientRow)
     used = np.flatnonzero(clients["pool"]["pooled_connections_busy_ps"])
+    # A broker's deliveries track the workers of its consumers, and are no load on the broker.
+    deliveries = [row for each, row in memory.builder.client_ids.items() if each.delivered_queue]
+    used = used[~np.isin(used, deliveries)]
     capacity_ps = clients["pool"]["max_connections"][used] * float(memory.run.duration_ps)
     busiest = np.zeros(server_count)
     np.maximum.at(

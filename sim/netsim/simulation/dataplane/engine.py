@@ -254,6 +254,7 @@ class DataPlane(DataPlaneState):
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         record = collect_run_record(self.memory, complete=complete)
         record.accounts = self._accounting.collect_accounts()
+        record.connections = self._accounting.collect_connection_usage()
         for name, queue in record.queues.items():  # They have drained since the load ended.
             queue.depth_at_end_of_run = self._accounting.depth_by_queue[name]
         record.job_interruptions = self.redelivery.list_job_interruptions()

@@ -10,6 +10,7 @@ from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.cause import Cause, CauseCode
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
@@ -23,6 +24,7 @@ from netsim.scenario.schema.root import Scenario
 SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK = 8
 # Changes aim for this utilization at the current load, so that queues stay short.
 TARGET_UTILIZATION = 0.7
+_PER_REPLICA_CAUSES = ("cpu_limit", "threads", "workers")
 _CAUSES_DETECTED_BY_ERRORS = (
     "backlog",
     "timeout",
@@ -71,14 +73,23 @@ class BottleneckCandidate:
         """Combine limits that must be raised together into a single bottleneck candidate.
 
         The result takes its cause code, location and utilization from the first of `parts`.
+        Limits on each replica of one service count as one, because more replicas raise them all.
         """
-        changes = [part.proposed_changes[0] for part in parts if part.proposed_changes]
+        groups = group_by_key(
+            (part.owner_name if part.cause_code in _PER_REPLICA_CAUSES else index, part)
+            for index, part in enumerate(parts)
+        )
+        limits = [_merge_per_replica_limits(group) for group in groups.values()]
+        changes = _combine_first_changes(limits)
+        if len(limits) < len(parts):  # Not every program can have more replicas.
+            changes += _combine_first_changes(parts)
+        names = [each.description for each in limits]
         relief = (part.overrides_that_remove_bottleneck.items() for part in parts)
         return replace(
             parts[0],
-            description=message("bottleneck.together", limits=[p.description for p in parts]),
+            description=message("bottleneck.together", limits=names) if names[1:] else names[0],
             overrides_that_remove_bottleneck=dict(chain.from_iterable(relief)),
-            proposed_changes=[reduce(ScenarioChange.combine, changes)] if changes else [],
+            proposed_changes=changes,
             parts=tuple(parts),
         )
 
@@ -121,6 +132,32 @@ class BottleneckCandidate:
         return Cause(
             code=CauseCode(self.cause_code), where=self.owner_name, message=self.description
         )
+
+
+def _combine_first_changes(parts: Sequence[BottleneckCandidate]) -> list[ScenarioChange]:
+    changes = [part.proposed_changes[0] for part in parts if part.proposed_changes]
+    return [reduce(ScenarioChange.combine, changes)] if changes else []
+
+
+def _merge_per_replica_limits(parts: Sequence[BottleneckCandidate]) -> BottleneckCandidate:
+    """Name several limits of one service as one, and propose the replicas that all of them need."""
+    if len(parts) == 1:
+        return parts[0]
+    path = ("services", parts[0].owner_name, "replicas")
+    changes = [c for part in parts for c in part.proposed_changes if path in c.values_by_key_path]
+    changes.sort(key=lambda change: -change.values_by_key_path[path])
+    params = {key: value for part in parts for key, value in part.description.params.items()}
+    return replace(
+        parts[0],
+        description=message(
+            "bottleneck.per_replica",
+            service=parts[0].owner_name,
+            cpus=params.get("cpus"),
+            threads=params.get("threads"),
+            workers=params.get("workers"),
+        ),
+        proposed_changes=changes or _combine_first_changes(parts),
+    )
 
 
 @dataclass

@@ -148,14 +148,23 @@ def _find_top_cpu_consumers(
     background_cpus: dict[str, float] = {}
     for name, service in trial.scenario.services.items():
         tasks = _list_service_tasks_on_node(trial, name, node)
-        rps = math.fsum(trial.get_task_rps(task.name) for task in tasks)
-        request_cpus[name] = rps * service.work.cpu.mean / PS_PER_S
+        request_cpus[name] = math.fsum(_measure_request_cpus(trial, task) for task in tasks)
         limit_cpus = service.resources.limits.cpus or math.inf
         background_cpus[name] = len(tasks) * min(service.work.background_threads, limit_cpus)
     top = max(request_cpus, key=request_cpus.__getitem__, default="")
     top_background = max(background_cpus, key=background_cpus.__getitem__, default="")
     dominates = background_cpus.get(top_background, 0.0) > math.fsum(request_cpus.values())
     return top if request_cpus.get(top) else None, top_background if dominates else None
+
+
+def _measure_request_cpus(trial: TrialMeasurements, task: Task) -> float:
+    """Return the CPUs that a task's requests use, including its routes and system calls."""
+    runs = [run.endpoints[task.endpoint] for run in trial.records if task.endpoint in run.endpoints]
+    rps = trial.get_task_rps(task.name)
+    if task.spec.work.background_threads or not rps:  # The counter includes other work.
+        return rps * task.spec.work.cpu.mean / PS_PER_S
+    cpu_ps = sum(run.tasks[task.name].cpu_ps for run in runs if task.name in run.tasks)
+    return cpu_ps / PS_PER_S / trial.duration_s / len(trial.records)
 
 
 def _list_service_tasks_on_node(

@@ -52,7 +52,9 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         relief: dict[PathTuple, Any] = {path: old_bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK}
         if node.nic.pps is not None:
             relief["nodes", group, "nic", "pps"] = None
-        description = resource_label(resource)
+        description = message(
+            "bottleneck.link", link=resource_label(resource), rate_bps=old_bps, pps=node.nic.pps
+        )
         changes = [_propose_link_rate(path, new_bps, step)]
         yield BottleneckCandidate("link", group, description, utilization, relief, changes)
 

@@ -11,7 +11,12 @@ from netsim.analysis.advice.bottlenecks.base import (
     TrialMeasurements,
 )
 from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
-from netsim.analysis.advice.change import ScenarioChange, change_replicas
+from netsim.analysis.advice.change import (
+    ScenarioChange,
+    change_replicas,
+    change_workers,
+    get_process_setting,
+)
 from netsim.core.messages import message
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
@@ -32,16 +37,16 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
         path = (*trial.scenario.get_endpoint_path(name), "work", "workers")
         scale = trial.compute_scale_up_factor(utilization)
         new = min(MAX_WORKERS_PER_TASK, math.ceil(workers * max(scale, 2.0)))
-        step = message("change.workers", service=name, old=workers, new=new)
+        setting = get_process_setting(trial.scenario, name)
         plenty = max(1000, workers * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)
         yield BottleneckCandidate(
             "workers",
             name,
-            message("bottleneck.workers", service=name, workers=workers),
+            message("bottleneck.workers", service=name, workers=workers, process_setting=setting),
             utilization,
             {path: min(MAX_WORKERS_PER_TASK, plenty)},
             [
-                ScenarioChange.from_keys_and_value([path], new, step),
+                change_workers(trial.scenario, name, new),
                 *_propose_more_replicas(trial, name, scale),
             ],
         )

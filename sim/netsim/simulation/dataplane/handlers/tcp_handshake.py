@@ -7,6 +7,7 @@ from netsim.network.linux.conntrack.layout import (
     RESULT_DESTINATION_REMOVED,
     RESULT_NO_DESTINATION,
     RESULT_NO_NAT_PORT,
+    RESULT_SYN_DELAYED,
     RESULT_TABLE_FULL,
     balancer_at,
     conntrack_node_at,
@@ -259,11 +260,29 @@ def schedule_syn_retry(run: RunState, attempt_id: AttemptId, retry_count: int) -
     schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, operation)
 
 
+def count_delayed_connection(run: RunState, attempt_id: AttemptId) -> None:
+    """Count why the first SYN of a connection got no reply."""
+    client = get_sending_client(run, attempt_id)
+    conn = run.connections[run.attempts[attempt_id].connection_id]
+    if conn.last_conntrack_verdict == RESULT_SYN_DELAYED:
+        client.socket.delayed.port_reused += 1
+    elif conn.last_conntrack_verdict == RESULT_TABLE_FULL:
+        client.socket.delayed.conntrack_full += 1
+    elif conn.last_conntrack_verdict == RESULT_NO_NAT_PORT:
+        client.socket.delayed.snat_exhausted += 1
+    elif conn.found_listen_backlog_full:
+        client.socket.delayed.backlog_full += 1
+    else:
+        client.socket.delayed.packet_lost += 1
+
+
 @event()
 def retry_syn(run: RunState, attempt_id: AttemptId, retry_count: int) -> None:
     """Send a SYN again after its timeout, unless the client has given up."""
     if is_connection_open(run, attempt_id):
         add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.SYN_RETRY)
+        if retry_count == 1 and is_in_measured_period(run):
+            count_delayed_connection(run, attempt_id)
         run.attempts[attempt_id].syn_sent_at_ps = run.now_ps
         push_operation(run, Event.start_syn_send_cpu_work(attempt_id, retry_count))
 

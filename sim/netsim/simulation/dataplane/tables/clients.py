@@ -121,6 +121,16 @@ class ClientTarget(Row, line=False):
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
 
 
+class DelayedConnectionCounts(Row, line=False):
+    """The connections of the measured period that retransmitted their SYN, by the reason."""
+
+    port_reused: int
+    conntrack_full: int
+    snat_exhausted: int
+    backlog_full: int
+    packet_lost: int
+
+
 class ClientSocket(Row, line=False):
     """The source addresses, ports and TCP settings of a client's new connections."""
 
@@ -137,6 +147,7 @@ class ClientSocket(Row, line=False):
     connect_timeout_ps: Ps  # Or `UNSET`, to wait for all SYN retries.
     user_timeout_ps: Ps  # `TCP_USER_TIMEOUT`, or `UNSET`.
     dead_peer_timeout_ps: Ps  # When a proxy's TCP keepalive closes a dead connection, or `NEVER`.
+    delayed: DelayedConnectionCounts
 
 
 class ClientDelivery(Row, line=False):
