@@ -96,7 +96,7 @@ def check_failure_matrix(case: Case) -> Iterator[Observation]:
         for as_leader in ([False] if group == "worker" else [True, False][:managers])
         if rows
     }
-    for row in rows:
+    for row in (each for each in rows if each.outcome != "not_simulated"):
         if row.kind == "update":
             yield from _check_row(row, simulate_explicit(document, "update", row.target))
         else:

@@ -65,6 +65,18 @@ stack:
     title: Data stays on one node
     why: Local volumes do not follow a task. If Swarm reschedules the task on another node, it starts there with an empty volume.
     fix: Use shared storage or replication, so that the service can survive the loss of its node. Until then, pin it to one node.
+  no-data-volume:
+    title: Database has no volume
+    why: Swarm gives each new task a new container and new anonymous volumes. The data is gone after every update, crash or restart.
+    fix: Export the data first. Then mount a named volume at the data directory, pin the service to one node, and restore the data.
+  update-overlap:
+    title: Update runs two copies at once
+    why: A start-first update starts the new task while the old one runs. Two data stores then share one volume or diverge, and two schedulers start each job twice.
+    fix: Set update_config.order to stop-first.
+  traefik-local-tasks:
+    title: Traefik sees only its own node
+    why: The docker provider reads the containers of one Docker Engine. A service whose tasks all run on other nodes has no route, and Traefik returns 404.
+    fix: On a swarm with several nodes, copy the labels to deploy.labels, run Traefik on a manager, and then switch to its swarm provider.
   pinned-data:
     title: Service and data depend on one node
     why: The constraint keeps the service with its data, so Swarm cannot move it when that node fails.
@@ -88,7 +100,7 @@ stack:
   update-downtime:
     title: Update causes downtime
     why: With the default order, stop-first, Swarm stops the only replica before it starts the new one.
-    fix: Set update_config.order to start-first and add a health check, or run more replicas.
+    fix: For a stateless service, set update_config.order to start-first and add a health check, or run more replicas.
   missing-healthcheck:
     title: Start-first update without a health check
     why: Without a health check, a task receives traffic as soon as its process starts, and Swarm stops the old task before the new one can serve. netsim cannot see a health check that is part of the image.
@@ -349,7 +361,7 @@ risk:
   single-point.placement:
     title: Tasks have no fallback node
     why: If their node fails, no other node meets the constraints and has room for the tasks, so they stay pending.
-    fix: Add a node that can run the service.
+    fix: Add a node that can run the service. If the service has local data, replicate that first.
   single-point.replica-set:
     title: Replica set depends on one node
     why: A promotion needs a running member and a quorum of the voters. If one node runs all members, or so many voters that the rest are no quorum, its failure leaves the set without a primary.

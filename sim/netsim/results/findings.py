@@ -11,6 +11,9 @@ from netsim.network.model.required_ports import list_required_ports
 from netsim.results.docker_releases import list_docker_bug_findings
 from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
 from netsim.scenario.ignore_rules import drop_ignored_findings
+from netsim.scenario.safety import (
+    is_assumed_service,
+)
 from netsim.scenario.schema.root import Scenario
 
 #: The sections of a scenario whose entries have names.
@@ -68,8 +71,10 @@ def _is_limit_warning_redundant(limit: Limit, scenario: Scenario) -> bool:
     """Return whether a limit check need not be reported to the user.
 
     That is so if a stack file warning already covers it, or if it is about the single switch of
-    netsim's default network.
+    netsim's default network, or a risk to a service that netsim assumed.
     """
+    if limit.status != "exceeded" and any(is_assumed_service(str(key)) for key in limit.key_path):
+        return True
     if limit.id == "single-point.service":
         return any(
             ("single-replica", limit.where) in finding.keys for finding in scenario.findings

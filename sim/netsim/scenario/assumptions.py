@@ -6,6 +6,9 @@ from typing import NamedTuple
 
 from netsim.scenario.problems import PathTuple
 
+#: Name of the service that an importer adds for a reverse proxy in another stack.
+EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
+
 
 class Assumption(NamedTuple):
     """An estimated value in a scenario, with the range in which the true value is likely to lie.

@@ -256,6 +256,16 @@ def list_used_endpoints(scenario: Scenario) -> list[str]:
     return list(dict.fromkeys(name for names in reached for name in names))
 
 
+def list_unreached_services(scenario: Scenario) -> list[str]:
+    """Return the services that neither send nor receive requests, nor back a used replica set."""
+    senders = (load.from_.partition(".")[0] for load in scenario.workloads.values())
+    involved = {*list_used_endpoints(scenario), *senders}
+    for spec in scenario.replica_sets.values():
+        if not involved.isdisjoint(spec.members):
+            involved |= {*spec.members, *spec.voting_services}
+    return [name for name in scenario.services if name not in involved]
+
+
 def find_required_endpoints(scenario: Scenario) -> set[str]:
     """Return the services and containers that the workloads' requests need in order to succeed.
 

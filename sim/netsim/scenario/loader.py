@@ -27,6 +27,7 @@ from netsim.scenario.load_series import inline_csv_rates
 from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
+from netsim.scenario.proxy_sizes import inherit_proxy_sizes
 from netsim.scenario.queues import find_delivery_risks, point_publish_calls_at_brokers
 from netsim.scenario.replica_sets import (
     find_calls_that_bypass_replica_sets,
@@ -126,6 +127,7 @@ def parse_scenario(
         raise ScenarioError(_sort_problems(problems, file))
     scenario._tree, scenario._source = tree, source
     scenario = apply_presets(resolve_node_port_targets(scenario))
+    scenario = inherit_proxy_sizes(scenario)
     scenario = scenario.with_workloads(scenario.load)
 
     all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()

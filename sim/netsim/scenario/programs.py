@@ -35,6 +35,8 @@ MONITORING_ROLES = (
 OPTION_VALUE_ONE_PER_CORE = "auto"
 #: The value of an option that is set in a way that netsim cannot read, such as by a shell command.
 OPTION_VALUE_UNKNOWN = "unknown"
+_MAX_AMBIGUOUS_PRODUCT_LENGTH = 6
+_PRODUCT_END_PATTERN = r"(?:db|d|s|col|server|proxy|json|search|mod)?(?![a-z])"
 _COUNT_PATTERN = r"([1-9]\d{0,5})"
 
 
@@ -232,8 +234,18 @@ def _match_image_families(image: str) -> Iterator[tuple[str, str]]:
     repository = re.sub(r":[^:/]*$", "", image.lower().partition("@")[0])
     for family, file in load_program_files().items():
         for part in file.get("image_contains", ()):
-            if part in (repository if "/" in part else repository.rpartition("/")[2]):
+            if _contains_product(
+                repository if "/" in part else repository.rpartition("/")[2], part
+            ):
                 yield family, part
+
+
+def _contains_product(name: str, product: str) -> bool:
+    """Return whether a product is in an image name, and not by chance as `otel` is in `hotel`."""
+    return product in name and (
+        len(product) > _MAX_AMBIGUOUS_PRODUCT_LENGTH
+        or re.search(rf"(?<![a-z]){re.escape(product)}{_PRODUCT_END_PATTERN}", name) is not None
+    )
 
 
 def _match_name_families(service: str) -> Iterator[tuple[str, str]]:

@@ -39,7 +39,10 @@ volumes: {files: {}, data: {}}
 def test_second_replica_is_suggested_only_for_stateless_services() -> None:
     (finding,) = find_by_code(BLOG_STACK, "single-replica")
     assert finding.remedy.params == {
-        "stateless": ("web", "streaming", "pool"),
+        "stateless": ("web", "pool"),
+        "unknown": ("streaming",),  # No request reaches it.
+        "one_per_node": (),
+        "certificates": None,
         "stateful": ("uploads", "postgres", "redis"),
     }
 

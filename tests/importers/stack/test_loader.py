@@ -216,6 +216,5 @@ def test_settings_that_docker_ignores_are_reported(tmp_path: Path) -> None:
     } == {
         4: "stack.ignored_key",
         5: "stack.ignored_port_address",
-        6: "stack.ignored_labels",
         7: "stack.dotenv_not_read",
     }

@@ -12,6 +12,13 @@ from netsim.network.model.entities import Model
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replace import replace_values
+from netsim.scenario.safety import (
+    can_add_copies,
+    can_move,
+    is_assumed_service,
+    is_data_store,
+    is_singleton,
+)
 from netsim.scenario.schema.root import Scenario
 
 _KEYS_THAT_CHANGE_THE_PRICE = (("cores",), ("memory",), ("nic", "rate"), ("nic", "burst"))
@@ -78,18 +85,12 @@ class ScenarioChange(NamedTuple):
         return replace_values(scenario, {**self.values_by_key_path, **unknown_prices})
 
     def is_allowed(self, scenario: Scenario) -> bool:
-        """Return False if the change would add copies of a program that must run only once.
-
-        A singleton such as Celery beat would repeat its work, and the replicas of a known data
-        store would not share their data.
-        """
-        for path, value in self.values_by_key_path.items():
-            adds_copies = path[2:] in (("replicas",), ("work", "threads")) or value == "start-first"
-            if path[0] == "services" and adds_copies:
-                program = identify_endpoint(scenario, str(path[1]))
-                if program.is_singleton or (program.name and program.is_stateful):
-                    return False
-        return True
+        """Return False if this could lose data, repeat work, or alter an assumed service."""
+        return all(
+            _is_service_change_safe(scenario, str(path[1]), path[2:], value)
+            for path, value in self.values_by_key_path.items()
+            if path[0] == "services"
+        )
 
     def combine(self, other: ScenarioChange) -> ScenarioChange:
         """Return a new change that applies both this change and `other`.
@@ -116,6 +117,18 @@ class ScenarioChange(NamedTuple):
         if others or first.code != step.code or "old" not in first.params:
             return step
         return step.model_copy(update={"params": step.params | {"old": first.params["old"]}})
+
+
+def _is_service_change_safe(scenario: Scenario, name: str, key: PathTuple, value: Any) -> bool:
+    if is_assumed_service(name):
+        return False
+    if value == "start-first" and any(p.mode == "host" for p in scenario.services[name].ports):
+        return False  # The old task holds the port, so the new one would wait or change nodes.
+    if key[:1] in (("replicas",), ("mode",), ("autoscale",)) or value == "start-first":
+        return can_add_copies(scenario, name)
+    if key == ("work", "threads"):
+        return not (is_singleton(scenario, name) or is_data_store(scenario, name))
+    return key[:1] != ("placement",) or can_move(scenario, name)
 
 
 def change_replicas(service: str, old: int, new: int) -> ScenarioChange:

@@ -225,6 +225,8 @@ class FaultRemedyExperiment:
             if cause.where in list_unhealthy_services([record])
         )
         for change in REMEDY_PROPOSERS_BY_CAUSE[cause.code](self.scenario, cause.where):
+            if not change.is_allowed(self.scenario):
+                continue
             after = self.run_variant(change.apply_to(self.scenario))
             record = after and (self.simulate(after.scenario, index) if index else after.records[0])
             if after and record and cause.where not in list_unhealthy_services([record]):

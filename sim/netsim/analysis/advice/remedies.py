@@ -33,6 +33,12 @@ from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.safety import (
+    NODE_BOUND_STORAGE,
+    can_add_copies,
+    get_storage,
+    is_assumed_service,
+)
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.root import Scenario
@@ -97,6 +103,12 @@ def propose_fixes_for_unschedulable_tasks(
         path = ("services", where, "update_config", "order")
         step = message("change.stop_first", service=where)
         yield ScenarioChange.from_keys_and_value([path], "stop-first", step)
+    if (
+        service is not None
+        and scenario.faults
+        and get_storage(scenario, where) in NODE_BOUND_STORAGE
+    ):
+        return  # It would recover on the new node without its data.
     workers = [name for name, spec in scenario.nodes.items() if spec.role == "worker"]
     for group in (workers or list(scenario.nodes))[:1]:
         count = scenario.nodes[group].count
@@ -373,7 +385,7 @@ def propose_call_timeouts(scenario: Scenario) -> Iterator[ScenarioChange]:
         ("services", name, *call_path, "timeout")
         for name, service in scenario.services.items()
         for call_path, call in iter_calls(service)
-        if call.timeout is None
+        if call.timeout is None and not is_assumed_service(name)
     ]
     yield from _propose_timeouts(paths)
 
@@ -396,10 +408,7 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
     service = scenario.services.get(where)
     if service is None or service.replicas != 1 or service.is_global:
         return
-    has_local_data = any(
-        each.code == "local-data" and where in each.subjects for each in scenario.findings
-    )
-    if not (has_local_data or identify_endpoint(scenario, where).is_stateful):
+    if can_add_copies(scenario, where) and not identify_endpoint(scenario, where).is_stateful:
         note = message("change.must_be_stateless", service=where)
         yield change_replicas(where, 1, 2)._replace(notes=(note,))
 
@@ -437,7 +446,11 @@ def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioC
     for change in propose_fixes_for_unschedulable_tasks(scenario, ""):
         for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
             old = scenario.services[name].replicas
-            if old > 1 and not identify_endpoint(scenario, name).is_stateful:
+            if (
+                old > 1
+                and can_add_copies(scenario, name)
+                and not identify_endpoint(scenario, name).is_stateful
+            ):
                 change = change.combine(change_replicas(name, old, old + 1))
         yield change
 

@@ -33,7 +33,12 @@ from netsim.analysis.failure_matrix.observation import (
     FailureCaseRun,
     FailureCaseSimulator,
 )
-from netsim.analysis.failure_matrix.rows import add_thresholds, build_failure_matrix_row, is_missed
+from netsim.analysis.failure_matrix.rows import (
+    add_thresholds,
+    build_failure_matrix_row,
+    is_missed,
+    mark_unreached_services,
+)
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.process_pool import count_usable_cores, fork_background_workers
@@ -46,6 +51,7 @@ from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUT
 from netsim.results.schema.summary import Recommendation, Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.judge import judge
+from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.threads import PendingCall, collect_results
@@ -185,6 +191,7 @@ def _finish_failure_matrix(
     builder: _FailureMatrixBuilder, wait: Callable[[], None], level: AdviceLevel, summary: Summary
 ) -> Summary:
     runner, stop = builder.observer.runner, builder.observer.runner.stop
+    scenario = builder.observer.model.scenario
     wait()
     rows = builder.list_rows_worst_first()
     recommendations = list(summary.recommendations)
@@ -203,7 +210,8 @@ def _finish_failure_matrix(
         note = message("matrix.interrupted")
     return summary.model_copy(
         update={
-            "failure_matrix": tuple(row for row, _ in rows),
+            "failure_matrix": mark_unreached_services((row for row, _ in rows), scenario),
+            "unreached_services": tuple(list_unreached_services(scenario)),
             "failure_matrix_skipped": tuple(skipped.values()),
             "failure_matrix_note": note if skipped else None,
             "recommendations": tuple(recommendations),
@@ -543,15 +551,23 @@ class _FailureMatrixBuilder:
         `cause` is the problem that the fix addresses, and `number` counts the repetitions from 0.
 
         A change can move tasks. The node that crashes is then the one that took over the tasks,
-        because otherwise any change that empties the original node would look like a fix.
+        because otherwise any change that empties the original node would look like a fix. But
+        if a service is freed from a node to which others stay pinned, that node crashes again.
         """
         original = self.observer.model.scenario
         scenario = to_steady_state(scenario).model_copy(update={"warmup": original.warmup_ps})
         model, old = build_model(scenario), case.description
         if old.kind == "node":
+            pinned = {
+                name
+                for name in scenario.services.keys() & set(case.services_only_on_this_node)
+                for rule in scenario.services[name].placement.constraints
+                if cause.code == "no_suitable_node" and rule != "node.role == worker"
+            }
             case = max(
                 list_node_failures(model, self.observer.baseline),
                 key=lambda each: (
+                    len(pinned.intersection(each.description.services)),
                     cause.where in old.services and cause.where in each.description.services,
                     (each.description.target == LEADER_TARGET) == (old.target == LEADER_TARGET),
                     len({*each.description.services} & {*old.services}),

@@ -19,6 +19,9 @@ from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.replica_sets import find_replica_set_of
+from netsim.scenario.safety import (
+    is_assumed_service,
+)
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
@@ -120,7 +123,7 @@ def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
         (
             name
             for name, tasks in model.services.items()
-            if tasks and not model.scenario.services[name].is_job
+            if tasks and not model.scenario.services[name].is_job and not is_assumed_service(name)
         ),
         # Stopping a task fails its requests in progress, or all requests if it is the only one.
         key=lambda name: (name not in used, len(model.services[name]) > 1, -busy_workers_ps(name)),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from statistics import fmean
 
@@ -29,6 +29,8 @@ from netsim.results.schema.failure_matrix import (
     MatrixOutcome,
 )
 from netsim.results.schema.thresholds import ThresholdResult
+from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.schema.root import Scenario
 
 ERROR_RATE_TIMELINE_STEP_COUNT = 40
 #: With too few runs for a t interval, one run is assumed to be within this factor of the mean.
@@ -79,6 +81,19 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
         observed_s=round(max(run.observed_s for run in runs), 1),
         cause=cause,
         error_rates=_compute_error_rates(runs),
+    )
+
+
+def mark_unreached_services(
+    rows: Iterable[FailureImpact], scenario: Scenario
+) -> tuple[FailureImpact, ...]:
+    """Return the rows, with `not_simulated` for harmless updates of services without traffic."""
+    unreached = list_unreached_services(scenario)
+    return tuple(
+        row.model_copy(update={"outcome": "not_simulated"})
+        if (row.kind, row.outcome) == ("update", "unaffected") and row.target in unreached
+        else row
+        for row in rows
     )
 
 

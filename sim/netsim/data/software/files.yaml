@@ -1,7 +1,7 @@
 description: an object store
 role: files
 priority: 100
-image_contains: [minio, seaweedfs, sftp, ceph, garage, registry]
+image_contains: [minio, rustfs, seaweedfs, sftp, ceph, garage, registry]
 cost:
   cpu: [200us, 3ms, 20ms]
   source: >-

@@ -1,6 +1,7 @@
 description: Squid as a reverse proxy
 extends: [proxy]
 images: [squid]
+caches: true
 measured_on: squid 5.7 on Debian 12
 image.startup_time: {value: 200ms, source: measured}
 calls.connection:

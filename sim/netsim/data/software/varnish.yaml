@@ -1,6 +1,7 @@
 description: Varnish as a cache in front of a web server
 extends: [proxy]
 images: [varnish]
+caches: true
 measured_on: varnish 7.1.1 on Debian 12
 calls.connection:
   value: {pool: 200, idle: 60s}

@@ -22,6 +22,7 @@ from netsim.importers.live.service_times import (
     ResponseTimeModel,
 )
 from netsim.importers.stack.draft import ScenarioDraft
+from netsim.scenario.schema.targets import Target
 
 #: The most fits to the response times that are simulated. Each corrects the next one.
 LATENCY_FIT_SIMULATION_COUNT = 4
@@ -130,7 +131,7 @@ class Calibration:
         backends is therefore divided only among the requests for the other routes.
         """
         targets = [each["to"] for each in self.draft.load.values() if each["from"] == "outside"]
-        name = str(targets[0]).partition(":")[0] if len(targets) == 1 else ""
+        name = Target.parse_url(targets[0]).name if len(targets) == 1 else ""
         traffic = self._latency_recording.traffic
         if name not in self.measured or traffic is None:
             return

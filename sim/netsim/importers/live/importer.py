@@ -25,6 +25,7 @@ from netsim.importers.live.usage import ContainerUsage, measure_node_usage, meas
 from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.programs import identify_service
+from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX
 
 
 @dataclass(slots=True)
@@ -63,6 +64,12 @@ def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
     draft.assumptions = [
         assumption for assumption in draft.assumptions if assumption.path[0] != "nodes"
     ]
+    prefix = f"node.hostname == {NODE_ID_HOSTNAME_PREFIX}"
+    by_id = {prefix + node.id: f"node.hostname == {node.hostname}" for node in swarm.nodes}
+    for settings in draft.services.values():
+        if isinstance(placement := settings.get("placement"), dict):
+            rules = (by_id.get(rule, rule) for rule in placement["constraints"])
+            placement["constraints"] = [rule for rule in rules if not rule.startswith(prefix)]
     # The labels of the nodes are known.
     plain.findings = [finding for finding in plain.findings if finding.code != "missing-node-label"]
     draft.header_comment_sentences[:0] = remarks

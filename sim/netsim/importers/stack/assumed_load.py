@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration, parse_events_per_second, parse_fraction
+from netsim.scenario.schema.targets import Target
 
 if TYPE_CHECKING:
     from netsim.importers.stack.draft import ScenarioDraft
@@ -33,11 +34,11 @@ class ServiceCapacity(NamedTuple):
 def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:
     """Return the request rate that each service of a draft scenario receives, in req/s.
 
-    URL routes without a `share` get equal parts of their service's requests.
+    URL routes without a `share` get equal parts of the remaining requests.
     """
     calls = _count_calls_per_request(draft)
     rates = sum_by_key(
-        (str(settings["to"]).partition(":")[0], parse_events_per_second(settings["rate"]))
+        (Target.parse_url(settings["to"]).name, parse_events_per_second(settings["rate"]))
         for settings in draft.load.values()
     )
     for name in reversed(list(TopologicalSorter(calls).static_order())):
@@ -92,8 +93,10 @@ def _count_calls_per_request(draft: ScenarioDraft) -> dict[str, dict[str, float]
     for name, settings in draft.services.items():
         routes: Any = settings.get("routes") or {}
         default, own = calls.get(name, {}), dict[str, float]()
+        given = [parse_fraction(each["share"]) for each in routes.values() if "share" in each]
+        rest = (1 - sum(given)) / max(1, len(routes) - len(given))
         for route in routes.values():
-            share = parse_fraction(route["share"]) if "share" in route else 1 / len(routes)
+            share = parse_fraction(route["share"]) if "share" in route else rest
             made = (
                 [(call["to"], 1) for call in route["calls"]]
                 if "calls" in route

@@ -11,9 +11,8 @@ from contextlib import suppress
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
-from netsim.importers.stack.draft import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.importers.stack.normalize import get_mapping_entries
-from netsim.scenario.assumptions import Assumption
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.yaml_tree import YamlNode
 

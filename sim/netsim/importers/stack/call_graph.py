@@ -14,6 +14,13 @@ from dataclasses import dataclass, field, replace
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
+from netsim.importers.stack.conventions import (
+    is_for_operators,
+    is_named_like,
+    is_one_shot,
+    is_singleton,
+)
+from netsim.importers.stack.env_templates import iter_template_variables
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.programs import identify_service, infer_service_role, read_config_files
@@ -22,6 +29,7 @@ from netsim.importers.stack.replica_sets import (
     find_replica_sets,
     read_driver_options,
 )
+from netsim.importers.stack.routing_labels import get_routing_labels
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.traefik import list_traefik_services
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
@@ -96,8 +104,7 @@ class CallCollector:
         """Record that the service `source` calls the service `to`.
 
         `evidence` is the text that shows the call, and `node` is the position of that text.
-        Passwords in the evidence are masked. Duplicate calls and calls from a service to itself are
-        ignored.
+        It must hold no secret. Duplicate calls and calls from a service to itself are ignored.
         """
         if source == to or (source, to) in self.calls:
             return
@@ -140,7 +147,9 @@ def infer_calls(stack: Stack) -> list[StackCall]:
     )
     _add_explicit_calls(graph)
     _add_traefik_calls(graph)
+    _add_calls_from_env_templates(graph)
     _add_inferred_calls(graph)
+    _add_calls_to_unused_data_stores(graph)
     order = {name: k for k, name in enumerate(stack.services)}
     calls = sorted(graph.calls.values(), key=lambda call: (order[call.source], call.line))
     for replica_set in list_replica_sets(stack):
@@ -239,10 +248,63 @@ def _add_explicit_calls(graph: CallCollector) -> None:
                 targets = resolver.list_services(name, host)
                 if not targets or (name, targets[0]) in graph.calls:
                     continue
-                evidence = f"{key}: {text}" if key else text
+                evidence = _format_address(key, host, port)
                 graph.add(name, targets[0], node, evidence, CONFIDENCE_EXPLICIT, port)
                 if targets[1:] and (call := graph.calls.get((name, targets[0]))):
                     graph.calls[name, call.to] = replace(call, shared_name=host.lower().rstrip("."))
+
+
+def _format_address(key: str, host: str, port: int | None) -> str:
+    """Format the evidence for a call without the rest of its setting, which can hold secrets."""
+    address = f"{host}:{port}" if port else host
+    return f"{key}: {address}" if re.fullmatch(r"[\w.-]+", key) else address
+
+
+def _add_calls_from_env_templates(graph: CallCollector) -> None:
+    """Add the calls of applications and workers that a file such as `.env.example` shows."""
+    stack, resolver = graph.stack, _HostResolver(graph.stack)
+    for name, service in stack.services.items():
+        if graph.roles[name] not in ("app", "worker") or is_for_operators(service):
+            continue
+        is_unconfigured = not graph.list_callees(name)
+        for key, node in iter_template_variables(stack, service, is_unconfigured=is_unconfigured):
+            for host, _ in find_hosts_and_ports_in_setting(str(node.value), key):
+                for to in resolver.list_services(name, host)[:1]:
+                    is_backend = graph.roles[to] != "proxy" and (to, name) not in graph.calls
+                    if is_backend and stack.list_shared_networks(name, to):
+                        graph.add(name, to, node, f"{key}: {to}", CONFIDENCE_INFERRED)
+
+
+def _add_calls_to_unused_data_stores(graph: CallCollector) -> None:
+    """Add a call to each data store without a client, if only one application can reach it."""
+    stack = graph.stack
+    lasting = {
+        n: each for n, each in stack.services.items() if each.has_tasks and not is_one_shot(each)
+    }
+    for store, service in lasting.items():
+        clients = [
+            n for n in graph.list_callers(store) if graph.roles[n] not in ("tool", "exporter")
+        ]
+        is_unused = lasting.keys().isdisjoint(clients) and not graph.list_callees(store)
+        if graph.roles[store] not in ("database", "cache", "search") or not is_unused:
+            continue
+        apps = [
+            name
+            for name, each in lasting.items()
+            if graph.roles[name] == "app"
+            and not (is_for_operators(each) or is_singleton(each))
+            and stack.origins.get(name) is stack.origins.get(store)
+            and stack.list_shared_networks(name, store)
+        ]
+        apps = [name for name in apps if not is_named_like("frontend", lasting[name])] or apps
+        used = {
+            identify_service(stack.services[to]).product
+            for n in apps
+            for to in graph.list_callees(n)
+        }
+        if len(apps) == 1 and identify_service(service).product not in used:
+            evidence = f"{apps[0]} is the only backend that can reach {store}"
+            graph.add(apps[0], store, service.location, evidence, CONFIDENCE_INFERRED)
 
 
 def _find_variables_only_written_to_config(service: StackService) -> set[str]:
@@ -293,7 +355,7 @@ def _add_traefik_calls(graph: CallCollector) -> None:
     for name, service in graph.stack.services.items():
         labels = {
             key: node
-            for key, node in service.get_mapping_at_path("deploy", "labels").items()
+            for key, node in get_routing_labels(graph.stack, service).items()
             if _TRAEFIK_LABEL_PATTERN.match(key)
         }
         routed = next(
@@ -365,6 +427,10 @@ def _is_dependency_likely_called(
     """
     role, other = graph.roles[name], graph.roles[target]
     if (target, name) in graph.calls or role in (*DATA_STORE_ROLES, "exporter", "agent"):
+        return False
+    if is_one_shot(graph.stack.services[target]) and not is_named_like(
+        "web", graph.stack.services[target]
+    ):
         return False
     if role == "metrics":
         return other in ("exporter", "agent", "app", "worker")
@@ -473,6 +539,7 @@ def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
         if (
             is_unpublished
             and not callers
+            and (is_named_like("web", service) or not is_singleton(service))
             and graph.stack.list_shared_networks(proxy, name)
             and service.task_count
         ):

@@ -4,17 +4,22 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from netsim.core.messages import Message, message
 from netsim.importers.stack.interpolation import read_env_file
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT
 from netsim.scenario.findings import (
     FINDING_REFUSED_BY_DOCKER,
     FINDING_WILL_NOT_DEPLOY,
     Finding,
     make_finding,
 )
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.yaml_tree import parse_yaml
 
 #: An image reference, following Docker's reference grammar.
 _IMAGE_REFERENCE_PATTERN = re.compile(
@@ -22,10 +27,12 @@ _IMAGE_REFERENCE_PATTERN = re.compile(
 )
 _SECRET_NAME_PATTERN = re.compile(r"SECRET|PASS|TOKEN|KEY|SALT|CREDENTIAL", re.IGNORECASE)
 FINDING_EMPTY_SECRET = "empty-secret"
+MAX_BASE_FILE_CANDIDATES = 20
 
 
 def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
     """Yield the errors that appear only at deployment: invalid image names and missing files."""
+    yield from _find_missing_images(stack)
     for name, service in stack.services.items():
         empty = _list_unset_variables(stack, ("services", name, "image"))
         node = service.get_yaml_node_at_path("image")
@@ -48,6 +55,35 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
                 yield make_finding(
                     FINDING_REFUSED_BY_DOCKER, file, detail, message("stack_fix.create_file")
                 )
+
+
+def _find_missing_images(stack: Stack) -> Iterator[Finding]:
+    """Report services without an image, which suggest that the file only overrides another."""
+    names = [
+        name
+        for name, service in stack.services.items()
+        if not any(map(service.get_yaml_node_at_path, ("image", "build", "extends")))
+    ]
+    if names and stack.repository.is_file(stack.files[0]):
+        base = _find_base_file(stack, names)
+        fix = message("stack_fix.add_base_file", files=base and shlex.join([base, *stack.files]))
+        detail = message("stack.missing_image", services=names)
+        yield make_finding(
+            FINDING_REFUSED_BY_DOCKER, stack.services[names[0]].location, detail, fix
+        )
+
+
+def _find_base_file(stack: Stack, services: Sequence[str]) -> str | None:
+    """Return the shortest-named file next to the stack that has an image for a service."""
+    repository = stack.repository
+    names = [n for n in repository.list_folder(repository.folder) if n.endswith((".yml", ".yaml"))]
+    for name in sorted(names, key=len)[:MAX_BASE_FILE_CANDIDATES]:
+        if file := repository.read(os.path.join(stack.folder, name)):
+            with suppress(ScenarioError):
+                tree = parse_yaml(file.text, file.path, [], dialect=DOCKER_YAML_DIALECT)
+                if any(tree.find(("services", each, "image")) for each in services):
+                    return file.path
+    return None
 
 
 def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterator[Finding]:

@@ -16,6 +16,9 @@ from netsim.core.formatting import join_with_conjunction
 from netsim.core.units import parse_events_per_second, parse_memory
 from netsim.importers.stack.assumed_load import ServiceCapacity, find_sustainable_rate
 from netsim.importers.stack.call_graph import CONFIDENCE_INFERRED, StackCall
+from netsim.importers.stack.conventions import (
+    is_for_operators,
+)
 from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import estimate_cluster_nodes
@@ -24,17 +27,18 @@ from netsim.importers.stack.programs import (
     infer_service_role,
     read_service_options,
 )
-from netsim.importers.stack.service import StackService, parse_constraints
+from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX, StackService, parse_constraints
 from netsim.importers.stack.traefik import read_proxy_options
 from netsim.importers.stack.translate import (
     StackTranslator,
     read_open_file_limit,
     sanitize_network_name,
 )
-from netsim.scenario.assumptions import Assumption
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption
 from netsim.scenario.engine_versions import get_default_release, get_engine_behavior_value
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_program
+from netsim.scenario.schema.targets import Target
 
 #: Assumed load in req/s, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_RPS, DEFAULT_LLM_RPS = 50.0, 1.0
@@ -44,9 +48,9 @@ DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
 EXTERNAL_CLIENT_POOL_SIZE, WORKER_CONNECTION_POOL_SIZE = 1000, 10
 #: All simulated nodes report this platform.
 _ASSUMED_NODE_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
-#: Name of the service that stands for a reverse proxy in another stack.
-EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
-#: Its limit on open files. Traefik, Caddy and HAProxy raise the default themselves.
+#: Assumed share of a proxy's requests that goes to all dashboards and tools together, in percent.
+OPERATOR_TRAFFIC_PERCENT = 1
+#: The open files of an assumed proxy. Traefik, Caddy and HAProxy raise the default themselves.
 EXTERNAL_PROXY_OPEN_FILES = 65_536
 
 
@@ -168,6 +172,7 @@ def build_scenario_draft(
         )
     models = any(infer_service_role(stack.services[name]) == "model" for name in tree.calls)
     _add_workloads(draft, stack, translator, tree, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
+    _reduce_operator_traffic(draft, stack, translator)
     _fit_load_to_limits(draft, stack, translator, is_rate_assumed=load is None)
     if models:
         for settings in draft.load.values():
@@ -229,7 +234,7 @@ def _add_services(
                 settings["routes"] = _build_equal_share_proxy_routes(
                     draft, name, [call.to for call in calls]
                 )
-        _drop_platform_constraints(draft, translator.names[name], service)
+        _adapt_constraints(draft, translator.names[name], service)
         if service.mode.endswith("-job"):
             settings["image"] = {"job_duration": "30s"}
             path = f"services.{translator.names[name]}.image.job_duration"
@@ -313,10 +318,11 @@ def _set_assumed_cpu_and_memory(
             draft.record_assumption(f"services.{name}.memory", memory, "measured for this program")
 
 
-def _drop_platform_constraints(draft: ScenarioDraft, name: str, service: StackService) -> None:
+def _adapt_constraints(draft: ScenarioDraft, name: str, service: StackService) -> None:
     """Remove a service's CPU architecture and OS constraints that the simulated nodes cannot meet.
 
-    Otherwise, the service could not be scheduled. `name` is its name in the draft scenario.
+    Otherwise, the service could not be scheduled. A constraint on a node ID is replaced by one on
+    an assumed hostname. `name` is its name in the draft scenario.
     """
     rules = [
         rule[:3] for rule in parse_constraints(service) if rule[0] not in ("node.id", "node.ip")
@@ -328,8 +334,9 @@ def _drop_platform_constraints(draft: ScenarioDraft, name: str, service: StackSe
         or value == "amd64"
         or (value.casefold() == _ASSUMED_NODE_PLATFORM[key]) == (operator == "==")
     ]
-    if len(kept) < len(rules):
+    if len(kept) < len(rules) or any(NODE_ID_HOSTNAME_PREFIX in rule for rule in kept):
         draft.services[name]["placement"] = {"constraints": kept}
+    if len(kept) < len(rules):
         draft.header_comment_sentences.append(
             f"The nodes are assumed to have the platform that {name} requires"
         )
@@ -361,15 +368,14 @@ def _fit_load_to_limits(
         draft.capacities[name] = ServiceCapacity(
             tasks * cpus, tasks * settings.get("work.workers", math.inf)
         )
-        workloads: Any = [w for w in draft.load.values() if str(w["to"]).partition(":")[0] == name]
+        workloads: Any = [w for w in draft.load.values() if Target.parse_url(w["to"]).name == name]
         clients = sum(
             stack.services[w["from"]].task_count if w["from"] in stack.services else 1
             for w in workloads
         )
-        # Half of the file descriptors are left for the service's own calls and files.
-        limit = min(
-            settings.get("work.connections", math.inf), tasks * _get_open_file_limit(service) // 2
-        )
+        # Half of the file descriptors are left for the service's own calls and files. The limits
+        # are those of one task, so that a change in replicas does not change the clients.
+        limit = min(settings.get("work.connections", math.inf), _get_open_file_limit(service) // 2)
         for workload in workloads:
             share = max(1, limit // max(1, clients))
             workload["connection"]["pool"] = min(workload["connection"]["pool"], share)
@@ -396,30 +402,25 @@ def _add_workloads(
         _add_background_workloads(draft, translator, tree, load, default_rps)
         return
     outer = [entry_point for entry_point in tree.entry_points if entry_point.port is None]
-    rate = (load or default_rps) / (1 if outer else len(tree.entry_points))
+    entry_points = [each for each in tree.entry_points if each.port is not None]
+    rate = (load or default_rps) / len(tree.entry_points)
     reason = "" if load else "the load is not in the stack file"
-    entry_points = tree.entry_points
     if outer:
-        _add_external_proxy_service(draft, stack, translator, outer)
-        first = outer[0]
-        entry_points = [
-            StackEntryPoint(
-                EXTERNAL_PROXY_SERVICE_NAME, 80, first.line, f"{first.service}: {first.evidence}"
-            )
-        ]
-    for entry_point in entry_points:
-        name = (
-            "users"
-            if len(entry_points) == 1
-            else f"users-of-{translator.names[entry_point.service]}"
+        used = {port.published for each in stack.services.values() for port in each.ports}
+        first, free = outer[0], next(n for n in range(80, 65536) if n not in used)
+        _add_external_proxy_service(draft, stack, translator, outer, free)
+        evidence = f"{first.service}: {first.evidence}"
+        entry_points.insert(
+            0, StackEntryPoint(EXTERNAL_PROXY_SERVICE_NAME, free, first.line, evidence)
         )
+    for entry_point in entry_points:
         target = translator.names.get(entry_point.service, entry_point.service)
         _add_workload(
             draft,
-            name,
+            "users" if len(entry_points) == 1 else f"users-of-{target}",
             "outside",
             f"{target}:{entry_point.port}",
-            rate,
+            rate * (1 if entry_point.service in stack.services else len(outer)),
             reason and f"{reason}; {entry_point.evidence}",
         )
 
@@ -432,6 +433,29 @@ def _build_equal_share_proxy_routes(
         f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
     )
     return {f"/{target}": {"calls": [{"to": draft.get_target_name(target)}]} for target in targets}
+
+
+def _reduce_operator_traffic(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator
+) -> None:
+    """Give a small share to the routes that lead to dashboards and tools, if a proxy has others."""
+    tools = {
+        translator.names[name] for name, each in stack.services.items() if is_for_operators(each)
+    }
+    for proxy, settings in draft.services.items():
+        routes: Any = settings.get("routes", {})
+        minor = [
+            name
+            for name, route in routes.items()
+            for call in route.get("calls", ())[-1:]
+            if isinstance(call["to"], str) and Target.parse_url(call["to"]).name in tools
+        ]
+        if 0 < len(minor) < len(routes):
+            for name in minor:
+                routes[name]["share"] = f"{OPERATOR_TRAFFIC_PERCENT / len(minor):.2g}%"
+            draft.header_comment_sentences.append(
+                f"Dashboards and tools get {OPERATOR_TRAFFIC_PERCENT}% of the requests of {proxy}"
+            )
 
 
 def _add_background_workloads(
@@ -488,6 +512,7 @@ def _add_external_proxy_service(
     stack: Stack,
     translator: StackTranslator,
     entry_points: Sequence[StackEntryPoint],
+    port: int,
 ) -> None:
     """Add a service that stands in for a reverse proxy that is deployed in another stack.
 
@@ -507,7 +532,7 @@ def _add_external_proxy_service(
     low, value, high = identify_program("", software="proxy").facts["cost"]["cpu"]
     settings: dict[str, object] = {
         "networks": networks,
-        "ports": ["80:80"],
+        "ports": [f"{port}:80"],
         "ulimits": {"nofile": EXTERNAL_PROXY_OPEN_FILES},
         "work": {"cpu": {"exponential": {"mean": value}}},
     }

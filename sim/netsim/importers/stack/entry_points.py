@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
-from netsim.importers.stack.call_graph import StackCall
+from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall
+from netsim.importers.stack.conventions import (
+    find_router,
+    is_for_operators,
+    is_named_like,
+    is_singleton,
+    list_web_ports,
+)
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import (
+    identify_service,
     identify_software_from_settings,
     infer_service_role,
 )
@@ -16,10 +23,6 @@ from netsim.importers.stack.service import StackPort, StackService
 
 #: Roles of services that serve users.
 _USER_FACING_ROLES = ("proxy", "app", "pages", "model")
-#: Ports that users typically connect to, the most likely first.
-_COMMON_WEB_PORTS = (80, 443, 8080, 8443, 8000, 3000)
-#: Names of services that are likely to be the public one if a stack publishes no port.
-_WEB_SERVICE_NAME_PATTERN = re.compile(r"web|app|api|front|server|site|www|ui$|http", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,119 +101,138 @@ def _add_reachable_calls_to_tree(
 def _find_entry_points(
     stack: Stack, calls: Sequence[StackCall], running: set[str]
 ) -> list[StackEntryPoint]:
-    services = {name: service for name, service in stack.services.items() if name in running}
-    called = {call.to for call in calls}
-    ported = [
-        StackEntryPoint(name, port.published, port.node.line, f"port {port.published} is published")
-        for name, service in services.items()
-        if infer_service_role(service) in _USER_FACING_ROLES
-        and (port := pick_public_port(service)) is not None
+    """Return the entry points for which the stack has the strongest kind of evidence."""
+    services = [each for name, each in stack.services.items() if name in running]
+    public = [
+        each
+        for each in services
+        if infer_service_role(each) in _USER_FACING_ROLES and not is_for_operators(each)
     ]
-    first = [candidate for candidate in ported if candidate.service not in called] or ported
-    if first:
-        return first
-    for reach in (_find_traefik_entry_point, _find_external_network_entry_point):
-        entry_points = [
-            candidate
-            for name, service in services.items()
-            if (candidate := reach(stack, name, service)) is not None
-        ]
-        outer = [
-            candidate for candidate in entry_points if candidate.service not in called
-        ] or entry_points
-        if outer:
-            return outer
-    uncalled = [service for name, service in services.items() if name not in called]
     return (
-        _find_services_behind_platform_proxy(uncalled)
+        _find_declared_entry_points(stack, public, calls)
+        or _guess_services_behind_proxy(stack, public, calls)
         or [
             StackEntryPoint(
                 each.name, None, each.entry.line, "it is a background worker", is_background=True
             )
-            for each in uncalled
-            if infer_service_role(each) == "worker" and any(c.source == each.name for c in calls)
+            for each in services
+            if infer_service_role(each) == "worker"
+            and any(call.source == each.name for call in calls)
+            and not any(call.to == each.name for call in calls)
         ]
-        or [
-            StackEntryPoint(
-                name, port.published, port.node.line, f"port {port.published} is published"
-            )
-            for name, service in services.items()
-            if (port := pick_public_port(service)) is not None
-            and not (
-                infer_service_role(service) == "worker" and identify_software_from_settings(service)
-            )
-        ][:1]
+        or _find_infrastructure_entry_points(stack, services)
     )
 
 
-def _find_services_behind_platform_proxy(services: Sequence[StackService]) -> list[StackEntryPoint]:
-    """Return the services that a platform such as Dokploy or CapRover would forward requests to.
+def _find_declared_entry_points(
+    stack: Stack, services: Sequence[StackService], calls: Sequence[StackCall]
+) -> list[StackEntryPoint]:
+    """Return the services that have a web port, or a route from a proxy outside the stack.
 
-    A service that publishes ports, but none for TCP, is not taken to be a web application.
+    The port of a service that another entry point forwards to is taken to be for debugging.
     """
+    routed = {each.name: found for each in services if (found := _find_outer_route(stack, each))}
+    found_by_name = routed | {
+        each.name: _describe_port(each, ports[0])
+        for each in services
+        if (ports := list_web_ports(each))
+    }
+    explicit = [call for call in calls if call.confidence == CONFIDENCE_EXPLICIT]
+    behind: set[str] = set()
+    for name in sorted(
+        found_by_name, key=lambda n: infer_service_role(stack.services[n]) != "proxy"
+    ):
+        if name not in behind:
+            # Between two applications, `depends_on` often means that a browser calls both.
+            is_front = name in routed or infer_service_role(stack.services[name]) == "proxy"
+            tree = CallTree([])
+            _add_reachable_calls_to_tree(name, calls if is_front else explicit, tree, [])
+            behind |= tree.calls.keys() - {name, *routed}
+    return [found_by_name[n] for n in stack.services if n in found_by_name and n not in behind]
+
+
+def _describe_port(service: StackService, port: StackPort) -> StackEntryPoint:
+    evidence = f"port {port.published or port.target} is published"
+    return StackEntryPoint(service.name, port.published, port.node.line, evidence)
+
+
+def _find_outer_route(stack: Stack, service: StackService) -> StackEntryPoint | None:
+    """Return an entry point if a service has routing labels that no proxy in its stack reads."""
+    router = find_router(service)
+    if router is None or any(
+        _is_discovering_proxy(each) and stack.list_shared_networks(name, service.name)
+        for name, each in stack.services.items()
+    ):
+        return None
+    return StackEntryPoint(
+        service.name, None, router.line, "it has a route for a proxy in another stack"
+    )
+
+
+def _is_discovering_proxy(service: StackService) -> bool:
+    """Return whether a service is a proxy that gets its routes from the Docker API."""
+    program = identify_service(service)
+    has_socket = any(mount.source.endswith("docker.sock") for mount in service.mounts)
+    return (
+        program.role == "proxy"
+        and service.has_tasks
+        and (program.product == "traefik" or has_socket)
+    )
+
+
+def _guess_services_behind_proxy(
+    stack: Stack, services: Sequence[StackService], calls: Sequence[StackCall]
+) -> list[StackEntryPoint]:
+    """Return the services that a tunnel, or a platform such as Dokploy, would forward to."""
     candidates = [
-        service
-        for service in services
-        if infer_service_role(service) in _USER_FACING_ROLES
-        and (not service.ports or any(port.protocol == "tcp" for port in service.ports))
+        each
+        for each in services
+        if is_named_like("web", each)
+        or infer_service_role(each) == "proxy"
+        or not (each.ports or is_singleton(each))
+        if not each.ports or any(port.protocol == "tcp" for port in each.ports)
     ]
+    attached = [
+        each for each in candidates if any(stack.is_external("networks", n) for n in each.networks)
+    ]
+    candidates = attached or candidates
     likely = [
-        service
-        for service in candidates
-        if service.get_scalars_at_path("expose")
-        or infer_service_role(service) == "proxy"
-        or _WEB_SERVICE_NAME_PATTERN.search(service.name)
-    ]
-    evidence = "no port is published, so a platform's proxy is assumed to be in front"
-    return [
-        StackEntryPoint(each.name, None, each.entry.line, evidence) for each in likely or candidates
-    ]
+        each
+        for each in candidates
+        if each.get_scalars_at_path("expose")
+        or each.get_yaml_node_at_path("ports")  # Its variables may not be set.
+        or infer_service_role(each) in ("proxy", "pages")
+        or is_named_like("web", each)
+        or is_named_like("frontend", each)
+    ] or candidates
+    names = {each.name for each in likely}
+    called = {call.to for call in calls if call.source in names}
+    evidence = (
+        "a proxy can reach it on an external network"
+        if attached
+        else "no web port is published, so a platform's proxy is assumed to be in front"
+    )
+    outermost = [each for each in likely if each.name not in called] or likely
+    return [StackEntryPoint(each.name, None, each.entry.line, evidence) for each in outermost]
+
+
+def _find_infrastructure_entry_points(
+    stack: Stack, services: Sequence[StackService]
+) -> list[StackEntryPoint]:
+    """Return the entry points of a stack that has only dashboards or data stores to offer."""
+    return [found for each in services if (found := _find_outer_route(stack, each))] or [
+        _describe_port(each, port)
+        for each in services
+        if (port := pick_public_port(each))
+        and not (infer_service_role(each) == "worker" and identify_software_from_settings(each))
+    ][:1]
 
 
 def pick_public_port(service: StackService) -> StackPort | None:
-    """Return the published TCP port of a service that users most likely connect to.
+    """Return the published port that a service's clients most likely connect to, if it has one.
 
-    Common web ports such as 80 and 443 are preferred. Returns None if the service publishes no TCP
-    port.
+    That is a web port, or any TCP port of a database, cache or broker.
     """
-    ports = [port for port in service.ports if port.published and port.protocol == "tcp"]
-    return min(
-        ports,
-        key=lambda p: (
-            _COMMON_WEB_PORTS.index(p.published) if p.published in _COMMON_WEB_PORTS else 99
-        ),
-        default=None,
-    )
-
-
-def _find_traefik_entry_point(
-    stack: Stack, name: str, service: StackService
-) -> StackEntryPoint | None:
-    """Detect whether a service gets external requests from a Traefik proxy in another stack.
-
-    Returns a `StackEntryPoint` if the service has Traefik routing labels, and None otherwise.
-    """
-    for key, node in service.get_mapping_at_path("deploy", "labels").items():
-        if key.startswith("traefik.") and ("rule" in key or key.endswith("port")):
-            return StackEntryPoint(
-                name, None, node.line, "it has labels for a Traefik in another stack"
-            )
-    return None
-
-
-def _find_external_network_entry_point(
-    stack: Stack, name: str, service: StackService
-) -> StackEntryPoint | None:
-    """Detect whether a proxy in another stack can forward external requests to a service.
-
-    Returns a `StackEntryPoint` if the service is user-facing and is attached to an external
-    network. Returns None otherwise.
-    """
-    outer = [
-        entry.line
-        for network, entry in service.networks.items()
-        if stack.is_external("networks", network)
-    ]
-    if infer_service_role(service) not in _USER_FACING_ROLES or not outer:
-        return None
-    return StackEntryPoint(name, None, outer[0], "a proxy can reach it on an external network")
+    is_store = infer_service_role(service) in ("database", "cache", "queue")
+    ports = service.ports if is_store else list_web_ports(service)
+    return next((port for port in ports if port.published and port.protocol == "tcp"), None)

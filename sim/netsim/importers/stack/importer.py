@@ -24,6 +24,7 @@ from netsim.importers.stack.writer import (
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
 from netsim.scenario.problems import Problem, ScenarioError, format_key_path
+from netsim.scenario.schema.client import ClientSpec
 
 
 @dataclass(slots=True)
@@ -60,7 +61,13 @@ class ImportedStack:
     @property
     def assumptions(self) -> list[Assumption]:
         """The scenario values that the stack file does not give and the importer estimated."""
-        return self.draft.assumptions
+        size = f"{ClientSpec.model_fields['response_size'].default}B"
+        reason = "the default; proxies fetch as much from their backends"
+        return self.draft.assumptions + [
+            Assumption(("load", name, "response_size"), size, size, size, reason)
+            for name, settings in self.draft.load.items()
+            if "response_size" not in settings and not self.is_standalone
+        ]
 
     def split_findings(self) -> tuple[list[Finding], list[Finding]]:
         """Split the findings into two lists: problems, and settings that netsim does not model."""

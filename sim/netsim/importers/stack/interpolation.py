@@ -41,7 +41,8 @@ class VariableInterpolator:
         findings: Receives the errors.
         unset_variables: The first use of each variable that has neither a value nor a default.
         unset_variable_paths: The paths of all uses of these variables.
-        missing_required_variables: The variables without a value that are marked with `?` or `:?`.
+        missing_required_variables: The variables without a value that are marked with `?` or `:?`,
+            or that a constraint or mount needs.
     """
 
     values: Mapping[str, str]
@@ -106,6 +107,7 @@ class VariableInterpolator:
         Like the Docker CLI, report a missing value only for the last variable in the string.
         """
         error: tuple[str, Message] | None = None
+        empty: list[str] = []
 
         def value(match: re.Match[str]) -> str:
             nonlocal error
@@ -119,6 +121,8 @@ class VariableInterpolator:
                 )
                 return ""
             filled, missing = self._evaluate_expression(name, node)
+            if missing or name in self.unset_variables:
+                empty.append(re.split(r"\W", name)[0])
             if name in self.unset_variables:
                 self.unset_variable_paths.setdefault(name, []).append(path)
             fix = message(
@@ -132,6 +136,14 @@ class VariableInterpolator:
         text = _VARIABLE_REFERENCE_PATTERN.sub(value, str(node.value))
         if error:
             self.findings.add_docker_rejection(node, *error)
+        if empty and (completed := _insert_placeholder(text, path, empty[0])):
+            if not error:
+                detail = message("stack.incomplete_value", value=text, variable=empty[0])
+                fix = message("stack_fix.export", from_dotenv=False, variables=empty[:1])
+                self.findings.add_docker_rejection(node, detail, fix)
+            if empty[0] not in self.missing_required_variables:
+                self.missing_required_variables.append(empty[0])
+            return completed
         return text
 
     def _evaluate_expression(self, expression: str, node: YamlNode) -> tuple[str, str]:
@@ -166,6 +178,20 @@ class VariableInterpolator:
                 node, f"{format_key_path_like_docker(path)}: failed to cast to expected type", fix
             )
         return value
+
+
+def _insert_placeholder(text: str, path: PathTuple, variable: str) -> str | None:
+    """Complete a constraint or mount that an unset variable left invalid, or return None.
+
+    Whatever the value is at deployment, it ties the service to a node, so it must not be dropped.
+    """
+    name = f"unset-{variable.lower().replace('_', '-')}"[:63].rstrip("-")
+    if path[2:-1] == ("deploy", "placement", "constraints"):
+        rule = text.strip() or "node.labels.placement =="
+        value = "manager" if rule.startswith("node.role") else name
+        return f"{rule} {value}" if rule.endswith(("==", "!=")) else None
+    is_mount = path[0] == "services" and path[2:-1] == ("volumes",)
+    return f"/{name}{text}" if is_mount and text.startswith(":/") else None
 
 
 def read_env_file(path: str) -> dict[str, str]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 
 from netsim.core.messages import message
@@ -15,19 +15,25 @@ from netsim.importers.stack.call_graph import (
     list_replica_sets,
     map_aliases_to_services,
 )
+from netsim.importers.stack.conventions import (
+    is_for_operators,
+    is_singleton,
+)
 from netsim.importers.stack.deploy_checks import (
     FINDING_EMPTY_SECRET,
     find_deploy_errors,
     find_empty_secrets,
     summarize_deploy_errors,
 )
+from netsim.importers.stack.entry_points import build_call_tree
 from netsim.importers.stack.lint_storage import (
     DOCKER_SOCKET_PATH,
     find_data_on_node_local_disks,
+    find_databases_without_volumes,
+    find_overlapping_updates,
     find_relative_bind_mounts,
     find_replicas_with_conflicting_data,
     find_shared_local_volumes,
-    group_names_by_state,
 )
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.not_modeled import find_unmodeled_settings
@@ -35,16 +41,20 @@ from netsim.importers.stack.programs import (
     identify_service,
     infer_service_role,
 )
+from netsim.importers.stack.routing_labels import get_routing_labels, has_only_docker_provider
 from netsim.importers.stack.service import (
     StackService,
     find_pinning_constraint,
     make_service_finding,
     parse_constraints,
 )
+from netsim.importers.stack.storage import (
+    classify_storage,
+)
 from netsim.importers.stack.traefik import has_default_network
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
-from netsim.scenario.programs import MONITORING_ROLES
+from netsim.scenario.safety import NODE_BOUND_STORAGE
 
 _FINDINGS_SOLVED_BY_REPLICATION = (
     "single-replica",
@@ -52,6 +62,7 @@ _FINDINGS_SOLVED_BY_REPLICATION = (
     "unreplicated-data",
     "pinned-data",
     "local-data",
+    "no-data-volume",
 )
 #: Startup commands that can take minutes.
 _SLOW_STARTUP_COMMAND_PATTERN = re.compile(
@@ -115,18 +126,13 @@ def _collect_findings_of_several_stacks(
 def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
     """Check a stack for problems that appear after deployment, and return the most severe first."""
     # The tasks of a replica set stand in for each other, and replicate their data themselves.
-    stack = replace(
-        stack,
-        ignore_rules=[
-            *stack.ignore_rules,
-            *(
-                IgnoreRule(code, name)
-                for each in list_replica_sets(stack)
-                for name in (*each.members, *each.voters)
-                for code in _FINDINGS_SOLVED_BY_REPLICATION
-            ),
-        ],
-    )
+    peers = [name for each in list_replica_sets(stack) for name in (*each.members, *each.voters)]
+    peers += [
+        n for n, each in stack.services.items() if classify_storage(stack, each) == "replicated"
+    ]
+    rules = [IgnoreRule(code, name) for name in peers for code in _FINDINGS_SOLVED_BY_REPLICATION]
+    stack = replace(stack, ignore_rules=[*stack.ignore_rules, *rules])
+    reached = build_call_tree(stack, calls, ()).calls
     findings = [
         *find_empty_secrets(stack),
         *_find_self_referencing_health_checks(stack),
@@ -134,11 +140,14 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
         *_find_unreachable_callees(stack, calls),
         *find_replicas_with_conflicting_data(stack),
         *find_data_on_node_local_disks(stack),
+        *find_databases_without_volumes(stack),
+        *find_overlapping_updates(stack),
+        *_find_unseen_traefik_labels(stack),
         *find_shared_local_volumes(stack),
         *_find_ambiguous_traefik_networks(stack),
         *_find_slow_starts_without_start_period(stack),
-        *_find_single_replica_services(stack),
-        *_find_rolling_update_downtime(stack),
+        *_find_single_replica_services(stack, reached),
+        *_find_rolling_update_downtime(stack, reached),
         *_find_exposed_ports(stack),
         *_find_swarm_api_clients_on_workers(stack),
         *find_relative_bind_mounts(stack),
@@ -229,14 +238,55 @@ def _get_update_order(service: StackService) -> str | None:
     if (
         service.mode != "replicated"
         or not service.task_count
-        or infer_service_role(service) in MONITORING_ROLES
-        or identify_service(service).is_singleton
+        or is_for_operators(service)
+        or is_singleton(service)
     ):
         return None
     return service.get_text_at_path("deploy", "update_config", "order") or "stop-first"
 
 
-def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
+def _group_names_by_obstacle(
+    stack: Stack, services: Sequence[StackService], reached: Container[str]
+) -> dict[str, list[str]]:
+    """Group services by what stands in the way of a second task. For "stateless", nothing does.
+
+    `reached` names the services that receive requests.
+    """
+    kinds = ("stateless", "stateful", "certificates", "one_per_node", "unknown")
+    groups: dict[str, list[str]] = {kind: [] for kind in kinds}
+    for service in services:
+        storage, program = classify_storage(stack, service), identify_service(service)
+        limit = service.get_text_at_path("deploy", "placement", "max_replicas_per_node")
+        if storage in NODE_BOUND_STORAGE or program.is_stateful:
+            kind = "certificates" if storage == "certificates" else "stateful"
+        elif limit == "1" or any(port.mode == "host" for port in service.ports):
+            kind = "one_per_node"
+        elif program.role == "worker":  # Only a job library is known to divide the work.
+            kind = "stateless" if program.name else "unknown"
+        else:
+            kind = "stateless" if service.name in reached or program.role != "app" else "unknown"
+        groups[kind].append(service.name)
+    return groups
+
+
+def _find_unseen_traefik_labels(stack: Stack) -> Iterator[Finding]:
+    """Find labels and tasks that the provider with which Traefik watches Docker does not show."""
+    for name, service in stack.services.items():
+        if has_only_docker_provider(stack, service):
+            detail = message("stack.traefik_local_tasks", service=name)
+            yield make_service_finding(
+                "traefik-local-tasks", service, service.entry.line, detail, None
+            )
+        labels, seen = service.get_mapping_at_path("labels"), get_routing_labels(stack, service)
+        unseen = [node for k, node in labels.items() if k.startswith("traefik.") and k not in seen]
+        if unseen:
+            detail = message("stack.ignored_labels", service=name)
+            yield make_finding(
+                "ignored-setting", unseen[0], detail, message("stack_fix.copy_labels")
+            )
+
+
+def _find_rolling_update_downtime(stack: Stack, reached: Container[str]) -> Iterator[Finding]:
     """Find services whose rolling update makes requests fail."""
     with_downtime = [
         service
@@ -247,12 +297,13 @@ def _find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
         service
         for service in stack.list_services_to_check("missing-healthcheck")
         if _get_update_order(service) == "start-first"
+        and not identify_service(service).is_stateful
         and service.get_yaml_node_at_path("healthcheck") is None
     ]
     if with_downtime:
         detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
-        stateless, stateful = group_names_by_state(stack, with_downtime)
-        fix = message("stack_fix.start_first", stateless=stateless, stateful=stateful)
+        groups = _group_names_by_obstacle(stack, with_downtime, reached)
+        fix = message("stack_fix.start_first", **groups)
         yield make_service_finding(
             "update-downtime", with_downtime[0], with_downtime[0].entry.line, detail, fix
         )
@@ -313,7 +364,7 @@ def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
             yield make_service_finding("traefik-network", service, routed.line, detail, fix)
 
 
-def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
+def _find_single_replica_services(stack: Stack, reached: Container[str]) -> Iterator[Finding]:
     """Warn about services with only one replica.
 
     If that replica fails, the service is down until Swarm starts a replacement.
@@ -324,14 +375,16 @@ def _find_single_replica_services(stack: Stack) -> Iterator[Finding]:
         if service.mode == "replicated"
         and service.task_count == 1
         and not find_pinning_constraint(service)
-        and not identify_service(service).is_singleton
-        and infer_service_role(service) not in MONITORING_ROLES
+        and not is_singleton(service)
+        and not is_for_operators(service)
     ]
     if not single_replica:
         return
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
-    stateless, stateful = group_names_by_state(stack, single_replica)
-    fix = message("stack_fix.add_replicas", stateless=stateless, stateful=stateful)
+    groups = _group_names_by_obstacle(stack, single_replica, reached)
+    proxies = groups.pop("certificates")
+    for_proxies = message("stack_fix.share_certificates", services=proxies) if proxies else None
+    fix = message("stack_fix.add_replicas", certificates=for_proxies, **groups)
     yield make_service_finding(
         "single-replica", single_replica[0], single_replica[0].entry.line, detail, fix
     )
@@ -362,7 +415,12 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
         manages = identify_service(service).product in _PROGRAMS_USING_SWARM_API or any(
             part in service.image for part in _PROGRAMS_USING_SWARM_API
         )
-        if socket is None or not manages or "agent" in service.image:
+        if (
+            socket is None
+            or not manages
+            or "agent" in service.image
+            or has_only_docker_provider(stack, service)
+        ):
             continue
         on_managers = any(
             key == "node.role" and (op, value) == ("==", "manager")

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from netsim.core.grouping import group_by_key
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.call_graph import map_aliases_to_services
+from netsim.importers.stack.conventions import (
+    is_one_shot,
+)
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import (
     identify_service,
@@ -17,26 +20,24 @@ from netsim.importers.stack.programs import (
 )
 from netsim.importers.stack.service import (
     StackService,
-    VolumeMount,
     find_pinning_constraint,
     make_service_finding,
     parse_constraints,
 )
-from netsim.scenario.findings import Finding
-from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
+from netsim.importers.stack.storage import (
+    classify_storage,
+    find_local_data_mount,
+    is_data_mount,
+    is_node_local,
+)
+from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.programs import MONITORING_ROLES, find_well_known_image_name
 
-#: Mount targets that hold persistent data.
-_DATA_DIRECTORY_PATTERN = re.compile(r"/var/lib/|/data\b|/db\b|/bitnami|/storage|/var/opt")
 DOCKER_SOCKET_PATH = "/var/run/docker.sock"
 #: Names of variables that list the members of a cluster.
 _CLUSTER_MEMBERS_VARIABLE_PATTERN = re.compile(
     r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER", re.IGNORECASE
 )
-#: Mount targets that are configuration rather than data: single files and system directories.
-_CONFIG_PATH_PATTERN = re.compile(
-    r"\.\w{2,10}$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b"
-)
-_SYSTEM_DIRECTORIES = ("/etc", "/proc", "/sys", "/dev", "/run", "/var/run", "/usr", "/lib")
 
 
 def find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
@@ -47,42 +48,66 @@ def find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
     for name, service in sorted(
         stack.services.items(), key=lambda item: not identify_service(item[1]).is_stateful
     ):
-        mount = next(
-            (item for item in service.mounts if _is_local_data_mount(stack, service, item)), None
-        )
-        if (
-            mount is None
-            and infer_service_role(service) not in MONITORING_ROLES
-            and service.task_count < 2
-        ):
-            own = _find_writable_local_mount(stack, service)
-            mount = own if own is not None and own.kind == "volume" else None
-        if mount is None or "global" in service.mode:
+        mount, program = find_local_data_mount(stack, service), identify_service(service)
+        # Replicas of an application have a finding of their own.
+        is_single = program.role not in MONITORING_ROLES and service.task_count < 2
+        matters = program.is_stateful or program.role == "metrics" or is_single
+        if mount is None or not matters or "global" in service.mode or is_one_shot(service):
             continue
         if find_pinning_constraint(service):
+            code, fix = "pinned-data", message("stack_fix.replicate_data", service=name)
             detail = message("stack.pinned_data", service=name, source=mount.source)
-            yield make_service_finding(
-                "pinned-data",
-                service,
-                mount.node.line,
-                detail,
-                message("stack_fix.replicate_data", service=name),
-            )
         else:
-            labels = (
-                f"{key} == {value}"
-                for key, op, value, _ in parse_constraints(service)
-                if "labels" in key and op == "=="
+            rules = parse_constraints(service)
+            label = next(
+                (f"{k} == {v}" for k, op, v, _ in rules if "labels" in k and op == "=="), None
             )
+            code, fix = "local-data", message("stack_fix.pin_data", service=name, label=label)
             detail = message(
                 "stack.local_data",
                 service=name,
                 source=mount.source,
                 is_volume=mount.kind == "volume",
-                label=next(labels, None),
+                label=label,
             )
-            fix = message("stack_fix.pin_data", service=name)
-            yield make_service_finding("local-data", service, mount.node.line, detail, fix)
+        fix = _suggest_fix_for_certificates(stack, service) or fix
+        yield make_service_finding(code, service, mount.node.line, detail, fix)
+
+
+def _suggest_fix_for_certificates(stack: Stack, service: StackService) -> Message | None:
+    has_certificates = classify_storage(stack, service) == "certificates"
+    return (
+        message("stack_fix.share_certificates", services=[service.name])
+        if has_certificates
+        else None
+    )
+
+
+def find_databases_without_volumes(stack: Stack) -> Iterator[Finding]:
+    """Warn about databases whose data is inside the container, or in an anonymous volume."""
+    for name, service in stack.services.items():
+        program = identify_service(service)
+        if (
+            program.is_stateful
+            and program.role == "database"
+            and find_well_known_image_name(service.image)
+            and service.has_tasks
+            and not (any(map(is_data_mount, service.mounts)) or is_one_shot(service))
+        ):
+            detail = message("stack.no_data_volume", service=name)
+            yield make_service_finding("no-data-volume", service, service.entry.line, detail, None)
+
+
+def find_overlapping_updates(stack: Stack) -> Iterator[Finding]:
+    """Warn about `start-first` updates of data stores and schedulers, which must not run twice."""
+    for name, service in stack.services.items():
+        order = service.get_yaml_node_at_path("deploy", "update_config", "order")
+        program = identify_service(service)
+        if order and order.value == "start-first" and (program.is_stateful or program.is_singleton):
+            detail = message(
+                "stack.update_overlap", service=name, is_data_store=program.is_stateful
+            )
+            yield make_finding("update-overlap", order, detail)
 
 
 def find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
@@ -94,7 +119,7 @@ def find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
         (mount.source, (service, mount))
         for service in stack.list_services_to_check("shared-local-volume")
         for mount in service.mounts
-        if mount.kind == "volume" and mount.source and _is_node_local_mount(stack, mount)
+        if mount.kind == "volume" and mount.source and is_node_local(stack, mount)
     )
     for volume, mounts in users.items():
         names = list(dict.fromkeys(service.name for service, _ in mounts))
@@ -107,53 +132,6 @@ def find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
             )
 
 
-def _is_local_data_mount(stack: Stack, service: StackService, mount: VolumeMount) -> bool:
-    known = infer_service_role(service) in (*DATA_STORE_ROLES, "metrics") and bool(
-        _DATA_DIRECTORY_PATTERN.search(mount.target)
-    )
-    return known and _is_node_local_mount(stack, mount)
-
-
-def _is_node_local_mount(stack: Stack, mount: VolumeMount) -> bool:
-    """Return whether data written to a mount stays on the node's own disk."""
-    if mount.kind == "volume":
-        driver = stack.get_resource_setting("volumes", mount.source, "driver")
-        options = stack.get_resource_setting("volumes", mount.source, "driver_opts")
-        return driver in (None, "local") and not options
-    inside = mount.target.startswith("/etc") or "socket" in mount.target
-    return mount.kind == "bind" and not inside and mount.source != DOCKER_SOCKET_PATH
-
-
-def _find_writable_local_mount(stack: Stack, service: StackService) -> VolumeMount | None:
-    """Return the first mount through which a service can write data to its node's local disk.
-
-    Bind mounts of configuration files and system directories are ignored. Returns None if the
-    service has no such mount.
-    """
-    for mount in service.mounts:
-        settings = mount.kind == "bind" and (
-            _CONFIG_PATH_PATTERN.search(mount.target)
-            or mount.source.startswith(_SYSTEM_DIRECTORIES)
-            or mount.source == "/"
-        )
-        written = not settings and mount.node.get_value("read_only") is not True
-        if mount.source and written and _is_node_local_mount(stack, mount):
-            return mount
-    return None
-
-
-def group_names_by_state(
-    stack: Stack, services: Sequence[StackService]
-) -> tuple[list[str], list[str]]:
-    """Return the names of the stateless services, and of the stateful ones, which store data."""
-    stateful = [
-        each.name
-        for each in services
-        if identify_service(each).is_stateful or _find_writable_local_mount(stack, each)
-    ]
-    return [each.name for each in services if each.name not in stateful], stateful
-
-
 def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
     """Warn about services that store data locally and have more than one replica.
 
@@ -162,7 +140,7 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
     for name, service in stack.services.items():
         store, mount = (
             identify_service(service).is_stateful,
-            _find_writable_local_mount(stack, service),
+            find_local_data_mount(stack, service),
         )
         if service.mode != "replicated" or service.task_count < 2 or not (store or mount):
             continue
@@ -190,6 +168,7 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
                 source=mount.source,
             )
             fix = message("stack_fix.share_or_one_replica", service=name)
+        fix = _suggest_fix_for_certificates(stack, service) or fix
         yield make_service_finding("unreplicated-data", service, line, detail, fix)
 
 

@@ -23,7 +23,6 @@ from netsim.importers.stack.normalize import (
     ServiceSyntaxNormalizer,
     get_list_items,
     get_mapping_entries,
-    normalize_key_value_pairs,
 )
 from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT, format_scalar
 from netsim.importers.stack.service import StackService
@@ -284,22 +283,3 @@ def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:
                 detail = message("stack.ignored_key", key=key, service=name)
                 fix = message("stack_fix.ignored_key", key=key)
                 findings.add(FINDING_IGNORED_SETTING, (entry.value.file, entry.line), detail, fix)
-        outer = normalize_key_value_pairs(
-            service.value.get_child("labels") or YamlNode("", 0, 0, {})
-        )
-        traefik = next(
-            (
-                entry
-                for key, entry in get_mapping_entries(outer).items()
-                if key.startswith("traefik.")
-            ),
-            None,
-        )
-        if traefik is not None:
-            detail = message("stack.ignored_labels", service=name)
-            findings.add(
-                FINDING_IGNORED_SETTING,
-                (traefik.value.file, traefik.line),
-                detail,
-                message("stack_fix.move_labels"),
-            )

@@ -14,6 +14,9 @@ from netsim.scenario.programs import Program
 from netsim.scenario.schema.services import parse_constraint
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
+#: Starts the hostname of an assumed node that a constraint names by its ID or IP address.
+NODE_ID_HOSTNAME_PREFIX = "node-with-id-"
+
 
 @dataclass(frozen=True, slots=True)
 class StackPort:
@@ -41,6 +44,11 @@ class VolumeMount:
     source: str
     target: str
     node: YamlNode
+
+    @property
+    def is_read_only(self) -> bool:
+        """Whether the container cannot write to the mount."""
+        return self.node.get_value("read_only") is True
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,19 +179,25 @@ def find_pinning_constraint(service: StackService) -> str | None:
     Returns None if the service has no such constraint.
     """
     for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
-        if re.match(r"\s*node\.(hostname|id)\s*==", str(node.value)):
+        if re.match(r"\s*node\.(hostname|id|ip)\s*==", str(node.value)):
             return str(node.value)
     return None
 
 
 def parse_constraints(service: StackService) -> list[tuple[str, str, str, int]]:
-    """Return the key, operator, value and line of each valid placement constraint."""
+    """Return the key, operator, value and line of each valid placement constraint.
+
+    Simulated nodes have neither Docker's IDs nor the real addresses, so a constraint that requires
+    one becomes a constraint on a hostname.
+    """
     rules = []
     for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
         try:
             key, operator, value = parse_constraint(node.value).split(" ", 2)
         except UnitError:
             continue
+        if key in ("node.id", "node.ip") and operator == "==":
+            key, value = "node.hostname", NODE_ID_HOSTNAME_PREFIX + re.sub(r"[\W_]", "-", value)
         rules.append((key, operator, value, node.line))
     return rules
 

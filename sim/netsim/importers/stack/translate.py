@@ -15,6 +15,9 @@ from typing import Any
 from netsim.core.messages import message
 from netsim.core.units import UnitError
 from netsim.importers.stack.call_graph import list_replica_sets
+from netsim.importers.stack.conventions import (
+    is_singleton,
+)
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.merge import ZERO_DURATION_PATTERN
@@ -26,6 +29,9 @@ from netsim.importers.stack.programs import (
 )
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
+from netsim.importers.stack.storage import (
+    classify_storage,
+)
 from netsim.importers.stack.traefik import read_proxy_options
 from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.schema.services import MAX_OPEN_FILES, MIN_OPEN_FILES, parse_constraint
@@ -125,6 +131,11 @@ class StackTranslator:
             yield "software_options", _make_mapping_entry(service.node, options)
         if proxy_options := read_proxy_options(self.stack, service):
             yield "proxy_options", _make_mapping_entry(service.node, proxy_options)
+        program, storage = identify_service(service), classify_storage(self.stack, service)
+        if storage != ("local" if program.is_stateful and service.image else "none"):
+            yield "storage", service.node.to_entry(storage)
+        if is_singleton(service) and not program.is_singleton:
+            yield "singleton", service.node.to_entry(value=True)
         yield from self._translate_policies(service)
 
     def _translate_network_attachments(

@@ -16,6 +16,7 @@ from netsim.importers.stack.entry_points import pick_public_port
 from netsim.importers.stack.importer import ImportedStack
 from netsim.importers.traces.application import TracedApplication
 from netsim.importers.traces.requests import Endpoint
+from netsim.scenario.schema.targets import Target
 
 #: A service that gets external requests but publishes no port gets the next free one from here.
 FIRST_ASSUMED_PORT = 8080
@@ -75,7 +76,7 @@ def replace_workloads(
     """
     draft = imported.draft
     old = {
-        str(each["to"]).partition(":")[0]: each
+        Target.parse_url(each["to"]).name: each
         for each in draft.load.values()
         if each["from"] == "outside"
     }
@@ -105,7 +106,7 @@ def replace_workloads(
             }
         name = f"{name}-{len(draft.load) + 1}" if name in draft.load else name
         draft.load["users" if len(rates) == 1 else name] = old[entry] | {
-            "to": f"{str(old[entry]['to']).partition('/')[0]}{route}",
+            "to": f"{Target.parse_url(old[entry]['to'])}{route}",
             "rate": f"{max(rate, 0.0001):.4g}/s",
         }
 
@@ -114,7 +115,7 @@ def _list_backends(draft: ScenarioDraft, proxy: str) -> list[str]:
     routes: Any = draft.services[proxy].get("routes", {})
     targets = [call["to"] for route in routes.values() for call in route.get("calls", ())]
     targets += [call.to for call in draft.calls.get(proxy, ())]
-    return [target.partition("/")[0] for target in targets]
+    return [Target.parse_url(target).name for target in targets]
 
 
 def _get_or_add_published_port(imported: ImportedStack, name: str) -> int:
@@ -126,10 +127,7 @@ def _get_or_add_published_port(imported: ImportedStack, name: str) -> int:
     if name in services and (port := pick_public_port(services[name])) and port.published:
         return port.published
     used = {port.published for service in services.values() for port in service.ports}
-    used |= {
-        int(str(each["to"]).partition(":")[2].partition("/")[0])
-        for each in imported.draft.load.values()
-    }
+    used |= {Target.parse_url(each["to"]).port for each in imported.draft.load.values()}
     free = next(number for number in count(FIRST_ASSUMED_PORT) if number not in used)
     imported.draft.services[name]["ports"] = [f"{free}:{free}"]
     return free

@@ -13,6 +13,10 @@ from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_k
 from netsim.network.model.entities import Model, SwarmNode, Task, count_tasks_by_network_and_node
 from netsim.network.model.ranking import TaskPlacementRanker
 from netsim.scenario.replica_sets import find_replica_set_of
+from netsim.scenario.safety import (
+    get_storage,
+    suggest_fix_for_stored_data,
+)
 
 #: To bound the run time, only this many classes of equivalent nodes are checked.
 MAX_NODE_FAILURES_TO_CHECK = 50
@@ -39,7 +43,8 @@ def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
     }
     for nodes in _group_equivalent_nodes(model)[:MAX_NODE_FAILURES_TO_CHECK]:
         for tasks in _reschedule_failed_node_tasks(model, placement, nodes[0]):
-            if not find_replica_set_of(model.scenario, tasks.service):  # Its peers take over.
+            has_peers = get_storage(model.scenario, tasks.service) == "replicated"
+            if not (has_peers or find_replica_set_of(model.scenario, tasks.service)):
                 nodes_by_outcome[tasks] += [node.name for node in nodes]
     for tasks, names in nodes_by_outcome.items():
         yield make_limit(
@@ -56,7 +61,8 @@ def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
                 on_node=tasks.task_count_on_failed_node,
                 scheduler_error=tasks.scheduler_error,
             ),
-            message("limit.fix_stranded_tasks", service=tasks.service),
+            suggest_fix_for_stored_data(model.scenario, tasks.service)
+            or message("limit.fix_stranded_tasks", service=tasks.service),
         )
 
 

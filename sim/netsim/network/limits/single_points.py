@@ -8,8 +8,12 @@ from collections.abc import Iterator
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
-from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replica_sets import find_replica_set_of
+from netsim.scenario.safety import (
+    get_storage,
+    is_singleton,
+    suggest_fix_for_stored_data,
+)
 
 
 @limit_rule
@@ -57,7 +61,8 @@ def check_single_node_services(model: Model) -> Iterator[Limit]:
     for name, tasks in model.services.items():
         is_on_one_node = len({task.node.name for task in tasks}) == 1 and len(model.nodes) > 1
         if is_on_one_node and not (
-            identify_endpoint(model.scenario, name).is_singleton
+            is_singleton(model.scenario, name)
+            or get_storage(model.scenario, name) == "replicated"
             or find_replica_set_of(model.scenario, name)
         ):
             yield make_limit(
@@ -72,6 +77,7 @@ def check_single_node_services(model: Model) -> Iterator[Limit]:
                     replicas=len(tasks),
                     node=tasks[0].node.name,
                 ),
+                suggest_fix_for_stored_data(model.scenario, name),
             )
 
 

@@ -12,6 +12,9 @@ invalid_yaml: "The YAML is invalid: {{ problem }}."
 invalid_image: >-
   The image name of {{ service }} is {{ '"%s"' % image if image else "empty" }}, because
   {{ variables | listed(limit=3) }} {{ "is" if variables | length == 1 else "are" }} not set.
+missing_image: '{{ services | listed(limit=3) }} {{ "has" if services | length == 1 else "have" }} no image.'
+incomplete_value: >-
+  "{{ value | trim }}" is incomplete, because {{ variable }} is not set. The simulation uses a placeholder.
 missing_file: "The file {{ path }} for {{ kind }} {{ name }} does not exist."
 unterminated_command: "The command has an unclosed quote or ends with a backslash."
 invalid_service_name: >-
@@ -32,7 +35,7 @@ ignored_port_address: >-
 ignored_restart: >-
   Swarm ignores "restart: no" for {{ service }} and replaces every task that exits.
 ignored_labels: >-
-  Traefik does not see the labels of {{ service }}. In Swarm mode it reads deploy.labels.
+  Traefik's swarm provider does not see the labels of {{ service }}. It reads deploy.labels.
 dotenv_not_read: >-
   docker stack does not read .env, so {{ variables | listed(limit=3) }} will be empty.
 unset_variables: >-
@@ -60,6 +63,14 @@ local_data: >-
   {{ service }} keeps its data in the local {{ "volume" if is_volume else "directory" }}
   {{- ' "%s"' % source if source }}. If Swarm moves it to another
   node{{ " that matches " ~ label if label }}, it starts with no data.
+no_data_volume: "{{ service }} has no named volume for its data, so every new task starts empty."
+update_overlap: >-
+  With start-first, two copies of {{ service }} run during an update.
+  {% if is_data_store %}On one node they write to the same volume, and on two they hold different data.
+  {%- else %}Both start the jobs that are due.{% endif %}
+traefik_local_tasks: >-
+  {{ service }} uses Traefik's docker provider, so it sees only the tasks on its own node. The
+  simulation assumes that it reaches all tasks.
 shared_volume: >-
   {{ services | listed(limit=3) }} share the local volume "{{ volume }}", but each node has a separate
   copy of it.

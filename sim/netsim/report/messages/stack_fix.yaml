@@ -40,7 +40,10 @@ ignored_key: >-
       "links": "Remove it. Services on the same network find each other by name.",
       "network_mode": "Use networks. For host networking, declare an external network named host.",
      }.get(key, "Remove it, and make sure that the service works without it.") }}
-move_labels: "Move the labels to deploy.labels."
+copy_labels: "Copy the labels to deploy.labels, unless your Traefik uses the docker provider."
+add_base_file: >-
+  {% if files %}This file overrides another one, so pass both: {{ files }}
+  {%- else %}Set image, or pass the file that this one overrides before it.{% endif %}
 restrict_port: "Block the port with a firewall, or publish it with mode: host on a dedicated node."
 volume_syntax: "Write SOURCE:TARGET or SOURCE:TARGET:ro."
 close_quotes: "Close the quote."
@@ -58,19 +61,27 @@ remove_constraint: "Remove one of the two constraints."
 use_x86_64: "Write node.platform.arch == x86_64."
 add_label: "Run `docker node update --label-add {{ label }}={{ value }} NODE`."
 attach_network: "Attach {{ service }} to {{ networks | listed('or') }}."
-replicate_data: "Replicate the data of {{ service }} to a second node, or use shared storage."
+replicate_data: >-
+  Replicate the data of {{ service }} to a second node, or use shared storage. Until then, keep it on
+  the node that has its data.
+share_certificates: >-
+  Keep one task of {{ services | listed(limit=3) }} on the node that has its certificates. To run several,
+  first issue the certificates elsewhere and mount them as secrets, or end TLS at a load balancer.
 pin_or_share: >-
   Pin {{ services | listed(limit=3) }} to one node (constraints: [node.hostname == NODE]), or use
   shared storage.
 pin_data: >-
-  Move the data to shared storage, or replicate it. Until then, pin {{ service }} to one node
-  (constraints: [node.hostname == NODE]).
+  Move the data to shared storage, or replicate it. Until then,
+  {% if label %}make sure that only the node with the data has {{ label }}.
+  {%- else %}pin {{ service }} to the node that has it (constraints: [node.hostname == NODE]).{% endif %}
 start_first: >-
-  {% if stateless %}Set update_config.order to start-first and add a health check for
+  {% filter trim %}
+  {%- if stateless %}Set update_config.order to start-first and add a health check for
   {{ stateless | listed(limit=6) }}.{% endif %}
-  {{- " " if stateless and stateful }}
-  {%- if stateful %}Plan a maintenance window to update {{ stateful | listed("or", limit=6) }}.
-  {%- endif %}
+  {%- if stateful or certificates or one_per_node %} Plan a maintenance window to update
+  {{ (stateful + certificates + one_per_node) | listed("or", limit=6) }}.{% endif %}
+  {%- if unknown %} Keep stop-first for {{ unknown | listed(limit=6) }}, unless two copies can run at
+  once.{% endif %}{% endfilter %}
 add_health_check: "Add a healthcheck, unless the image has one."
 add_start_period: "Add start_period to its healthcheck."
 traefik_label: >-
@@ -79,12 +90,18 @@ traefik_label: >-
 one_replica: "Set replicas: 1 for {{ service }}."
 share_or_one_replica: "Use shared storage for {{ service }}, or set its replicas to 1."
 add_replicas: >-
-  {% if stateless %}Set replicas: 2 for {{ stateless | listed(limit=6) }}.{% endif %}
-  {{- " " if stateless and stateful }}
-  {%- if stateful %}Set up database replication or shared storage for
-  {{ stateful | listed(limit=6) }}. More replicas alone do not help, because they would not share data.{% endif %}
+  {% filter trim %}
+  {%- if stateless %}Set replicas: 2 for {{ stateless | listed(limit=6) }}, unless state or timers live in
+  the process.{% endif %}
+  {%- if one_per_node %} Run {{ one_per_node | listed(limit=6) }} on a second node that clients can reach.{% endif %}
+  {%- if stateful %} Set up replication or shared storage for {{ stateful | listed(limit=6) }}. More
+  replicas alone do not help, because they would not share data.{% endif %}
+  {%- if certificates %} {{ certificates }}{% endif %}
+  {%- if unknown %} Keep one replica of {{ unknown | listed(limit=6) }}, unless two copies can run at
+  once.{% endif %}{% endfilter %}
 unpublish_port: >-
-  Remove the published port. Other services can reach {{ service }}:{{ port }} anyway. A host
+  Remove the published port, unless clients outside the swarm need it.
+  Other services can reach {{ service }}:{{ port }} anyway. A host
   firewall such as ufw does not protect a published port.
 manager_constraint: "Add the placement constraint node.role == manager."
 use_configs: "Use configs, or pin the service to one node."

@@ -14,7 +14,6 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.messages import Message
-from netsim.importers.stack.draft import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import (
@@ -27,6 +26,7 @@ from netsim.report.presentation.view import AssumptionRow, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
 from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 
 # Throttling is reported if it occurs in at least this fraction of the quota periods.
 MIN_THROTTLED_FRACTION_SHOWN = 0.01

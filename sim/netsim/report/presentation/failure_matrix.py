@@ -192,6 +192,11 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         notes.append(
             f"Data loss: if their node fails, {names} restart elsewhere without their local data."
         )
+    if names := join_with_conjunction(summary.unreached_services, "or"):
+        notes.append(
+            f"No request reaches {names}, so an outage there is not simulated. "
+            "If that is wrong, add the missing calls to a scenario."
+        )
     if names := join_with_conjunction(list_senders_on_lost_nodes(result)):
         notes.append(
             f"The load comes from {names}, which also stops when its node crashes. "
@@ -252,6 +257,8 @@ def _label_row(result: ResultData, row: FailureImpact) -> str:
 
 def _describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     """Return how a failure or update ends, and the color for that text."""
+    if row.outcome == "not_simulated":
+        return "not simulated", "neutral"
     is_final = row.outcome == "not_recovered"
     if row.is_ongoing or (is_final and row.sessions and row.sessions.still_disconnected):
         return "no recovery", "bad"
@@ -294,6 +301,8 @@ def _describe_cause(row: FailureImpact) -> str:
 def _describe_row(result: ResultData, row: FailureImpact) -> FailureMatrixRow:
     effects = describe_job_and_session_effects(row)
     outcome, tone = _describe_outcome(row)
+    if row.outcome == "unaffected" and {*row.services} & {*result.summary.unreached_services}:
+        outcome, tone = "partly simulated", "neutral"
     return FailureMatrixRow(
         label=_label_row(result, row),
         equivalent=join_with_conjunction(
@@ -318,6 +327,8 @@ def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> 
     The value is like `35 s`, or `over 35 s` if the errors outlasted a run. `unit` is appended to
     the number, and is " s" or "".
     """
+    if row.outcome == "not_simulated":
+        return ImpactFigure("-", "")
     value, low, high = (
         format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)
         for number in (estimate.value, estimate.low, estimate.high)

@@ -11,12 +11,13 @@ from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.thresholds import ThresholdResult
 
-MatrixOutcome = Literal["unaffected", "recovered", "degraded", "not_recovered"]
+MatrixOutcome = Literal["not_simulated", "unaffected", "recovered", "degraded", "not_recovered"]
 MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
     "not_recovered",
     "degraded",
     "recovered",
     "unaffected",
+    "not_simulated",
 )
 #: The target of the case in which the Raft leader crashes.
 LEADER_TARGET = "leader"
@@ -51,7 +52,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     outcome: MatrixOutcome
     """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
     and the failed requests per run round to 0. A row that recovers is `degraded` if a threshold
-    that held before the event no longer holds."""
+    that held before the event no longer holds. `not_simulated` means that no request reaches the
+    updated service, so the figures say nothing about its real clients."""
     errors_for_s: SampledEstimate
     """How long more than 1% of the requests of a workload failed or got no response."""
     failed_requests: SampledEstimate

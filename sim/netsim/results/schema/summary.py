@@ -176,6 +176,8 @@ class Summary(ResultModel):
     the matrix was not simulated."""
     failure_matrix_skipped: tuple[FailureCase, ...] = ()
     """The cases that were left out because they would have taken too long."""
+    unreached_services: tuple[str, ...] = ()
+    """The services that get no requests, so that the matrix does not show what their loss costs."""
     failure_matrix_note: Message | None = None
     """Why the matrix is empty or incomplete."""
     range_per_s: CapacityRange | None = None

@@ -30,12 +30,12 @@ def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) ->
     """Evaluate a threshold on the worst simulated node failure or service update that it covers.
 
     These cases are the rows of `summary.failure_matrix`. The threshold cannot pass if any case that
-    it covers was not simulated.
+    it covers was skipped, or if it covers only services that no request reaches.
     """
     verdicts = [
         _judge_failure_matrix_row(threshold, row)
         for row in summary.failure_matrix
-        if _does_threshold_cover_case(threshold, row)
+        if _does_threshold_cover_case(threshold, row) and row.outcome != "not_simulated"
     ]
     if not verdicts or any(
         _does_threshold_cover_case(threshold, case) for case in summary.failure_matrix_skipped

@@ -147,7 +147,11 @@ class ClientSpec(SchemaModel):
         "random route, weighted by `share`.",
     )
     request_size: SizeBytes = Field(default=400, description="Size of each request.")
-    response_size: SizeBytes = Field(default=4096, description="Size of each response.")
+    response_size: SizeBytes = Field(
+        default=4096,
+        description="Size of each response. A proxy that does not cache passes on the request and "
+        "response sizes of its clients, unless its call sets them.",
+    )
     client: ClientName | None = Field(
         default=None,
         description="Client library, such as `grpcio` or `sqlalchemy`. Its preset supplies the "

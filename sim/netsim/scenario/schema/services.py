@@ -479,6 +479,24 @@ class ServiceSpec(SchemaModel):
         description="How Traefik forwards requests to this service, such as `{attempts: 3}` (see "
         "docs/software.md). Default: read from the labels in the stack file.",
     )
+    storage: (
+        Annotated[
+            str, choice("none", "shared", "host-files", "local", "certificates", "replicated")
+        ]
+        | None
+    ) = Field(
+        default=None,
+        description="What the tasks need from a disk. It limits the advice, and is not simulated. "
+        "A service that reads `host-files` is never unpinned. One with `local` data, "
+        "`certificates`, or data that is `replicated` among several services also gets neither "
+        "more replicas nor `start-first`. Default: read from the stack file, or `local` for a "
+        "data store.",
+    )
+    singleton: StrictBoolean | None = Field(
+        default=None,
+        description="Whether a second copy would repeat the work, as with a scheduler or a "
+        "migration, so that none is recommended. Default: read from the stack file or preset.",
+    )
     consume: ValidatedName | None = Field(
         default=None,
         description="Queue that the tasks consume. Each task processes up to `work.workers` "

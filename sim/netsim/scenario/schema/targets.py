@@ -56,6 +56,11 @@ class Target:
         name = host if TASK_NAME_PATTERN.fullmatch(host) else host.removeprefix(TASKS_DNS_PREFIX)
         return cls(name, int(port) if colon else None, name != host)
 
+    @classmethod
+    def parse_url(cls, value: object) -> Target:
+        """Parse text that can end with a route, such as `web:80/search`, and drop the route."""
+        return cls.parse(parse_text(value).partition("/")[0])
+
     @staticmethod
     def for_group(name: str, members: Sequence[Target], *, is_replica_set: bool) -> Target:
         """Return the target of a name that stands for several services."""

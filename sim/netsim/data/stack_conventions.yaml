@@ -1,0 +1,45 @@
+# What the ports, names and paths in a stack file usually mean.
+# Source: the IANA port registry, the documentation of the images, and public stack files.
+# Confidence: medium. These are conventions, and a scenario can override what follows from them.
+
+# TCP ports that users typically connect to, the most likely first.
+web_ports: [80, 443, 8080, 8443, 8000, 3000]
+# TCP ports that receive no web requests from users.
+other_ports:
+  remote_access: [22, 23, 2022, 2222, 3389, 5900, 1194, 51820]
+  file_transfer: [20, 21, 139, 445, 873, 990, 2049]
+  mail: [25, 110, 143, 465, 587, 993, 995, 1025, 2525, 4190, 8025]
+  directory: [53, 389, 636, 853]
+  media: [554, 1935, 3478, 5060, 5061, 5349, 8554]
+  data_store: [1433, 1883, 3306, 4222, 5432, 5672, 6379, 6432, 8883, 9092, 11211, 27017]
+  administration: [514, 1936, 2019, 2375, 2376, 8404, 9100, 9229, 9323, 9901, 15672]
+
+# Regular expressions for whole words in the name of a service or an image.
+words:
+  web: 'web\w*|\w*app|\w*api|front\w*|backend|server|site|www|ui|http'
+  # These serve pages, and leave the data stores to a backend.
+  frontend: 'front\w*|ui|client|ssr|spa|landing|docs|static|website|storybook'
+  # Programs for operators, and servers of other protocols than HTTP.
+  operations: 'sshd?|openssh|bastion|s?ftpd?|vsftpd|smtp\w*|postfix|dovecot|mail(hog|pit|dev|catcher|server)|(open)?vpn|coturn|flower|bull-?board|rq-dashboard|asynqmon|pgweb|pghero|dbgate|cloudbeaver|akhq|cerebro|swagger(-ui)?|metabase|autoheal|crowdsec|error-pages|grafana|kibana|prometheus|alertmanager|portainer|adminer|pgadmin\d?|phpmyadmin|jaeger|loki'
+  one_shot: 'migrat(e|ions?|or|er)|init(db)?|seed(er|s)?|setup|bootstrap|createbuckets?|collectstatic|flyway|liquibase|dbmate|mc'
+  # A second copy would repeat their work, or take over their session.
+  singleton: '(celery)?beat|schedul(e|er)|cron\w*|ofelia|clock|(discord|telegram|tg|slack|cert)?bot|backups?|poller|watcher|sync|indexer'
+
+# Regular expressions that are searched for in a value.
+patterns:
+  # A command that ends with a migration or a similar step.
+  one_shot_command: '\b(migrate|migration:run|alembic upgrade|db upgrade|collectstatic|db:(seed|prepare|setup))\b[^;&|\n]*\s*$'
+  # A command that makes several services one redundant store: MinIO's erasure-coded server pool.
+  cluster_command: '\bserver\b.*(https?://[^/\s]*\{\d+\.\.\.\d+\}|https?://\S+ https?://\S+ https?://)'
+  # Labels and variables for Traefik, caddy-docker-proxy, Docker Flow Proxy, nginx-proxy and Coolify.
+  router: '^(traefik\.(?!tcp\.|udp\.).*(rule|port)|caddy(_\d+)?|com\.df\.service(path|domain).*|virtual_host|service_fqdn_\w+)$'
+  # Variables that a build hands to the browser.
+  browser_variable: '^(vite|next_public|nuxt_public|react_app|vue_app|expo_public|public)_'
+  env_template: '[._-](example|sample|template|dist|tmpl)\b|^(example|sample|template)(?=\.)'
+  # Paths of mounts.
+  data_file: '\.(db|sqlite3?|duckdb|rdb|aof)$|acme\.json$'
+  config_target: '\.\w{2,10}$|initdb\.d|\.d/?$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b'
+  config_folder: './(conf|configs?|configuration|settings|etc|scripts|templates|provisioning)/?$'
+  system_source: '^/$|^/(etc|proc|sys|dev|run|var/run|usr|lib)\b'
+  log_target: '/logs?/?$|^/var/log/|^/tmp/?$'
+  certificates: 'acme|cert|letsencrypt|ssl|tls|caddy|traefik'

@@ -1,0 +1,94 @@
+"""Judges what a service is for from its ports, labels and name, using `stack_conventions.yaml`."""
+
+from __future__ import annotations
+
+import re
+from functools import cache
+from typing import Any
+
+from netsim.core.data_files import load_data_table
+from netsim.importers.stack.programs import identify_service, infer_service_role
+from netsim.importers.stack.service import StackPort, StackService
+from netsim.scenario.programs import MONITORING_ROLES
+from netsim.scenario.yaml_tree import YamlNode
+
+
+@cache
+def _load_conventions() -> Any:
+    return load_data_table("stack_conventions.yaml")
+
+
+def get_pattern(name: str) -> re.Pattern[str]:
+    """Return one of the regular expressions under `patterns`. It ignores case."""
+    return re.compile(_load_conventions()["patterns"][name], re.IGNORECASE)
+
+
+def is_named_like(kind: str, service: StackService) -> bool:
+    """Return whether a word of a service's name, or its image's whole name, is of a `kind`.
+
+    Only a web service is recognized by any word. For the other kinds, a later word such as `api`
+    in `flower-shop-api` shows that the match is part of a project's name.
+    """
+    words = _load_conventions()["words"]
+    image = re.split("[:@]", service.image.rpartition("/")[2])[0].lower()
+    name, template = service.name.lower(), "(?<![a-z])(?:{})(?![a-z])"
+    if match := re.search(template.format(words[kind]), name):
+        is_prefix = re.search(template.format("api|app|backend|frontend|web"), name[match.end() :])
+        return kind in ("web", "frontend") or not is_prefix
+    return kind != "web" and re.fullmatch(words[kind], image) is not None
+
+
+def list_web_ports(service: StackService) -> list[StackPort]:
+    """Return the published TCP ports that can carry web requests, the most likely first."""
+    web = _load_conventions()["web_ports"]
+    other = {port for ports in _load_conventions()["other_ports"].values() for port in ports}
+    return sorted(
+        (port for port in service.ports if port.protocol == "tcp" and port.target not in other),
+        key=lambda port: (
+            port.published is None,
+            port.target not in web[:2] and port.published not in web[:2],
+            [*web, port.published].index(port.published),
+            [*web, port.target].index(port.target),
+        ),
+    )
+
+
+def find_router(service: StackService) -> YamlNode | None:
+    """Return the label or variable with which a service asks a proxy for web requests, if any."""
+    settings = {
+        key: node
+        for path in (("environment",), ("labels",), ("deploy", "labels"))
+        for key, node in service.get_mapping_at_path(*path).items()
+    }
+    if (enable := settings.get("traefik.enable")) and str(enable.value).lower() == "false":
+        return None
+    return next((node for key, node in settings.items() if get_pattern("router").search(key)), None)
+
+
+def is_for_operators(service: StackService) -> bool:
+    """Return whether a service is a dashboard, a tool, or a server for SSH, mail or the like."""
+    return infer_service_role(service) in MONITORING_ROLES or is_named_like("operations", service)
+
+
+def is_one_shot(service: StackService) -> bool:
+    """Return whether a service does one piece of work and exits, as a migration does."""
+    if service.mode.endswith("-job"):
+        return True
+    if service.ports or find_router(service):
+        return False
+    if identify_service(service).is_stateful and not service.arguments:
+        return False  # Only another command makes the image of a data store run a client.
+    command = " ".join(str(node.value) for node in service.arguments)
+    restart = service.get_text_at_path("deploy", "restart_policy", "condition")
+    return (
+        (restart or service.get_text_at_path("restart")) in ("none", "no")
+        or is_named_like("one_shot", service)
+        or get_pattern("one_shot_command").search(command) is not None
+    )
+
+
+def is_singleton(service: StackService) -> bool:
+    """Return whether a second copy of a service would repeat its work."""
+    program = identify_service(service)
+    is_named = program.role in ("app", "worker", "tool") and is_named_like("singleton", service)
+    return program.is_singleton or is_named or is_one_shot(service)

@@ -1,0 +1,55 @@
+"""Works out what a service of a stack keeps on its node."""
+
+from __future__ import annotations
+
+from netsim.importers.stack.conventions import get_pattern, is_one_shot
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import identify_service
+from netsim.importers.stack.service import StackService, VolumeMount
+
+
+def classify_storage(stack: Stack, service: StackService) -> str:
+    """Return the value of the scenario key `storage` for a service."""
+    stack, program = stack.origins.get(service.name, stack), identify_service(service)
+    command = " ".join(str(node.value) for node in service.arguments)
+    if program.is_stateful and get_pattern("cluster_command").search(command):
+        return "replicated"
+    mounts = [each for each in service.mounts if is_node_local(stack, each)]
+    # A volume that the service only reads would be empty on another node, too.
+    if local := [m for m in mounts if is_data_mount(m) or (m.kind == "volume" and m.is_read_only)]:
+        is_tls = all(get_pattern("certificates").search(f"{m.source} {m.target}") for m in local)
+        return "certificates" if program.role == "proxy" and is_tls else "local"
+    is_shared = any(map(is_data_mount, service.mounts))
+    if program.is_stateful and not is_shared and not is_one_shot(service):
+        return "local"  # Its data is in its memory or its container.
+    if any(each.kind == "bind" for each in mounts):
+        return "host-files"
+    return "shared" if is_shared else "none"
+
+
+def is_node_local(stack: Stack, mount: VolumeMount) -> bool:
+    """Return whether the contents of a mount are on the node's own disk."""
+    if mount.kind != "volume":
+        return mount.kind == "bind"
+    driver = stack.get_resource_setting("volumes", mount.source, "driver")
+    file_system = stack.get_resource_setting("volumes", mount.source, "driver_opts", "type")
+    is_disk = file_system in (None, "", "none", "bind", "ext4", "xfs", "btrfs")
+    return driver in (None, "local", "local-persist") and is_disk
+
+
+def is_data_mount(mount: VolumeMount) -> bool:
+    """Return whether a service writes lasting data to a mount. Logs and settings do not count."""
+    if mount.is_read_only or not mount.source or get_pattern("log_target").search(mount.target):
+        return False
+    if mount.kind != "bind" or get_pattern("data_file").search(mount.target):
+        return True
+    return not (
+        get_pattern("config_target").search(mount.target)
+        or get_pattern("system_source").search(mount.source)
+        or (mount.source.startswith(".") and get_pattern("config_folder").search(mount.target))
+    )
+
+
+def find_local_data_mount(stack: Stack, service: StackService) -> VolumeMount | None:
+    """Return the first mount through which a service writes data to its node's disk, if any."""
+    return next((m for m in service.mounts if is_data_mount(m) and is_node_local(stack, m)), None)

@@ -1,0 +1,81 @@
+"""Makes a proxy that does not cache forward as many bytes as its clients send and receive."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from netsim.scenario.call_graph import (
+    iter_calls,
+    iter_clients,
+    list_route_handlers,
+    resolve_target_to_endpoint,
+    transform_clients,
+)
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.safety import is_assumed_service
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import Image
+from netsim.scenario.schema.targets import list_targets
+from netsim.scenario.schema.work import CallSpec
+
+
+def inherit_proxy_sizes(scenario: Scenario) -> Scenario:
+    """Fill in the `request_size` and `response_size` that the calls of proxies omit.
+
+    A call that serves several workloads gets their mean size, weighted by their peak rates.
+    """
+    sizes: dict[PathTuple, dict[str, int]] = defaultdict(dict)
+    for key in ("request_size", "response_size"):
+        if any(key in client.model_fields_set for _, _, client in iter_clients(scenario)):
+            for path, size_bytes in _compute_forwarded_sizes(scenario, key).items():
+                sizes[path][key] = size_bytes
+    if not sizes:
+        return scenario
+    return transform_clients(scenario, lambda path, _, each: each.model_copy(update=sizes[path]))
+
+
+def _compute_forwarded_sizes(scenario: Scenario, key: str) -> dict[PathTuple, int]:
+    """Return the mean of the size `key`, in bytes, for each call that passes requests on."""
+    weights, totals = defaultdict[PathTuple, float](float), defaultdict[PathTuple, float](float)
+    clients = list(iter_clients(scenario))
+    inheriting = {
+        path for _, source, each in clients for path, _ in _follow(scenario, source, each, key)
+    }
+    for _, source, client in (each for each in clients if each[0] not in inheriting):
+        rate = client.rate.peak_per_s if isinstance(client, WorkloadSpec) and client.rate else 1.0
+        for path, share in _follow(scenario, source, client, key):
+            weights[path] += rate * share
+            totals[path] += rate * share * getattr(client, key)
+    return {path: round(totals[path] / weight) for path, weight in weights.items() if weight}
+
+
+def _follow(
+    scenario: Scenario, source: str, client: CallSpec | WorkloadSpec, key: str, *seen: str
+) -> Iterator[tuple[PathTuple, float]]:
+    """Yield the path and share of each call without `key` that passes a client's requests on."""
+    for target in list_targets(client.to):
+        name = resolve_target_to_endpoint(scenario, target, source)
+        if name in seen or not _is_forwarding_proxy(scenario, name):
+            continue
+        spec = scenario.endpoints[name]
+        paths = [(*scenario.get_endpoint_path(name), *path) for path, _ in iter_calls(spec)]
+        for handler in list_route_handlers(spec):
+            for index, call in enumerate(handler.calls, handler.first_call_index):
+                # An earlier call that every request makes is a side call, as for authentication.
+                is_backend = call.wait and (call is handler.calls[-1] or call.share < 1)
+                if is_backend and key not in call.model_fields_set:
+                    share = handler.get_share(client.route) * call.share
+                    yield paths[index], share
+                    further = _follow(scenario, name, call, key, name, *seen)
+                    yield from ((path, share * each) for path, each in further)
+
+
+def _is_forwarding_proxy(scenario: Scenario, name: str) -> bool:
+    spec = scenario.services.get(name) or scenario.containers.get(name)
+    if spec is None or (spec.software is None and spec.image.name == Image.defaults().name):
+        return spec is not None and is_assumed_service(name)
+    program = identify_endpoint(scenario, name)
+    return program.role in ("proxy", "tunnel") and not program.facts.get("caches")

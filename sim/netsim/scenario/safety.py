@@ -1,0 +1,63 @@
+"""Decides which changes to a service are safe to recommend.
+
+A simulation shows neither lost data nor repeated jobs, so it would favor changes that cause them.
+"""
+
+from __future__ import annotations
+
+from netsim.core.messages import Message, message
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
+from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import Image
+
+#: The values of `storage` with which a task on another node would lack the service's data.
+NODE_BOUND_STORAGE = ("local", "certificates", "replicated")
+
+
+def is_assumed_service(name: str) -> bool:
+    """Return whether netsim added a service itself, so that the user cannot change it."""
+    return name == EXTERNAL_PROXY_SERVICE_NAME
+
+
+def is_data_store(scenario: Scenario, name: str) -> bool:
+    """Return whether a service runs a data store. Without an image, its name is no evidence."""
+    program = identify_endpoint(scenario, name)
+    has_image = scenario.services[name].image.name != Image.defaults().name
+    return program.is_stateful and bool(program.name or has_image)
+
+
+def get_storage(scenario: Scenario, name: str) -> str:
+    """Return a service's `storage`, or the default for its software."""
+    default = "local" if is_data_store(scenario, name) else "none"
+    return scenario.services[name].storage or default
+
+
+def is_singleton(scenario: Scenario, name: str) -> bool:
+    """Return whether a second copy of a service would repeat its work."""
+    spec = scenario.services[name]
+    default = identify_endpoint(scenario, name).is_singleton
+    return default if spec.singleton is None else spec.singleton
+
+
+def can_add_copies(scenario: Scenario, name: str) -> bool:
+    """Return whether a service can get more replicas, or `start-first` updates."""
+    return not (
+        is_assumed_service(name)
+        or is_singleton(scenario, name)
+        or is_data_store(scenario, name)
+        or get_storage(scenario, name) in NODE_BOUND_STORAGE
+    )
+
+
+def can_move(scenario: Scenario, name: str) -> bool:
+    """Return whether a service would find its files, and its clients it, on any other node."""
+    has_host_port = any(port.mode == "host" for port in scenario.services[name].ports)
+    return get_storage(scenario, name) in ("none", "shared") and not has_host_port
+
+
+def suggest_fix_for_stored_data(scenario: Scenario, name: str) -> Message | None:
+    """Return how a service with data on its node can survive that node, or None if it has none."""
+    if (storage := get_storage(scenario, name)) == "certificates":
+        return message("stack_fix.share_certificates", services=[name])
+    return message("stack_fix.replicate_data", service=name) if storage == "local" else None
