@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
+from decimal import Decimal
 from functools import cache
 
 from netsim.analysis.advice.advise import (
@@ -126,6 +127,7 @@ def run(
     *,
     seed: int | None = None,
     runs: int | None = None,
+    first_run: int = 1,
     engine: str = "auto",
     advice: str | None = None,
     failure_matrix: bool = True,
@@ -141,6 +143,8 @@ def run(
     stopping, execution = stopping or Stopping(), execution or Execution()
     progress = progress or ProgressCallbacks()
     level = resolve_advice_level(advice)
+    if first_run < 1:
+        raise EngineError(f"runs are numbered from 1, so the first run cannot be {first_run}")
     if isinstance(baseline, (str, os.PathLike)):
         baseline = load_result(baseline)
     if not isinstance(scenario, (Scenario, Model)):
@@ -172,7 +176,10 @@ def run(
         if progress.on_forecast is not None and rule is attempts[0][1]:
             progress.on_forecast(tracker.estimate_total_s(work.threads))
         records, interrupted = run_replications(
-            work._replace(model=model), rule, execution.dask_address, tracker.report_run_progress
+            work._replace(model=model, first_replication=first_run - 1),
+            rule,
+            execution.dask_address,
+            tracker.report_run_progress,
         )
         if interrupted or rule.stop_reason:
             break
@@ -184,10 +191,11 @@ def run(
         merged_files=scenario.merged_files,
         set=dict(overrides.set),
         add=dict(overrides.add),
-        load=None if overrides.load == 1 else f"{overrides.load:.9g}x",
+        load=None if overrides.load == 1 else f"{Decimal(repr(overrides.load)).normalize():f}x",
         nodes=overrides.nodes,
         seed=seed,
         runs=None if is_cut_short else rule.planned_runs if interrupted else len(records),
+        first_run=first_run,
         engine=work.engine if engine == "auto" and scenario.workloads else engine,
         advice=level,
         failure_matrix=failure_matrix,

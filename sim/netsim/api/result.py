@@ -63,7 +63,7 @@ class Result(ResultData):
 
         Args:
             name: "curve" (latency by load), "throughput", "errors" or "latency" (over time),
-                "failover", "attribution" (latency by component), "network"
+                "failover" (phases), "attribution" (latency by component), "network"
                 (latency by network layer), "distribution", "resources" or "heatmap".
 
         Returns:

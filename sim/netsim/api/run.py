@@ -18,6 +18,7 @@ def run(
     *,
     seed: int | None = None,
     runs: int | None = None,
+    first_run: int = 1,
     engine: str = "auto",
     advice: str | None = None,
     failure_matrix: bool = True,
@@ -32,6 +33,7 @@ def run(
         scenario: A `Scenario`, or one or several paths as for `netsim.load`.
         seed: The random seed. Defaults to the scenario's seed.
         runs: The number of independent runs. Defaults to the scenario's setting.
+        first_run: The number of the first run. With the seed, it selects the random numbers.
         engine: "fast" (compiled), "reference" (the same code, interpreted), "flow" (a fluid model
             for bulk transfers only) or "auto".
         advice: The effort spent on the capacity search and recommendations: "none", "quick" or
@@ -66,6 +68,7 @@ def run(
         scenario,
         seed=seed,
         runs=runs,
+        first_run=first_run,
         engine=engine,
         advice=advice,
         failure_matrix=failure_matrix,

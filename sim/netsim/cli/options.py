@@ -22,7 +22,7 @@ SIMULATION_HELP_HEADING = "Simulation options"
 OUTPUT_HELP_HEADING = "Output options"
 
 MAX_RUNS = 10_000
-_LOAD_FACTOR_PATTERN = re.compile(r"([0-9]{1,6}(?:\.[0-9]{1,9})?)\s*x?")
+_LOAD_FACTOR_PATTERN = re.compile(r"([0-9]{1,6}(?:\.[0-9]{1,30})?)\s*x?")
 QuantityT = TypeVar("QuantityT")
 
 

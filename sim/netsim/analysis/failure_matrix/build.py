@@ -33,6 +33,7 @@ from netsim.analysis.failure_matrix.observation import (
     FailureCaseRun,
     FailureCaseSimulator,
 )
+from netsim.analysis.failure_matrix.reproduction import describe_typical_run
 from netsim.analysis.failure_matrix.rows import (
     add_thresholds,
     build_failure_matrix_row,
@@ -45,6 +46,7 @@ from netsim.core.process_pool import count_usable_cores, fork_background_workers
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
+from netsim.results.metrics.phases import find_typical_run
 from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
@@ -210,7 +212,9 @@ def _finish_failure_matrix(
         note = message("matrix.interrupted")
     return summary.model_copy(
         update={
-            "failure_matrix": mark_unreached_services((row for row, _ in rows), scenario),
+            "failure_matrix": mark_unreached_services(
+                (builder.add_typical_run(*each) for each in rows), scenario
+            ),
             "unreached_services": tuple(list_unreached_services(scenario)),
             "failure_matrix_skipped": tuple(skipped.values()),
             "failure_matrix_note": note if skipped else None,
@@ -291,7 +295,7 @@ class _FailureMatrixBuilder:
         *,
         is_thorough: bool,
     ) -> None:
-        self.observer, self.seed = observer, observer.runner.seed
+        self.observer, self.seed, self._original = observer, observer.runner.seed, run.scenario
         self._observe_in_worker, self._is_thorough = observe_in_worker, is_thorough
         self.max_runs = max(MIN_RUNS_PER_CASE, len(run.records))
         events = sum(record.events for record in run.records)
@@ -476,6 +480,13 @@ class _FailureMatrixBuilder:
         rows.sort(key=lambda pair: pair[0].severity, reverse=True)
         worst = {(row.kind, row.target): row for row, _ in reversed(rows)}
         return [(row, series) for row, series in rows if worst[row.kind, row.target] is row]
+
+    def add_typical_run(self, row: FailureImpact, series: _FailureCaseRuns) -> FailureImpact:
+        """Return a copy of a row that says how to repeat it as a plain run."""
+        run = series.runs[find_typical_run([each.impact for each in series.runs])]
+        return row.model_copy(
+            update={"typical_run": describe_typical_run(self._original, self.observer.model, run)}
+        )
 
     def find_fixes(
         self, rows: Sequence[tuple[FailureImpact, _FailureCaseRuns]], max_rows: int

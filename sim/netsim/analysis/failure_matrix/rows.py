@@ -75,6 +75,9 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
         errors_for_s=_estimate([x / fraction for x in outages_s], sum(failed), window_s / fraction),
         failed_requests=_estimate([x / fraction for x in failed], sum(failed), 1 / fraction),
         simulated_fraction=fraction,
+        phases=event.phases,
+        longest_phase=(longest := event.longest_phase)
+        and longest.model_copy(update={"duration_s": longest.duration_s / fraction}),
         jobs=event.jobs,
         sessions=event.sessions,
         is_ongoing=any(problem and problem.code == "unserved" for problem in problems),

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import json
 import math
 from typing import Literal, NamedTuple
 
 from netsim.analysis.experiment.steady_state import to_steady_state
+from netsim.analysis.failure_matrix.reproduction import build_event_overrides
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.run import run
 from netsim.analysis.what_if.controls import InvalidChangeError
@@ -64,16 +64,8 @@ def add_what_if_fault_or_operation(
     names = scenario.services if action.verb == "deploy" else {*hostnames, *scenario.node_names()}
     if action.target not in names:
         raise InvalidChangeError(f'cannot {action.verb} "{action.target}": it does not exist')
-    event = f"{action.verb}: {json.dumps(action.target)}"
-    if action.verb == "deploy":
-        # The new image has the same size and timings, but no node has pulled it yet.
-        image = scenario.to_input_data()["services"][action.target].get("image")
-        image = {**(image if isinstance(image, dict) else {}), "name": "next"}
-        event = f"update: {json.dumps({action.target: {'image': image}})}"
-    values = {key: "[]" for key in ("faults", "operations") if getattr(scenario, key)}
-    values["faults" if action.verb == "crash" else "operations"] = (
-        f"[{{at: {WHAT_IF_FAULT_START_S}s, {event}}}]"
-    )
+    verb = "update" if action.verb == "deploy" else action.verb
+    values = build_event_overrides(scenario, verb, action.target, WHAT_IF_FAULT_START_S * PS_PER_S)
     longest = load(
         file, overrides.with_values(values | {"duration": f"{MAX_WHAT_IF_FAULT_RUN_S}s"})
     )

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 BLUE, TEAL, PURPLE, ORANGE = "#3d71e8", "#17a2a0", "#9061d9", "#e08a12"
 GREEN, RED, GRAY, PINK = "#2ba364", "#e0454c", "#8590a3", "#d864a9"
 SERIES_COLORS = (BLUE, TEAL, PURPLE, ORANGE, PINK, GREEN, GRAY)
+ERROR_COLORS = (RED, ORANGE, PURPLE, TEAL, PINK)
 STATUS_COLORS = {"pass": GREEN, "fail": RED, "inconclusive": ORANGE}
 #: Marker shapes, so that a status does not depend on color alone.
 STATUS_SYMBOLS = {"pass": "circle", "fail": "x", "inconclusive": "diamond"}

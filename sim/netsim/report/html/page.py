@@ -12,6 +12,8 @@ from markupsafe import Markup
 
 from netsim.report import messages
 from netsim.report.html.charts import create_figure, list_data_points
+from netsim.report.html.run_charts import get_error_label
+from netsim.report.html.timeline import lay_out_timeline
 from netsim.report.html.utilization import format_resource_label, format_utilization
 from netsim.report.template_cache import open_template_cache
 from netsim.results.io import format_csv
@@ -83,6 +85,8 @@ def _create_environment() -> jinja2.Environment:
         resource_label=format_resource_label,
         utilization=format_utilization,
         upper_first=lambda text: text[:1].upper() + text[1:],
+        timeline=lay_out_timeline,
+        error_label=get_error_label,
         csv_uri=encode_csv_uri,
         data_points=list_data_points,
     )

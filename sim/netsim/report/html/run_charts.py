@@ -22,8 +22,8 @@ from netsim.report.html.tiles import sort_workloads_by_importance
 from netsim.report.html.utilization import list_busiest_resources
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import label_event
+from netsim.report.presentation.phases import PHASE_LABELS
 from netsim.report.presentation.verdict import find_absolute_threshold_for_metric
-from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
@@ -52,7 +52,6 @@ _ERROR_LABELS = {
     "queue_full": "NIC or switch queue full",
     "rejected": "Message queue full",
 }
-_ERROR_COLORS = (charts.RED, charts.ORANGE, charts.PINK, charts.PURPLE, charts.GRAY)
 
 
 def get_error_label(error: str) -> str:
@@ -164,7 +163,7 @@ def build_error_rate_chart(result: ResultData) -> Figure:
                 for index, count in enumerate(counts)
             ]
     figure = _create_time_figure(result, "/s", "req/s")
-    for (error, rates), color in zip(rates_by_error.items(), cycle(_ERROR_COLORS)):
+    for (error, rates), color in zip(rates_by_error.items(), cycle(charts.ERROR_COLORS)):
         _add_stacked_area(figure, get_error_label(error), sum_by_key(rates), color)
     return figure
 
@@ -214,15 +213,14 @@ def _create_time_figure(
     return figure
 
 
-def build_recovery_time_chart(result: ResultData) -> Figure:
-    """Plot the time from each fault or operation to each step of the recovery."""
-    series = {}
-    for number, event in enumerate(result.failovers[:MAX_SERIES_PER_CHART], 1):
-        delays = (
-            (label, getattr(event, field)) for field, label in RECOVERY_MILESTONE_LABELS.items()
+def build_phase_chart(result: ResultData) -> Figure:
+    """Plot the total time in each phase of the first faults and operations."""
+    series = {
+        f"#{number} {label_event(event)}": sum_by_key(
+            (PHASE_LABELS[phase.kind], phase.end_s - phase.start_s) for phase in event.phases
         )
-        reached = sorted((delay.value, label) for label, delay in delays if delay and delay.value)
-        series[f"#{number} {label_event(event)}"] = {label: delay_s for delay_s, label in reached}
+        for number, event in enumerate(result.failovers[:MAX_SERIES_PER_CHART], 1)
+    }
     return charts.build_bar_chart(series, "s")
 
 
@@ -309,7 +307,7 @@ FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
     "throughput": build_request_rate_chart,
     "errors": build_error_rate_chart,
     "latency": build_latency_over_time,
-    "failover": build_recovery_time_chart,
+    "failover": build_phase_chart,
     "attribution": partial(_build_for_main_workload, build_latency_breakdown),
     "network": partial(_build_for_main_workload, build_network_breakdown),
     "distribution": lambda result: build_latency_distribution(select_workloads_to_chart(result)),

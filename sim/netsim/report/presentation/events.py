@@ -192,5 +192,6 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         if event.cause
         else "",
         TEXT_AND_TONE_BY_RECOVERY_STATE[event.outcome][1],
+        event,
         describe_job_and_session_effects(event),
     )

@@ -11,8 +11,15 @@ from netsim.core.formatting import (
 from netsim.core.messages import Message, Param
 from netsim.report.messages import render
 from netsim.report.presentation.events import describe_job_and_session_effects
+from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds, to_sentence
-from netsim.report.presentation.view import FailureMatrixRow, FailureMatrixView, ImpactFigure, Tone
+from netsim.report.presentation.view import (
+    FailureMatrixRow,
+    FailureMatrixView,
+    ImpactFigure,
+    Reproduction,
+    Tone,
+)
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import (
@@ -312,12 +319,29 @@ def _describe_row(result: ResultData, row: FailureImpact) -> FailureMatrixRow:
         failed_requests=_format_impact(row, row.failed_requests, ""),
         result=outcome,
         cause_key=_identify_cause(row),
-        cause=_describe_cause(row),
+        cause=add_longest_phase(
+            _describe_cause(row), None if row.is_ongoing else row.longest_phase
+        ),
         tone=tone,
-        error_rates=row.error_rates,
-        observed=format_seconds(row.observed_s),
+        impact=row,
+        reproduction=_describe_reproduction(result, row),
         other_effects=effects
         and to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}"),
+    )
+
+
+def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproduction | None:
+    command, run = result.manifest.command, row.typical_run
+    if not (command and command.file and run):
+        return None
+    values = {key: value for key, value in command.set.items() if key not in run.set} | run.set
+    update = {"set": values, "runs": 1, "first_run": run.run, "advice": "none"}
+    failed = format_count(round(run.failed_requests), "failed request")
+    return Reproduction(
+        f"a typical run, with {failed}"
+        if row.simulated_fraction == 1
+        else f"the whole update, with an estimated {failed}",
+        command.model_copy(update=update).format_for_shell(),
     )
 
 

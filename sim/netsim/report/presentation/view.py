@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Literal, NamedTuple
 
+from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.scenario.findings import Severity
 
 Tone = Literal["good", "warning", "bad", "neutral"]
@@ -52,6 +54,7 @@ class EventRow(NamedTuple):
         failed_requests: The number of failed requests per run.
         cause: A sentence that explains the result, or an empty string.
         tone: How to color the result.
+        impact: The measurements, for the event's timeline.
         other_effects: The effect on jobs and sessions, or an empty string.
     """
 
@@ -61,6 +64,7 @@ class EventRow(NamedTuple):
     failed_requests: str
     cause: str
     tone: Tone
+    impact: FailoverMetrics
     other_effects: str = ""
 
 
@@ -91,6 +95,13 @@ class ImpactFigure(NamedTuple):
     uncertainty: str
 
 
+class Reproduction(NamedTuple):
+    """A shell command that repeats a row of the failure matrix, and what it will show."""
+
+    expected: str
+    command: str
+
+
 class FailureMatrixRow(NamedTuple):
     """A formatted row of the report's table of simulated node failures and updates.
 
@@ -103,8 +114,8 @@ class FailureMatrixRow(NamedTuple):
         cause: The cause as a sentence, or an empty string.
         equivalent: The other nodes that the row stands for.
         tone: How to color the result.
-        error_rates: The fraction of requests that failed in each equal time step after the event.
-        observed: The total duration of those time steps.
+        impact: The measurements, for the row's timeline.
+        reproduction: None if the scenario did not come from a file.
         other_effects: A sentence on the effect on jobs and sessions, or an empty string.
     """
 
@@ -116,8 +127,8 @@ class FailureMatrixRow(NamedTuple):
     cause: str
     equivalent: str
     tone: Tone
-    error_rates: tuple[float, ...]
-    observed: str
+    impact: FailureImpact
+    reproduction: Reproduction | None
     other_effects: str = ""
 
 

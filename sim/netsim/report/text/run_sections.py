@@ -466,6 +466,10 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
     blocks += [*effects[:limit], *matrix.notes]
     alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent and verbose]
     blocks += _truncate_table(("Event", "Same result for"), alike)
+    for row in matrix.rows if verbose else ():
+        if row.reproduction:
+            title = f'To reproduce "{row.label}" ({row.reproduction.expected}):'
+            blocks.append(ListEntry("", title, [UnwrappedCommandText(row.reproduction.command)]))
     intervals = "ranges are 95% confidence intervals" if verbose else "-v adds confidence intervals"
     return TextSection("Failure matrix", f"worst first; {intervals}" if rows else "", blocks)
 

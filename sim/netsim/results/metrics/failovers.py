@@ -11,6 +11,7 @@ import numpy as np
 
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.outage import ServedRequestHistory
+from netsim.results.metrics.phases import find_longest_phase, find_typical_run, measure_phases
 from netsim.results.metrics.queues import summarize_fault_impact_on_jobs
 from netsim.results.metrics.recovery import (
     ClientImpact,
@@ -72,6 +73,7 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
     failed_requests = sum(impact.failed_requests for impact in impacts) / len(runs)
     outcome, cause = merge_recovery_outcomes([impact.outcome for impact in impacts])
     failures, budgets_min = zip(*(_measure_error_budget(run, index) for run in runs), strict=True)
+    phases = [measure_phases(run, index, each) for run, each in zip(runs, impacts, strict=True)]
     views = records[0].removed_by_node_s
     return FailoverMetrics(
         fault=first["fault"],
@@ -88,6 +90,8 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         failed_requests=failed_requests,
         jobs=summarize_fault_impact_on_jobs([impact.job_interruptions for impact in impacts]),
         sessions=summarize_fault_impact_on_sessions([impact.session_losses for impact in impacts]),
+        phases=phases[find_typical_run(impacts)],
+        longest_phase=find_longest_phase(phases),
         total_failures=sum(failures),
         error_budget_min=SampledEstimate.from_samples(budgets_min),
         removed_by_node_s=_downsample_per_node_removal_times(views[index])

@@ -22,6 +22,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import PlacedService
 from netsim.results.records.accounts import Account, ConnectionUsage, Place
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
+from netsim.results.records.recovery_steps import Repair
 from netsim.results.schema.failovers import RecoveryState
 
 #: How a request can end. Outcome 0 is success; the others are the errors in `result.json`.
@@ -439,6 +440,7 @@ class RunRecord:
         timeline: The control-plane events, with the fields of `TimelineEvent`.
         failovers: An entry for each fault and operation, in time order.
         outcomes: The state of the recovery for each entry of `failovers`.
+        repairs: The timed steps of each task replacement, election and failure detection.
         removed_by_node_s: For each entry of `failovers`, the seconds until each node had removed
             the lost tasks from load balancing, earliest first.
         queues: The record of each message queue, by name.
@@ -465,6 +467,7 @@ class RunRecord:
     timeline: list[dict[str, object]] = field(default_factory=list)
     failovers: list[RecordedEvent] = field(default_factory=list)
     outcomes: list[RecoveryOutcome] = field(default_factory=list)
+    repairs: list[Repair] = field(default_factory=list)
     removed_by_node_s: list[dict[str, float]] = field(default_factory=list)
     queues: dict[str, QueueRecord] = field(default_factory=dict)
     sessions: dict[str, SessionRecord] = field(default_factory=dict)

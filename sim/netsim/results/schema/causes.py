@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.core.cause import Cause
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel
+from netsim.results.schema.phases import LongestPhase, Phase
 
 
 class SampleHop(ResultModel):
@@ -62,3 +63,7 @@ class ExplainedEvent(ResultModel):
     """Null if no request failed."""
     sample_request: SampleRequest | None = None
     """A request that failed for the first cause. Null if no request failed."""
+    phases: tuple[Phase, ...] = ()
+    """What clients waited for during the outages of a typical run, in time order."""
+    longest_phase: LongestPhase | None = None
+    """The phase that took the most time. Null if there was no outage."""

@@ -42,6 +42,17 @@ class FailureCase(ResultModel):
     """The services and containers with a task on the node."""
 
 
+class TypicalRun(ResultModel):
+    """Of the runs of a case with the worst outcome, the one that is nearest to the mean."""
+
+    run: int
+    """The value of `--first-run` that selects its random numbers."""
+    set: dict[str, str]
+    """The `--set` overrides that repeat it, in addition to those of `manifest.command`."""
+    failed_requests: RoundedFloat
+    """The failed requests in this run."""
+
+
 class FailureImpact(ExplainedEvent, FailureCase):
     """A row of the failure matrix: a simulated case, and its impact on clients.
 
@@ -62,6 +73,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     """The effect on the jobs of message queues. Null if there was none."""
     sessions: SessionImpact | None = None
     """The effect on connections that stay open. Null if there was none."""
+    typical_run: TypicalRun | None = None
+    """The run that `phases` describes, and how to repeat it."""
     is_ongoing: bool = False
     """Whether requests still failed at the end of a run. Both figures are then lower bounds."""
     observed_s: RoundedFloat

@@ -37,6 +37,8 @@ class RunCommand(ResultModel):
     """The value of `--seed`."""
     runs: int | None
     """The value of `--runs`. Null if the simulation stopped early, which `--runs` would prevent."""
+    first_run: int = 1
+    """The value of `--first-run`."""
     engine: str
     """The value of `--engine`."""
     advice: str
@@ -55,6 +57,8 @@ class RunCommand(ResultModel):
         for option in ("nodes", "load", "seed", "runs", "engine", "advice"):
             if (setting := getattr(self, option)) is not None:
                 args += [f"--{option}", str(setting)]
+        if self.first_run > 1:
+            args += ["--first-run", str(self.first_run)]
         if not self.failure_matrix:
             args.append("--no-failure-matrix")
         if self.ignore_limits:

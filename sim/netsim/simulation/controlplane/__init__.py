@@ -14,6 +14,7 @@ A node failure moves through the package in this order:
 4. The `managers` create and schedule replacement tasks, the `agents` start them, and gossip
    announces them.
 5. `outcomes` reports whether the swarm recovered. If it did not, `pending_reasons` has the cause.
+   `repairs` lists how long each step took.
 
 `replica_sets` promotes a new primary in a replicated application, such as MongoDB.
 `kv` replaces the managers with an external key-value store, for overlays without swarm mode.

@@ -8,6 +8,7 @@ from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmConstants, get_dockerd_behavior
+from netsim.results.records.recovery_steps import Repair
 from netsim.simulation.controlplane.channel import CommandChannel
 from netsim.simulation.controlplane.managers.store import SwarmStore
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
@@ -25,6 +26,7 @@ class SwarmContext:
     Attributes:
         engines: The behavior of each node's Docker Engine release.
         timeline: The events to report, with the keys `t_s`, `what`, `who` and `detail`.
+        repairs: The finished repairs that are not the replacement of a task.
         faults: The scenario's faults, and those that were added during the run.
         timeline_listeners: Functions that receive the `what` and `who` of each new event.
         raft_group: The name of the Raft group in results: "managers", or the kind of the external
@@ -51,6 +53,7 @@ class SwarmContext:
         self.store = SwarmStore(model)
         self.channel = CommandChannel(self.env, self.underlay, scenario)
         self.timeline: list[dict[str, object]] = []
+        self.repairs: list[Repair] = []
         self.faults = list(scenario.faults)
         self.timeline_listeners: list[Callable[[str, str], None]] = []
         self._store_changed = env.event()

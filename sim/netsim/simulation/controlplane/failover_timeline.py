@@ -39,6 +39,7 @@ class FailoverRecord:
         is_operation_refused: Whether the operation was refused.
         is_rolled_back: Whether the update failed and was rolled back.
         is_fault_active: Whether the fault has not ended yet.
+        fault_ended_at_ps: When the fault ended.
         cause: Why the operation was refused or rolled back, or what lasting damage it did.
         blocked_traffic_cause: What a firewall rule or a VPN restart drops, if the swarm needs it.
         max_task_id_before_fault: The highest task ID before the event.
@@ -63,6 +64,7 @@ class FailoverRecord:
     is_operation_refused: bool = False
     is_rolled_back: bool = False
     is_fault_active: bool = False
+    fault_ended_at_ps: int | None = None
     cause: Cause | None = None
     blocked_traffic_cause: Cause | None = None
     max_task_id_before_fault: int = 0

@@ -7,6 +7,7 @@ import numpy as np
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.network.traffic import TrafficKind
+from netsim.results.records.recovery_steps import RecoveryStep, Repair
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord, FailoverTimeline
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
@@ -51,6 +52,7 @@ class ReplicaSet(SwarmComponent):
         self._failover = self.spec.failover
         self._has_changed_primary = self._has_stepped_down = self._was_stopped = False
         self._promotion_count = 0
+        self._waits_for_member_ps: list[range] = []
         self._announced_at_ps = self.env.now_ps
         self._changed = self.env.event()
         self.channel.subscribe(self._on_task_end, *_TASK_END_COMMANDS)
@@ -141,6 +143,7 @@ class ReplicaSet(SwarmComponent):
         until one has, and returns so that the caller can start another election.
         """
         assert self._failover is not None
+        since_ps = self.env.now_ps
         timer = self.env.timeout_ps(
             self.rng.draw_duration_ps(self.name, "failover", self._failover)
         )
@@ -151,18 +154,24 @@ class ReplicaSet(SwarmComponent):
                 return
             if successor := self._find_primary_replacement_task():
                 self._set_primary(successor)
+                self._waits_for_member_ps.append(range(since_ps, self.env.now_ps + 1))
                 self.log("primary back", self.name)
                 return
         if electable := self._list_electable_members():
             # A task that has just started is still catching up.
             ready_ps = dict(self._running.values())
-            self._promote(min(electable, key=ready_ps.__getitem__))
+            self._promote(min(electable, key=ready_ps.__getitem__), since_ps)
             return
         self.log("no primary", self.name, self._explain_missing_quorum().message)
         if self.spec.steps_down and self.primary is not None:
             self._step_down()
         while not (self.has_primary or self._list_electable_members()):
             yield self._changed
+        self._waits_for_member_ps.append(range(since_ps, self.env.now_ps + 1))
+
+    def was_waiting_for_member(self, at_ps: int) -> bool:
+        """Return whether the set had no primary at that time, and needed a new task to get one."""
+        return any(at_ps in period for period in self._waits_for_member_ps)
 
     def _step_down(self) -> None:
         """Demote the database's primary, so that connections fail until the next promotion."""
@@ -188,13 +197,21 @@ class ReplicaSet(SwarmComponent):
         self._has_stepped_down, self._has_changed_primary, self._was_stopped = False, True, False
         self._direct_clients_to_primary()
 
-    def _promote(self, task: StoredTask) -> None:
+    def _promote(self, task: StoredTask, since_ps: int) -> None:
         self._promotion_count += 1
         self.log("promoted", task.name, message("swarm.primary_of", replica_set=self.name))
         if self.affected_by is not None:
             self.affected_by.record_milestone("promoted_s", self.env.now_ps)
         delay_ps = self.rng.draw_duration_ps(self.name, "announcement", self.spec.announcement)
         self._announced_at_ps = self.env.now_ps + delay_ps
+        keys = ("failover", "failover_after_exit", "switchover")
+        key = next(key for key in keys if getattr(self.spec, key) is self._failover)
+        now_ps, prefix = self.env.now_ps, f"replica_sets.{self.name}"
+        steps = (
+            RecoveryStep("election", since_ps, now_ps, f"{prefix}.{key}"),
+            RecoveryStep("reconnection", now_ps, now_ps + delay_ps, f"{prefix}.announcement"),
+        )
+        self.context.repairs.append(Repair(steps))
         self._set_primary(task)
 
     def _direct_clients_to_primary(self) -> None:

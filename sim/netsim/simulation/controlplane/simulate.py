@@ -15,6 +15,7 @@ from netsim.simulation.controlplane.outcomes import (
     collect_final_services,
     evaluate_recovery_outcomes,
 )
+from netsim.simulation.controlplane.repairs import collect_repairs
 from netsim.simulation.controlplane.service_counters import collect_service_counters
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.environment import PicosecondEnvironment
@@ -58,6 +59,7 @@ def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
         "failovers": collect_failovers(swarm),
         "removed_by_node_s": collect_backend_removal_times(swarm),
         "outcomes": outcomes,
+        "repairs": collect_repairs(swarm),
         "final_services": collect_final_services(swarm, outcomes),
         "services": collect_service_counters(swarm),
     }

@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.results.records.recovery_steps import RecoveryStep, Repair
+from netsim.results.schema.phases import PhaseKind
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import AFTER_OTHER_EVENTS, SimpyProcessGenerator
@@ -98,7 +101,7 @@ class LoadBalancerHealthChecks(SwarmComponent):
         self.channel.send(DataPlaneCommand(kind, node, self.env.now_ps))
 
     def _run_checks(self, target: HealthCheckTarget) -> SimpyProcessGenerator:
-        check, failures = self._check, 0
+        check, failures, since_ps = self._check, 0, self.env.now_ps
         assert check is not None
         # The first check is at the start of the warm-up. It sees changes made at the same instant.
         delay_ps = (-self.scenario.warmup_ps - self.env.now_ps) % check.interval
@@ -113,12 +116,17 @@ class LoadBalancerHealthChecks(SwarmComponent):
                 is_silent = self._outage_causes.get(target.node)
                 self.env.call_later(
                     check.timeout if is_silent else self.scenario.outside.rtt,
-                    partial(self._apply_health_check_result, target),
+                    partial(self._apply_health_check_result, target, since_ps),
                 )
         target.is_being_checked = False
 
-    def _apply_health_check_result(self, target: HealthCheckTarget) -> None:
+    def _apply_health_check_result(self, target: HealthCheckTarget, since_ps: int) -> None:
         # A later check may have passed while this one was waiting for its timeout.
         if target.is_in_rotation != target.is_healthy:
             target.is_in_rotation = target.is_healthy
             target.on_rotation_change()
+            if any(load.from_ == OUTSIDE_ENDPOINT for load in self.scenario.workloads.values()):
+                kind: PhaseKind = "readiness" if target.is_healthy else "detection"
+                setting = "outside.load_balancer.healthcheck"
+                step = RecoveryStep(kind, since_ps, self.env.now_ps, setting)
+                self.context.repairs.append(Repair((step,)))

@@ -55,6 +55,7 @@ class SimulationJob(NamedTuple):
             starts. It is used only to report progress.
         ideal_swarm: Whether to leave out control traffic, as `SimulationRun` explains.
         threads: The number of runs that this machine simulates at the same time.
+        first_replication: The index of the first run.
     """
 
     model: Model
@@ -63,6 +64,7 @@ class SimulationJob(NamedTuple):
     setup_time_fraction: float = 0.0
     ideal_swarm: bool = False
     threads: int = 1
+    first_replication: int = 0
 
 
 class Simulator(Protocol):
@@ -189,7 +191,7 @@ def run_replications(
         EngineError: A worker died, or the Dask cluster cannot be used.
     """
     rule.started_at_s = time.perf_counter()
-    scenario = job.model.scenario
+    scenario, first = job.model.scenario, job.first_replication
     records: list[RunRecord] = []
 
     def report_progress(replications_done: float) -> None:
@@ -203,7 +205,7 @@ def run_replications(
         while True:
             records += simulate_replication_batch(
                 job,
-                range(len(records), rule.planned_runs),
+                range(first + len(records), first + rule.planned_runs),
                 pool,
                 lambda: interrupt.is_set() or rule.is_out_of_time(),
                 report_progress,
@@ -216,7 +218,7 @@ def run_replications(
         raise Interrupted
     if not interrupt.is_set():
         # The time budget ran out. Keeping replications after a gap would favor the quick ones.
-        records = [record for k, record in enumerate(records) if record.replication == k]
+        records = [record for k, record in enumerate(records, first) if record.replication == k]
         rule.stop_mid_batch(scenario, records)
     return records, interrupt.is_set()
 

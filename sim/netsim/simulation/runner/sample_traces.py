@@ -39,9 +39,10 @@ def sample_request_traces(model: Model, result: ResultData) -> list[RequestTrace
         times_ps = {key: round(time_s * PS_PER_S) for key, time_s in times_s.items()}
         model = replace(model, scenario=model.scenario.model_copy(update=times_ps))
     engine = "reference" if manifest.engine == "reference" else "fast"
+    index = manifest.command.first_run - 1 if manifest.command else 0
     with catch_first_ctrl_c() as interrupt:
         run = SimulationRun(
-            model, manifest.seed, 0, engine=engine, progress=lambda _: interrupt.is_set()
+            model, manifest.seed, index, engine=engine, progress=lambda _: interrupt.is_set()
         )
         assert run.data_plane is not None
         tracer = RequestTracer(run.data_plane.memory, min(1.0, SAMPLED_REQUEST_COUNT / sent))

@@ -249,7 +249,8 @@ class Agents(SwarmComponent):
         self.channel.record_task_event(CommandKind.TASK_EXITED, container.task)
 
     def _release_resources(self, container: TaskContainer) -> None:
-        container.is_alive = False
+        container.is_alive, times = False, container.task.times
+        times.lost_ps = times.lost_ps or self.env.now_ps
         self.oom_killer.remove_process(container.memory_accounting_entry)
         self.cpus.busy_threads[container.node].stop_threads(container.busy_threads_process)
 
@@ -269,6 +270,7 @@ class Agents(SwarmComponent):
                 yield from self._remove_container_and_report(container, TaskState.FAILED)
                 return
             container.is_alive = container.is_attached_to_networks = True
+            task.times.started_ps = self.env.now_ps
             self.networkdb.views.add_tasks([task])
             self.channel.record_task_start(task, self.allocator.format_addresses(task))
             self._on_process_start(container, task.spec.image.startup_time)
@@ -311,6 +313,7 @@ class Agents(SwarmComponent):
                 self.blockers.report_address_failure(task)
                 return TaskState.REJECTED
             yield self.env.timeout_ps(self.constants.attach_poll_ps)
+        task.times.assigned_ps = self.env.now_ps
         if image.size and image.name not in self.images[node]:
             if not self.is_registry_up:
                 yield self.env.timeout_ps(self.constants.redial_ps)
@@ -319,6 +322,7 @@ class Agents(SwarmComponent):
                 return TaskState.REJECTED
             yield from self.pulls.pull(node, image.name, image.size)
         self.images[node].add(image.name)
+        task.times.pulled_ps = self.env.now_ps
         cpus, host = task.spec.resources.limits.cpus, self.model.nodes[self.underlay.names[node]]
         if cpus and is_cpu_limit_rejected(self.model, cpus, host):
             reason = message(
@@ -371,6 +375,7 @@ class Agents(SwarmComponent):
     def _drain_and_stop_container(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Take a container out of load balancing and DNS, wait for gossip, and terminate it."""
         self.networkdb.drain_task(container.task)
+        container.task.times.lost_ps = self.env.now_ps
         if container.task.has_service_binding:
             yield self.env.timeout_ps(self.constants.binding_drain_ps)
         self.health.stop_monitoring(container)
@@ -379,6 +384,7 @@ class Agents(SwarmComponent):
             container.node, "stop", self.constants.stop_work_ps
         )
         container.is_attached_to_networks = False
+        container.task.times.stopped_ps = self.env.now_ps
 
     def _terminate_process(self, container: TaskContainer) -> Generator[simpy.Event, object, bool]:
         """Stop a container's process with SIGTERM, followed by SIGKILL after the grace period.

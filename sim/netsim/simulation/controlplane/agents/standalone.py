@@ -13,6 +13,7 @@ import simpy
 
 from netsim.core.messages import Message
 from netsim.network.model.entities import DEFAULT_BRIDGE_NAME
+from netsim.results.records.recovery_steps import RecoveryStep, Repair
 from netsim.scenario.schema.services import ContainerSpec
 from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry, OomKiller
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
@@ -206,7 +207,7 @@ class StandaloneContainers(SwarmComponent):
                 self._announce_endpoint(container.name, network, attached=False)
 
     def _start(self, container: StandaloneContainer, delay_ps: int) -> SimpyProcessGenerator:
-        epoch = container.restart_generation
+        epoch, due_ps = container.restart_generation, self.env.now_ps + delay_ps
         yield self.env.timeout_ps(max(1, delay_ps))
         if container.restart_generation != epoch:
             return
@@ -222,4 +223,11 @@ class StandaloneContainers(SwarmComponent):
         container.networks_to_rejoin = []
         startup_ps = container.spec.image.startup_time
         self.channel.record_container_event(CommandKind.TASK_RESTARTED, container.name, startup_ps)
+        now_ps, setting = self.env.now_ps, f"containers.{container.name}.image.startup_time"
+        steps = (
+            RecoveryStep("restart_delay", due_ps - delay_ps, due_ps),
+            RecoveryStep("start", due_ps, now_ps),
+            RecoveryStep("readiness", now_ps, now_ps + startup_ps, setting),
+        )
+        self.context.repairs.append(Repair(steps))
         self._on_process_start(container)

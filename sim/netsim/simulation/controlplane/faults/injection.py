@@ -366,7 +366,7 @@ class FaultInjector(SwarmComponent):
         failover = self.swarm.failovers.records[-1]
         failover.is_fault_active = True
         yield self.env.timeout_ps(fault.for_) if fault.for_ is not None else self.env.event()
-        failover.is_fault_active = False
+        failover.is_fault_active, failover.fault_ended_at_ps = False, self.env.now_ps
 
     def _take_nodes_down_during_fault(
         self,

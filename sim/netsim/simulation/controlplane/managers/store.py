@@ -28,6 +28,29 @@ class TaskState(IntEnum):
     ORPHANED = 832
 
 
+@dataclass(slots=True)
+class TaskTimes:
+    """When a task reached each step of its life, or None. Only the reports use these times.
+
+    Attributes:
+        created_ps: The managers created it. None if it has run since the start.
+        delayed_until_ps: Its restart delay ended.
+        assigned_ps: Its agent began to prepare it.
+        pulled_ps: Its node had the image.
+        started_ps: Its process started.
+        lost_ps: It exited, lost power or was taken out of load balancing.
+        stopped_ps: An orderly stop was complete.
+    """
+
+    created_ps: int | None = None
+    delayed_until_ps: int | None = None
+    assigned_ps: int | None = None
+    pulled_ps: int | None = None
+    started_ps: int | None = None
+    lost_ps: int | None = None
+    stopped_ps: int | None = None
+
+
 @dataclass(eq=False, slots=True)
 class StoredTask:
     """A task's record in the managers' store, with its desired and last reported state.
@@ -48,6 +71,7 @@ class StoredTask:
             exit.
         needs_replacement: Whether the task must itself be replaced after that wait.
         is_published_as_backend: Whether the task's node advertises it as a backend in NetworkDB.
+        times: When it reached each step of its life.
     """
 
     id: int
@@ -64,6 +88,7 @@ class StoredTask:
     is_start_delayed: bool = False
     needs_replacement: bool = False
     is_published_as_backend: bool = False
+    times: TaskTimes = field(default_factory=TaskTimes)
 
     @property
     def is_runnable(self) -> bool:
@@ -189,6 +214,7 @@ class SwarmStore:
         services: The services, by name.
         ranking: The placement rules, with the resources and ports in use on each node.
         last_task_id: The ID of the newest task.
+        task_history: Every task of the run, oldest first.
     """
 
     def __init__(self, model: Model) -> None:
@@ -196,6 +222,7 @@ class SwarmStore:
         self.services: dict[str, StoredService] = {}
         self.ranking = TaskPlacementRanker(model.nodes.values())
         self.last_task_id = 0
+        self.task_history: list[StoredTask] = []
 
     def add_task(self, service: StoredService, slot: int) -> StoredTask:
         """Create a task in the state NEW from the current spec of a service, and return it.
@@ -209,6 +236,7 @@ class SwarmStore:
             self.last_task_id, name, service.name, slot, service.spec_version, service.spec
         )
         service.tasks.append(task)
+        self.task_history.append(task)
         service.task_count_by_slot[slot] += 1
         service.possibly_runnable_tasks_by_slot.setdefault(slot, []).append(task)
         return task

@@ -64,6 +64,8 @@ class TaskLifecycle(SwarmComponent):
         """
         task = self.store.add_task(service, slot)
         task.node = slot if service.spec.is_global else None
+        task.times.created_ps = self.env.now_ps
+        task.times.delayed_until_ps = self.env.now_ps + delay_ps if delay_ps else None
         if delay_ps or predecessor is not None:
             task.desired_state, task.is_start_delayed = TaskState.READY, True
             self.env.process(self._start_after_delay(task, delay_ps, predecessor))

@@ -1,0 +1,128 @@
+"""Lays out the timeline of one failure for `templates/timeline.html.j2`.
+
+It is plain HTML and SVG, so it also works where Plotly is not loaded, as on the what-if page.
+Positions are percentages of the plot's width or height.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import numpy as np
+
+from netsim.core.cause import Cause
+from netsim.core.grouping import group_by_key
+from netsim.report.html import charts
+from netsim.report.presentation.phases import PHASE_LABELS
+from netsim.report.presentation.phrases import format_seconds
+from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
+from netsim.results.schema.causes import ExplainedEvent
+
+#: More labels than this do not fit on a phone.
+_MAX_TIME_INTERVALS, _MAX_RATE_INTERVALS = 6, 3
+
+
+class Axis(NamedTuple):
+    """A linear scale from 0 to `end`, with labels at `ticks`."""
+
+    end: float
+    ticks: list[float]
+
+    def place(self, value: float) -> float:
+        """Return the position of a value."""
+        return round(100 * min(value / self.end, 1), 1)
+
+
+class Lane(NamedTuple):
+    """All phases of one kind, with the left and right edge of each, or a milestone."""
+
+    label: str
+    time: str
+    bars: list[tuple[float, float]]
+    setting: str | None = None
+    style: str = ""
+
+
+class Area(NamedTuple):
+    """The failed requests of one cause, as an SVG path that includes the causes below it."""
+
+    cause: Cause
+    color: str
+    path: str
+
+
+class Timeline(NamedTuple):
+    """The axes of a timeline, its errors from the bottom up, and its lanes in time order."""
+
+    time: Axis
+    rate: Axis
+    areas: list[Area]
+    lanes: list[Lane]
+
+
+def lay_out_timeline(
+    event: ExplainedEvent, at_s: float = 0, end_s: float | None = None
+) -> Timeline:
+    """Place the errors, phases and milestones of a failover or a row of the failure matrix.
+
+    Args:
+        event: The measurements.
+        at_s: Where the event is on the time axis.
+        end_s: The end of the time axis. By default, it ends soon after the last thing to show.
+    """
+    errors = event.errors_by_cause
+    stacked = np.cumsum(errors.failed_per_s, axis=0) if errors else np.zeros((1, 0))
+    step_s = errors.step_s if errors else 0
+    milestones = sorted(
+        (estimate.value, label)
+        for field, label in RECOVERY_MILESTONE_LABELS.items()
+        if (estimate := getattr(event, field, None)) and estimate.value
+    )
+    last_s = max(
+        step_s * len(np.trim_zeros(stacked[-1], "b")),
+        *(phase.end_s for phase in event.phases),
+        *(time_s for time_s, _ in milestones),
+        1,
+    )
+    time = _build_axis(end_s or 1.05 * (at_s + last_s), _MAX_TIME_INTERVALS)
+    rate = _build_axis(1.1 * float(stacked.max(initial=0)) or 1, _MAX_RATE_INTERVALS)
+    edges = [time.place(at_s + step * step_s) for step in range(stacked.shape[1] + 1)]
+    colors = [*charts.ERROR_COLORS, *[charts.GRAY] * len(event.causes)]
+    areas = [
+        Area(cause, color, _trace_steps(edges, [rate.place(each) for each in rates]))
+        for cause, color, rates in zip(event.causes, colors, stacked.tolist(), strict=False)
+        if rates
+    ]
+    lanes = list(_list_phase_lanes(event, time, at_s))
+    for time_s, label in milestones:
+        x = time.place(at_s + time_s)
+        lanes.append(Lane(label, f"after {format_seconds(time_s)}", [(x, x)], style="milestone"))
+    return Timeline(time, rate, areas, lanes)
+
+
+def _list_phase_lanes(event: ExplainedEvent, time: Axis, at_s: float) -> Iterator[Lane]:
+    longest = event.longest_phase
+    for (kind, setting), phases in group_by_key(
+        ((p.kind, p.setting), p) for p in event.phases
+    ).items():
+        bars = {(time.place(at_s + p.start_s), time.place(at_s + p.end_s)) for p in phases}
+        total = format_seconds(sum(each.end_s - each.start_s for each in phases))
+        is_longest = longest and (kind, setting) == (longest.kind, longest.setting)
+        yield Lane(
+            PHASE_LABELS[kind], total, sorted(bars), setting, "longest" if is_longest else ""
+        )
+
+
+def _build_axis(end: float, max_intervals: int) -> Axis:
+    """Return an axis whose ticks are 1, 2 or 5 times a power of ten apart."""
+    power = 10.0 ** math.floor(math.log10(end / max_intervals))
+    step = next(n * power for n in (1, 2, 5, 10) if end / (n * power) < max_intervals + 1)
+    return Axis(end, [index * step for index in range(int(end / step) + 1)])
+
+
+def _trace_steps(edges: list[float], heights: list[float]) -> str:
+    """Return the outline of a bar chart without gaps. Equal neighbors share one segment."""
+    changes = zip(edges, [0, *heights], [*heights, 0], strict=True)
+    return "M0 100" + "".join(f"H{x:g}V{100 - new:g}" for x, old, new in changes if new != old)

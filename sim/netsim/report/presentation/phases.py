@@ -1,0 +1,37 @@
+"""Report text about the phases of an outage."""
+
+from __future__ import annotations
+
+from netsim.report.presentation.phrases import format_seconds
+from netsim.results.schema.phases import LongestPhase, PhaseKind
+
+PHASE_LABELS: dict[PhaseKind, str] = {
+    "fault": "active fault",
+    "detection": "failure detection",
+    "election": "election",
+    "stop": "stop of the old task",
+    "scheduling": "wait for a node",
+    "restart_delay": "restart delay",
+    "image_pull": "image pull",
+    "start": "container start",
+    "readiness": "wait for readiness",
+    "reconnection": "client reconnection",
+    "backlog": "overload",
+    "unrecovered": "no repair in progress",
+    "other": "other errors",
+}
+#: A shorter phase is not worth changing a setting for.
+MIN_NAMED_PHASE_S = 0.5
+
+
+def add_longest_phase(sentence: str, phase: LongestPhase | None) -> str:
+    """Extend the sentence on an event's cause by its longest phase, if that explains anything."""
+    if not (sentence and phase and phase.duration_s >= MIN_NAMED_PHASE_S):
+        return sentence
+    if phase.kind in ("fault", "backlog", "unrecovered", "other"):  # The cause says more.
+        return sentence
+    setting = f", depends on {phase.setting}" if phase.setting else ""
+    return (
+        f"{sentence.removesuffix('.')}; the longest phase was the {PHASE_LABELS[phase.kind]} "
+        f"({format_seconds(phase.duration_s)}{setting})."
+    )

@@ -1,0 +1,135 @@
+"""Splits the outages after an event into phases, by the repair that clients were waiting for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from statistics import fmean
+
+import numpy as np
+
+from netsim.core.grouping import sum_by_key
+from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.recovery import (
+    RECOVERY_STATES_WORST_FIRST,
+    ClientImpact,
+    WorkloadRecovery,
+    get_fault_and_next_fault_times_ps,
+)
+from netsim.results.records.recovery_steps import RecoveryStep, Repair
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.phases import LongestPhase, Phase, PhaseKind
+
+_Period = tuple[int, int]
+
+
+def find_typical_run(impacts: Sequence[ClientImpact]) -> int:
+    """Return the run that stands for all: it has the worst outcome, and is nearest to the mean."""
+    mean = fmean(each.failed_requests for each in impacts)
+    ranks = [
+        (RECOVERY_STATES_WORST_FIRST.index(each.outcome.state), abs(each.failed_requests - mean))
+        for each in impacts
+    ]
+    return ranks.index(min(ranks))
+
+
+def find_longest_phase(runs: Sequence[Sequence[Phase]]) -> LongestPhase | None:
+    """Return the kind of phase with the most time in all runs, and the setting for most of it."""
+    totals_s = sum_by_key(((p.kind, p.setting), p.end_s - p.start_s) for run in runs for p in run)
+    if not totals_s:
+        return None
+    by_kind_s = sum_by_key((kind, total_s) for (kind, _), total_s in totals_s.items())
+    kind, setting = max(totals_s, key=lambda key: (by_kind_s[key[0]], totals_s[key]))
+    return LongestPhase(kind=kind, setting=setting, duration_s=by_kind_s[kind] / len(runs))
+
+
+def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple[Phase, ...]:
+    """Return the phases of the event at `index`, in time order and without overlap.
+
+    They cover the outages of the workload that was down for longest, or else the time in which
+    sessions were disconnected. In a run without load, they cover all repairs.
+    """
+    at_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
+    until_ps = next_ps or record.duration_ps
+    clients = (WorkloadRecovery(record, name) for name in record.workloads)
+    outages = {each: each.list_outages_ps(at_ps, until_ps) for each in clients}
+    worst = max(outages, key=lambda w: sum(end - start for start, end in outages[w]), default=None)
+    steps: list[RecoveryStep] = []
+    if worst and outages[worst]:
+        steps = [step for each in outages[worst] for step in _split_outage(record, worst, each)]
+    elif impact.session_losses:
+        name = max(impact.session_losses, key=lambda each: sum(each.lengths_s)).workload
+        steps = list(_split_disconnections(record, name, (at_ps, until_ps)))
+    elif worst is None:
+        steps, _ = _cover((at_ps, until_ps), record.repairs)
+    return tuple(
+        Phase(
+            kind=kind,
+            setting=setting,
+            start_s=(start_ps - at_ps) / PS_PER_S,
+            end_s=(end_ps - at_ps) / PS_PER_S,
+        )
+        for kind, start_ps, end_ps, setting in sorted(steps, key=lambda step: step.start_ps)
+    )
+
+
+def _split_outage(
+    record: RunRecord, clients: WorkloadRecovery, outage: _Period
+) -> Iterator[RecoveryStep]:
+    steps, gaps = _cover(outage, (each for each in record.repairs if each.is_blocking))
+    yield from steps
+    bucket_ps, unserved = clients.history.bucket_ps, clients.history.unserved
+    for start_ps, end_ps in gaps:
+        # An outage is made of windows of many requests, so it extends beyond its last failure.
+        first = -(-start_ps // bucket_ps)
+        failed = first + np.flatnonzero(unserved[first : end_ps // bucket_ps])
+        if len(failed):
+            gap = (
+                int(failed[0]) * bucket_ps if start_ps == outage[0] else start_ps,
+                int(failed[-1] + 1) * bucket_ps if end_ps == outage[1] else end_ps,
+            )
+            yield from _explain_gap(record, clients.workload.name, gap, outage)
+
+
+def _explain_gap(
+    record: RunRecord, workload: str, gap: _Period, outage: _Period
+) -> Iterator[RecoveryStep]:
+    """Name a part of an outage in which no repair blocked requests, by why they failed."""
+    kind: PhaseKind = "unrecovered" if outage[1] >= record.duration_ps else "other"
+    yield RecoveryStep(kind, *gap)
+
+
+def _split_disconnections(record: RunRecord, name: str, period: _Period) -> Iterator[RecoveryStep]:
+    """Split the longest disconnection of a session that began in a period."""
+    losses = record.sessions[name].outages_ps.clip(max=record.duration_ps)
+    losses = losses[(period[0] <= losses[:, 0]) & (losses[:, 0] < period[1])]
+    if len(losses):
+        lost_ps, noticed_ps, served_ps = losses[np.argmax(losses[:, 2] - losses[:, 0])].tolist()
+        noticed_ps = served_ps if noticed_ps < 0 else max(lost_ps, noticed_ps)
+        steps, gaps = _cover((noticed_ps, served_ps), (r for r in record.repairs if r.is_blocking))
+        steps.append(
+            RecoveryStep("detection", lost_ps, noticed_ps, f"load.{name}.connection.keepalive")
+        )
+        steps += (
+            RecoveryStep("reconnection", *gap, f"load.{name}.connection.reconnect") for gap in gaps
+        )
+        yield from (step for step in steps if step.start_ps < step.end_ps)
+
+
+def _cover(period: _Period, repairs: Iterable[Repair]) -> tuple[list[RecoveryStep], list[_Period]]:
+    """Return the steps that fall into a period, and the gaps that they leave.
+
+    Of concurrent repairs, clients waited for the one whose end is nearest to that of the period.
+    """
+    steps, gaps = [], [period]
+    active = (
+        r for r in repairs if r.steps[0].start_ps < period[1] and period[0] < r.steps[-1].end_ps
+    )
+    for repair in sorted(active, key=lambda each: abs(each.steps[-1].end_ps - period[1])):
+        for step in repair.steps:
+            for gap in list(gaps):
+                start_ps, end_ps = max(gap[0], step.start_ps), min(gap[1], step.end_ps)
+                if start_ps < end_ps:
+                    steps.append(step._replace(start_ps=start_ps, end_ps=end_ps))
+                    gaps.remove(gap)
+                    gaps += [(a, b) for a, b in ((gap[0], start_ps), (end_ps, gap[1])) if a < b]
+    return steps, gaps

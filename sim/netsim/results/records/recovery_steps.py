@@ -1,0 +1,29 @@
+"""The timed steps in which the control plane repairs a failure."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from netsim.results.schema.phases import PhaseKind
+
+
+class RecoveryStep(NamedTuple):
+    """A period such as an image pull, with the scenario key that controls its length, if any."""
+
+    kind: PhaseKind
+    start_ps: int
+    end_ps: int
+    setting: str | None = None
+
+
+class Repair(NamedTuple):
+    """The consecutive steps that lead to one result, such as a new task or a new primary.
+
+    Attributes:
+        steps: At least one step, in time order.
+        is_blocking: Whether requests have to wait for the result. They do not for a task whose
+            service has other replicas, unless those are overloaded.
+    """
+
+    steps: tuple[RecoveryStep, ...]
+    is_blocking: bool = True
