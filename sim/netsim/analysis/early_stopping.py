@@ -177,6 +177,8 @@ def _is_time_invariant(scenario: Scenario) -> bool:
         and all(
             load.rate and len(load.rate.points) == 1 and load.rate.points[0][1] for load in loads
         )
+        # A burst, a queue or a series of probes can outlast a short run.
+        and not any(call.limits or call.active_check for call in calls)
         # Closed connections use up ports and conntrack entries over minutes.
         and all(
             policy.pool

@@ -25,6 +25,7 @@ _KEYS_THAT_POOLS_IGNORE = frozenset(
     {
         "route",
         "publish",
+        "rate_limit",
         "request_size",
         "response_size",
         "share",
@@ -198,6 +199,7 @@ def group_calls_by_pool(spec: EndpointSpec) -> list[dict[PathTuple, CallSpec]]:
         values = dict(call) | {
             "to": replace(call.to, port=None) if len(ports) == 1 else call.to,
             "connection": policy.replace(max_idle=policy.max_kept_connections, on_timeout=None),
+            "limit": call.limit_per_backend,
             "closes_on_timeout": policy.closes_on_timeout,
         }
         settings = tuple(values[key] for key in values if key not in _KEYS_THAT_POOLS_IGNORE)
@@ -390,7 +392,7 @@ def has_conditional_calls(scenario: Scenario) -> bool:
 def has_custom_backend_selection(client: ClientSpec) -> bool:
     """Return whether a call or workload has non-default rules for choosing a backend.
 
-    These rules are DNS address selection, passive health checks, and when and where to retry.
+    These rules are DNS address selection, health checks, and when and where to retry.
     """
     retries = client.retries
     return (
@@ -398,5 +400,5 @@ def has_custom_backend_selection(client: ClientSpec) -> bool:
         or retries.retry_on != "any"
         or retries.try_all_backends
         or retries.same_backend
-        or getattr(client, "passive_check", None) is not None
+        or getattr(client, "tracks_backends", False)
     )

@@ -214,8 +214,8 @@ def _apply_to_call(
     bypasses_vip = entries.pop("tasks", False)
     sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
     has_many_addresses = sees_tasks or call.to.is_tasks
-    if call.to.group:  # These settings follow the tasks of one service.
-        sees_tasks = has_many_addresses = False
+    if call.to.group:  # Only with `discovery` does the caller choose among several services.
+        sees_tasks, has_many_addresses = False, call.discovery is not None
     if call.connection.is_channel:  # The preset describes a pool, which a channel does not use.
         entries.pop("connection", None)
     values = {

@@ -153,6 +153,28 @@ class FaultAndOperationMethods(ABC):
         """Make a task's health checks fail. Each check takes `delay_s` to fail."""
         self._inject("unhealthy", task, duration_s, delay_s=delay_s)
 
+    def degrade_task(
+        self,
+        task: str,
+        *,
+        errors: float | None = None,
+        delay_s: float | None = None,
+        refuse: bool = False,
+        duration_s: float | None = None,
+    ) -> None:
+        """Make a task serve badly while it keeps running. At least one effect is required.
+
+        Args:
+            task: A task such as "web.3", a service for a random task, or a standalone container.
+            errors: The fraction of requests that get an error response, from 0 to 1.
+            delay_s: The time for which each request additionally occupies its worker.
+            refuse: Whether the task closes its port and resets its connections.
+            duration_s: How long the fault lasts.
+        """
+        self._inject(
+            "degrade_task", task, duration_s, errors=errors, delay_s=delay_s, refuse=refuse
+        )
+
     def random(
         self,
         target: str,

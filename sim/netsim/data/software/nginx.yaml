@@ -23,9 +23,9 @@ calls.retries:
   source: >-
     measured: proxy_next_upstream error timeout
 calls.passive_check:
-  value: {max_fails: 1, fail_timeout: 10s}
+  value: {max_fails: 1, fail_timeout: 10s, count_abandoned: false}
   source: >-
-    measured: a backend is ejected for 10 s after one failure
+    measured: a backend is ejected for 10 s after one failure, but not if the client gave up first
 options:
   worker_processes:
     directive: worker_processes

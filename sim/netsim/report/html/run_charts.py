@@ -51,6 +51,9 @@ _ERROR_LABELS = {
     "ring_full": "NIC receive ring full",
     "queue_full": "NIC or switch queue full",
     "rejected": "Message queue full",
+    "rate_limit": "Rate limit",
+    "concurrency_limit": "Concurrency limit",
+    "server_error": "Error from a degraded task",
 }
 
 

@@ -24,6 +24,7 @@ from netsim.results.records.accounts import Account, ConnectionUsage, Place
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.recovery_steps import Repair
 from netsim.results.schema.failovers import RecoveryState
+from netsim.scenario.schema.call_limits import CallLimit
 
 #: How a request can end. Outcome 0 is success; the others are the errors in `result.json`.
 REQUEST_OUTCOMES = (
@@ -43,6 +44,9 @@ REQUEST_OUTCOMES = (
     "ring_full",
     "queue_full",
     "rejected",
+    "rate_limit",
+    "concurrency_limit",
+    "server_error",
 )
 #: The outcome numbers as constants, such as `RequestOutcome.TIMEOUT`.
 RequestOutcome = SimpleNamespace(
@@ -355,6 +359,24 @@ class TaskRecord(NamedTuple):
     throttled_ps: int = 0
 
 
+class CallLimitRecord(NamedTuple):
+    """The calls that reached one task's rate limit or concurrency limit in the measured period.
+
+    Attributes:
+        caller: The task's service, or the container.
+        limit: The limit, as in `CallSpec.limits`.
+        calls: All those calls.
+        delayed: The calls that had to wait.
+        rejected: The calls that were rejected, at once or after waiting.
+    """
+
+    caller: str
+    limit: CallLimit
+    calls: int
+    delayed: int
+    rejected: int
+
+
 class EndpointRecord(NamedTuple):
     """The counters of a service or standalone container in the measured period.
 
@@ -443,6 +465,7 @@ class RunRecord:
         repairs: The timed steps of each task replacement, election and failure detection.
         removed_by_node_s: For each entry of `failovers`, the seconds until each node had removed
             the lost tasks from load balancing, earliest first.
+        call_limits: The counters of each task's rate limits and concurrency limits.
         queues: The record of each message queue, by name.
         sessions: The record of each workload that has sessions, by name.
         job_interruptions: The exits of consumers and brokers that affected jobs, in time order.
@@ -469,6 +492,7 @@ class RunRecord:
     outcomes: list[RecoveryOutcome] = field(default_factory=list)
     repairs: list[Repair] = field(default_factory=list)
     removed_by_node_s: list[dict[str, float]] = field(default_factory=list)
+    call_limits: list[CallLimitRecord] = field(default_factory=list)
     queues: dict[str, QueueRecord] = field(default_factory=dict)
     sessions: dict[str, SessionRecord] = field(default_factory=dict)
     job_interruptions: list[JobInterruption] = field(default_factory=list)

@@ -1,8 +1,8 @@
 """The limits that a caller, such as a proxy or a pooler, puts on its own calls."""
 
-from typing import Annotated
+from typing import Annotated, ClassVar, Self
 
-from pydantic import Field, field_validator
+from pydantic import Field, field_validator, model_validator
 
 from netsim.scenario.schema.types import (
     DurationPs,
@@ -56,7 +56,16 @@ class ConcurrencyLimit(SchemaModel):
     )
     zone: NonEmptyText | None = Field(default=None, description=_ZONE_DESCRIPTION)
 
+    kind: ClassVar[str] = "concurrency_limit"
+    key: ClassVar[str] = "limit"
     expected_description = "a limit such as {concurrency: 20, queue: 100, queue_timeout: 1s}"
+
+    @model_validator(mode="after")
+    def _check_hold(self) -> Self:
+        if self.hold == "connection" and self.per == "backend":
+            text = '"hold: connection" cannot be combined with "per: backend"'
+            raise make_schema_error("BAD_VALUE", text, help='use "per: task"', at=("hold",))
+        return self
 
     @property
     def max_waiting(self) -> int:
@@ -84,6 +93,8 @@ class RateLimit(SchemaModel):
     )
     zone: NonEmptyText | None = Field(default=None, description=_ZONE_DESCRIPTION)
 
+    kind: ClassVar[str] = "rate_limit"
+    key: ClassVar[str] = "rate_limit"
     expected_description = "a rate limit such as {rate: 20/s, burst: 10}"
 
     @field_validator("rate")
@@ -92,3 +103,6 @@ class RateLimit(SchemaModel):
         if rate <= 0:
             raise make_schema_error("OUT_OF_RANGE", expected="a rate above 0/s")
         return rate
+
+
+CallLimit = ConcurrencyLimit | RateLimit

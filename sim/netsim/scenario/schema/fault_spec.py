@@ -122,7 +122,8 @@ class FaultSpec(ScheduledEvent):
     )
     degrade_task: SelectorField | None = Field(
         default=None,
-        description="Task that keeps running but serves badly. See `errors`, `delay` and `refuse`.",
+        description="Task that keeps running but serves badly. See `errors`, `delay` and `refuse`. "
+        "Docker's own health check notices only busy workers; add `unhealthy` to make it fail.",
     )
     random: SelectorField | None = Field(
         default=None,

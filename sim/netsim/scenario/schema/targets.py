@@ -27,7 +27,7 @@ class Target:
         is_tasks: Whether the target is `tasks.NAME`, which bypasses the service's VIP.
         node: The node at whose address `name` is reached. The loader turns `node-2:80` into the
             port's owner and this node.
-        group: The replica set or shared alias that the user named. The attributes above then
+        group: The replica set, shared alias or list that the user named. The fields above then
             describe its first member, for code that needs only one representative.
         members: One target for each service of `group`.
         is_replica_set: Whether only the primary of `group` gets requests. Otherwise, DNS returns
@@ -127,5 +127,18 @@ class Selector:
         return self.text
 
 
+def _parse_call_target(value: object) -> Target:
+    if not isinstance(value, list) or not value:
+        return Target.parse(value)
+    members = list(dict.fromkeys(map(Target.parse, value)))
+    name = ", ".join(member.host for member in members)
+    return Target.for_group(name, members, is_replica_set=False) if members[1:] else members[0]
+
+
+_TARGET_LIST_SCHEMA = {"type": "array", "items": NONEMPTY_STRING_SCHEMA, "minItems": 1}
+CallTargetField = Annotated[
+    Target,
+    ValueParser(_parse_call_target, {"anyOf": [NONEMPTY_STRING_SCHEMA, _TARGET_LIST_SCHEMA]}),
+]
 TargetField = Annotated[Target, ValueParser(Target.parse, NONEMPTY_STRING_SCHEMA)]
 SelectorField = Annotated[Selector, ValueParser(Selector.parse, NONEMPTY_STRING_SCHEMA)]

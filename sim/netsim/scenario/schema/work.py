@@ -6,11 +6,11 @@ from pydantic import ConfigDict, Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
-from netsim.scenario.schema.call_limits import ConcurrencyLimit, RateLimit
+from netsim.scenario.schema.call_limits import CallLimit, ConcurrencyLimit, RateLimit
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
-from netsim.scenario.schema.targets import TargetField
+from netsim.scenario.schema.targets import CallTargetField
 from netsim.scenario.schema.types import (
     DURATION_PATTERN,
     DurationPs,
@@ -122,9 +122,10 @@ class CallSpec(ClientSpec):
 
     model_config = ConfigDict(json_schema_extra=_require_target_queue_or_group_in_schema)
 
-    to: TargetField = Field(
+    to: CallTargetField = Field(
         description="Service or container to call, such as `db` or `db:5432`. Use `tasks.db` to "
-        "bypass the VIP, and `api/search` to call a route."
+        "bypass the VIP, and `api/search` to call a route. A list is a proxy's upstream: its "
+        "addresses get requests in turn, with `discovery: once` by default."
     )
     share: ZeroToOneFraction = Field(
         default=1.0,
@@ -139,12 +140,12 @@ class CallSpec(ClientSpec):
         default=None,
         description="Keep a list of the target's tasks and balance over them round-robin. A "
         "duration is the interval for polling a manager, as Traefik does. `once` resolves the "
-        "tasks at startup, as nginx does. Requires `to: tasks.NAME`.",
+        "tasks at startup, as nginx does. Requires `to: tasks.NAME` or several services.",
     )
     active_check: ActiveCheck | None = Field(
         default=None,
-        description="Probe the discovered backends, as Traefik's `healthcheck` does. Requires "
-        "`discovery`.",
+        description="Probe each backend, as Traefik's `healthcheck` does. Without `discovery`, the "
+        "target is one backend.",
     )
     passive_check: PassiveCheck | None = Field(
         default=None,
@@ -207,6 +208,9 @@ class CallSpec(ClientSpec):
                 help = "move the key to the calls in the group"
                 raise make_schema_error("BAD_VALUE", text, help=help, at=(extra[0],))
             return {**value, "to": "group"}
+        if isinstance(value, dict) and isinstance(to := value.get("to"), list):
+            default = "once" if any(each != to[0] for each in to) else None
+            value = {**value, "discovery": value.get("discovery") or default}
         if not isinstance(value, dict) or value.get("publish") is None:
             return super().expand_short_form(value)
         if "to" in value or value.get("route"):
@@ -215,6 +219,22 @@ class CallSpec(ClientSpec):
         # The loader later replaces `to` with the queue's broker.
         defaults = {"response_size": BROKER_CONFIRMATION_SIZE, "to": value["publish"]}
         return defaults | super().expand_short_form(value)
+
+    @property
+    def limits(self) -> list[CallLimit]:
+        """Its rate limit and concurrency limit with their zones. A task shares equal ones."""
+        target = self.to.group or self.to.name
+        return [x.replace(zone=x.zone or target) for x in (self.rate_limit, self.limit) if x]
+
+    @property
+    def limit_per_backend(self) -> ConcurrencyLimit | None:
+        """Its concurrency limit, if that applies to each backend."""
+        return self.limit if self.limit and self.limit.per == "backend" else None
+
+    @property
+    def tracks_backends(self) -> bool:
+        """Whether the caller keeps the health or the calls in progress of each backend."""
+        return bool(self.passive_check or self.active_check or self.limit_per_backend)
 
     @property
     def mean_calls_per_request(self) -> float:

@@ -73,12 +73,9 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
     elif target in scenario.services or collector.check_reference(
         to_path, name, scenario.endpoints, "service"
     ):
-        if call.discovery is not None and not call.to.is_tasks:
+        if call.discovery is not None and not (call.to.is_tasks or call.to.group):
             text = '"discovery" requires the tasks of a service as the target'
             collector.report(to_path, "BAD_VALUE", text, f'use "to: {TASKS_DNS_PREFIX}{call.to}"')
-        if call.active_check is not None and call.discovery is None:
-            text = '"active_check" requires a list of tasks'
-            collector.report((*path, "active_check"), "MISSING", text, 'add "discovery: 15s"')
         check_url_route_exists(collector, path, target, call.route)
         check_shared_network(collector, to_path, caller, target)
 

@@ -33,6 +33,9 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
     target_path = (*path, fault.verb)
     if fault.kind.targets_nodes:
         check_multi_node_target(collector, target_path, fault.target)
+    if fault.degrade_task and fault.changed_fields.isdisjoint(fault.kind.options):
+        text = 'a "degrade_task" fault needs an effect'
+        collector.report(path, "MISSING", text, 'add "errors: 100%", "delay: 1s" or "refuse: true"')
     match fault.verb:
         case "link_down" if fault.cable is not None:
             _check_bond_link(collector, (*path, "cable"), fault.target.text, fault.cable)
@@ -48,7 +51,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
             _check_switch_down_target(collector, target_path, fault)
         case "registry_down" if fault.target is False:
             collector.report(target_path, "BAD_VALUE", "expected true", "or remove the fault")
-        case "kill_task":
+        case "kill_task" | "degrade_task":
             check_task_target(
                 collector, target_path, fault.target, tuple(collector.scenario.containers)
             )

@@ -67,6 +67,12 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
             continue
         sender = resolve_target_to_endpoint(scenario, Target(source))
         names = [resolve_target_to_endpoint(scenario, target) for target in client.to.members]
+        known = scenario.endpoints
+        unknown = [each.name for each in client.to.members if each.name not in known]
+        for name in sorted({*unknown} - {client.to.name}):
+            collector.check_reference((*path, "to"), name, known, "service")
+        if unknown:
+            continue
         specs = [scenario.endpoints[name] for name in names]
         is_external = sender not in scenario.endpoints
         for name in () if is_external else names[1:]:
@@ -76,7 +82,7 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
             help = "send from a service on the members' network"
         elif len({tuple(getattr(spec, "routes", ())) for spec in specs}) > 1:
             reason, help = "its services have different routes", "give them the same routes"
-        elif getattr(client, "discovery", None) is not None:
+        elif client.to.is_replica_set and getattr(client, "discovery", None) is not None:
             reason, help = '"discovery" lists the tasks of one service', 'remove "discovery"'
         elif isinstance(client, WorkloadSpec) and (client.bulk or client.datagram):
             reason, help = "the workload sends no requests", f'send to service "{names[0]}"'

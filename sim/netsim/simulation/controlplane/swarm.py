@@ -35,7 +35,6 @@ from netsim.simulation.controlplane.managers.store import StoredService, StoredT
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
 from netsim.simulation.controlplane.pending_reasons import MissingTaskCauseTracker
-from netsim.simulation.controlplane.proxy_checks import ProxyHealthChecks
 from netsim.simulation.controlplane.replica_sets import ReplicaSet
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
@@ -92,7 +91,6 @@ class SwarmCluster(SwarmComponent):
         self.jobs = JobOrchestrator(context, self.orchestrator, self.failovers)
         self.updater = ServiceUpdater(context, self.jobs, self.blockers, self.failovers)
         self.autoscaler = Autoscaler(context, self.orchestrator)
-        self.proxy_checks = ProxyHealthChecks(context)
 
         self.cpus = NodeCpus(context, on_daemon_slow=self.membership.resume_gossip)
         self.oom_killer = OomKiller(context)

@@ -123,7 +123,9 @@ class Accounting:
         rows = self._memory.view_table("clients", tables.ClientRow)
         started, ended, failed = rows["started_count"], rows["ended_count"], rows["failed_count"]
         is_full = rows["pool"]["waiting_attempts"]["head"] != NULL_ROW_INDEX
-        waiting = is_full * np.maximum(0, started - ended - rows["pool"]["max_connections"])
+        at_limits = rows["proxy"]["waiting_count"]
+        surplus = started - ended - at_limits - rows["pool"]["max_connections"]
+        waiting = at_limits + is_full * np.maximum(0, surplus)
         return np.array([started, ended - failed, failed, started - ended, waiting])
 
     def _read_servers(self) -> Int64Array:

@@ -22,6 +22,7 @@ from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.state import DataPlaneState
 from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, VIP_UNASSIGNED, has_exited
 from netsim.simulation.dataplane.tables.ids import Ps
+from netsim.simulation.dataplane.tables.proxies import MAX_WAIT_PS
 
 
 def get_server_row(memory: DataPlaneMemory, task: str) -> tables.ServerRow:
@@ -72,6 +73,22 @@ def _stop_listening(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     if not has_exited(server.process_epoch):
         server.is_listening = 0
         plane.redelivery.on_task_stopping(command.subject)
+
+
+@register_handler(CommandKind.TASK_DEGRADED)
+def _degrade_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
+    """Set a task's rate of errors and its extra delay, and close or reopen its port."""
+    assert command.degradation is not None
+    memory, state = plane.memory, command.degradation
+    server = get_server_row(memory, command.subject)
+    server.error_probability = round(state.errors * PROBABILITY_FIXED_POINT_SCALE)
+    server.fault_delay_ps, server.is_refusing = Ps(min(state.delay_ps, MAX_WAIT_PS)), state.refuses
+    if state.refuses and not server.is_unreachable:
+        server_id = memory.builder.server_ids[command.subject]
+        memory.call_handler_until_done(
+            handlers.break_server_connections, server_id, ServerSocketState.RESET
+        )
+    memory.deliver_queued_messages()
 
 
 @register_handler(CommandKind.TASK_EXITED)
@@ -222,8 +239,6 @@ def _move_floating_vip(plane: DataPlaneState, command: DataPlaneCommand) -> None
     CommandKind.HOST_PORT_REMOVE,
     CommandKind.DISCOVERED_BACKEND_ADD,
     CommandKind.DISCOVERED_BACKEND_REMOVE,
-    CommandKind.PROBE_PASSED,
-    CommandKind.PROBE_FAILED,
 )
 def _change_backend_lists(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Add a task to the backends that get new connections, remove it or change its weight.

@@ -20,6 +20,7 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.collect_services import collect_endpoint_records
 from netsim.simulation.dataplane.handlers.meters import update_utilization_counters_to_now
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.proxies import collect_limit_records
 from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL, build_request_rows
 from netsim.simulation.dataplane.tables.ids import LinkId, QueueId, ResourceId, WorkloadId
 
@@ -44,6 +45,7 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
         mesh_bytes=_collect_mesh_bytes(memory),
         conntrack_peak=topology.flow_tables.get_conntrack_peaks(),
         warnings=topology.flow_tables.collect_warnings(),
+        call_limits=collect_limit_records(memory),
         queues=collect_queue_records(memory),
     )
 

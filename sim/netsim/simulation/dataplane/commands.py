@@ -42,9 +42,6 @@ class CommandKind(IntEnum):
     # The managers' list of running tasks. Callers with API discovery see it at their next poll.
     DISCOVERED_BACKEND_ADD = 43
     DISCOVERED_BACKEND_REMOVE = 44
-    # The result of an active health check, which changes the lists of those callers at once.
-    PROBE_PASSED = 53
-    PROBE_FAILED = 54
 
     # Tasks. `subject` is the task.
     TASK_CREATED = 17  # `task` is the new task. It does not listen yet, and no list has it.
@@ -56,6 +53,7 @@ class CommandKind(IntEnum):
     SLOT_REMOVED = 16  # `subject` is a service that was scaled down, and `value` is the slot.
     HEALTH_CHECKS_STARTED = 18  # The task is healthy, and its next check is one interval from now.
     HEALTH_CHECKS_STOPPED = 19
+    TASK_DEGRADED = 53  # `degradation` replaces the earlier one.
 
     # The data plane's own timer, at which the messages of dead consumers may be due.
     REDELIVERY_TIMER = 70
@@ -117,6 +115,15 @@ class LinkState:
 
 
 @dataclass(frozen=True, slots=True)
+class Degradation:
+    """How badly a running task serves. `errors` is the probability of an error response."""
+
+    errors: float = 0.0
+    delay_ps: int = 0
+    refuses: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class DataPlaneCommand:
     """A change that Swarm or a fault makes to the simulated network at the time `at_ps`.
 
@@ -134,6 +141,7 @@ class DataPlaneCommand:
     network: str = ""
     task: TaskAddedDuringRun | None = None
     drop_rules: tuple[DropRule, ...] = ()
+    degradation: Degradation | None = None
 
 
 class PendingCommands:

@@ -31,6 +31,7 @@ from netsim.simulation.dataplane.commands import DataPlaneCommand
 from netsim.simulation.dataplane.handlers import meters, primitives
 from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.health_checks import start_health_checks
+from netsim.simulation.dataplane.proxies import start_proxies
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.state import DataPlaneState
 from netsim.simulation.dataplane.tables.ids import ResourceId
@@ -96,6 +97,7 @@ class DataPlane(DataPlaneState):
             session_control.start_sessions(self.memory)
         for task in self.memory.builder.health_check_ids:
             start_health_checks(self.memory, task, has_random_phase=True)
+        start_proxies(self.memory)
 
     def advance(self, until_ps: int) -> int:
         """Run all events and scheduled commands before `until_ps`, and return the time reached.

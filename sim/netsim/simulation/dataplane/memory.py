@@ -62,7 +62,7 @@ EVENTS_BETWEEN_PROGRESS_REPORTS = 500_000
 #: The tables whose rows are reused, and the offset of the field that links their free rows.
 FREE_LIST_LINK_OFFSET_BY_TABLE = {
     **dict.fromkeys(("skbs", "attempts", "requests", "transfers", "connections"), 0),
-    **dict.fromkeys(("pool_slots", "subchannels", "threads", "workers"), 0),
+    **dict.fromkeys(("pool_slots", "subchannels", "threads", "workers", "limit_buckets"), 0),
     "queue_entries": tables.QueueEntry.PLACES["next_id"],
     "events": tables.QueuedEvent.PLACES["next_id"],
 }
@@ -277,6 +277,8 @@ class DataPlaneMemory:
             "rings": builder.rings.rows,
             "clients": builder.clients.rows,
             "backend_policies": builder.backend_policies.rows,
+            "backends": builder.backends.rows,
+            "call_limits": builder.call_limits.rows,
             "connection_managers": builder.connection_managers.rows,
             "servers": builder.servers.rows,
             "task_limits": builder.task_limits.rows,

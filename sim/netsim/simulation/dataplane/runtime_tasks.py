@@ -9,6 +9,7 @@ from netsim.simulation.dataplane.command_registry import register_handler
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.endpoints import copy_new_clients_to_tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.proxies import start_proxies
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 from netsim.simulation.dataplane.state import DataPlaneState
 
@@ -30,6 +31,7 @@ def _create_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     for backends, values in zip(grown_sets, fields, strict=True):
         _point_clients_at_grown_backend_list(plane.memory, backends, values)
     _adjust_next_consumer_index(plane.memory, server.name)
+    start_proxies(plane.memory)
 
 
 def _point_clients_at_grown_backend_list(

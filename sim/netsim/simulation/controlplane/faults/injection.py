@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable
 
 import numpy as np
@@ -23,6 +24,7 @@ from netsim.simulation.controlplane.faults.targets import resolve_nodes, resolve
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.reachability import DIRECTION_RX, DIRECTION_TX
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, Degradation
 from netsim.simulation.environment import SimpyProcessGenerator
 
 DEFAULT_FLAP_CYCLES = 5
@@ -44,6 +46,7 @@ class FaultInjector(SwarmComponent):
         super().__init__(swarm.context)
         self.swarm = swarm
         self.power = power
+        self._degrading_faults: dict[str, list[FaultSpec]] = {}  # By task.
         self.bonds = BondDrivers(swarm.context, swarm.on_topology_change)
         for fault in swarm.scenario.faults:
             self.env.process(self._inject_after_timeout(fault))
@@ -269,6 +272,33 @@ class FaultInjector(SwarmComponent):
             # Too few checks failed, so there is no replacement to wait for.
             failover.ended_tasks = failover.affected_services = ()
             self.log("healthy again", task.name)
+
+    def degrade_task(self, fault: FaultSpec) -> SimpyProcessGenerator:
+        """Make a task or standalone container fail, delay or refuse requests while it runs."""
+        name = fault.target.text
+        if name not in self.swarm.standalone.by_name:
+            task = resolve_task(self.swarm, fault.target)
+            if task is None or task not in self.channel.task_names:
+                self.log("no target", fault.label)
+                return
+            name = self.channel.task_names[task]
+        self._start_failover_record(fault)
+        self._degrading_faults.setdefault(name, []).append(fault)
+        self._send_degradation(name)
+        yield from self._wait_for_fault_end(fault)
+        self._degrading_faults[name].remove(fault)
+        self._send_degradation(name)
+
+    def _send_degradation(self, task: str) -> None:
+        """Tell the data plane the combined effect of the faults that now degrade a task."""
+        faults = self._degrading_faults[task]
+        state = Degradation(
+            1 - math.prod(1 - (fault.errors or 0) for fault in faults),
+            sum(fault.delay or 0 for fault in faults),
+            any(fault.refuse for fault in faults),
+        )
+        kind = CommandKind.TASK_DEGRADED
+        self.channel.send(DataPlaneCommand(kind, task, self.env.now_ps, degradation=state))
 
     def random(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Inject repeated failures at random times into the fault's target.

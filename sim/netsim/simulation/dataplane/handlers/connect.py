@@ -343,7 +343,10 @@ def create_connection(
         server_id=NULL_ROW_INDEX,
         blocked_response_transfer_id=NULL_ROW_INDEX,
         retransmit_at_ps=-NEVER,
+        held_bucket_id=NULL_ROW_INDEX,
     )
+    if run.units.call_limits:
+        conn.client_number = call_unit(run, Event.get_client_number(attempt_id))
     busy_ports = conntrack_state_at(run.conntrack_tables_address).busy_ports_in_last_port_search
     if busy_ports > 0 and client.node_id != NULL_ROW_INDEX:
         conn.port_search_cpu_ps = busy_ports * run.nodes[client.node_id].cpu_per_used_port_tried_ps

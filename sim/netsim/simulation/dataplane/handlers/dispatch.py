@@ -10,11 +10,13 @@ from netsim.core.jit.jump_table import JumpTable
 # Importing these modules, and those that they import, registers all events.
 from netsim.simulation.dataplane.handlers import (  # noqa: F401
     arrivals,
+    call_limits,
     connection_manager,
     health_checks,
     link_faults,
     message_queues,
     packets,
+    proxy_checks,
     route_choice,
     sessions,
     timeouts,

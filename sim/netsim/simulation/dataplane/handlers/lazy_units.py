@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.compiled import LazilyCompiledFunction
 from netsim.network.linux.ipvs import dispatch
-from netsim.scenario.call_graph import has_conditional_calls, iter_callers
+from netsim.scenario.call_graph import has_conditional_calls, iter_callers, iter_endpoint_calls
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.handlers.dispatch import UNITS
 
@@ -21,10 +21,13 @@ ALL_LAZILY_COMPILED_HANDLERS = (*UNITS.values(), *LAZILY_COMPILED_IPVS_SCHEDULER
 def select_lazy_handlers_needed_at_start(scenario: Scenario) -> list[str]:
     """Return the names of the units, such as "udp", that a scenario uses from its start."""
     loads = scenario.load.values()
+    calls = [call for _, _, call in iter_endpoint_calls(scenario)]
     is_needed = {
         "bulk": any(load.bulk is not None for load in loads),
         "udp": any(load.datagram is not None for load in loads),
         "route_choice": has_conditional_calls(scenario),
+        "call_limits": any(call.limits for call in calls),
+        "proxy_checks": any(call.active_check for call in calls),
         "queues": bool(scenario.queues),
         "sessions": bool(scenario.sessions),
         "channels": any(

@@ -136,6 +136,7 @@ def count_free_rows_in_fullest_table(run: RunState) -> int:
         run.threads.left,
         run.workers.left,
         run.subchannels.left,
+        run.limit_buckets.left,
         conntrack_state_at(run.conntrack_tables_address).free_record_count,
     )
 

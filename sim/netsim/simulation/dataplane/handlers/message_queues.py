@@ -115,6 +115,7 @@ def pick_free_consumer(run: RunState, queue: MessageQueue) -> ClientId:
                 run.servers[client.delivery.consumer_server_id].is_listening
                 or client.delivery.is_consumer_presumed_alive
             )
+            and not run.servers[client.delivery.consumer_server_id].is_refusing
             and run.now_ps >= client.delivery.consumer_connects_at_ps
         ):
             queue.next_consumer_index = index + 1

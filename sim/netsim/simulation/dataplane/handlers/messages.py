@@ -69,6 +69,7 @@ from netsim.simulation.dataplane.handlers.tcp_send import (
 from netsim.simulation.dataplane.handlers.tsq import uncharge_dropped_skb_from_tsq
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
+    CONNECT_ONLY,
     SKB_TRACKS_LATENCY_AND_TSQ,
     TCP,
     AttemptKind,
@@ -203,7 +204,9 @@ def abort_transfer(run: RunState, transfer_id: TransferId) -> None:
 @event()
 def use_connection(run: RunState, attempt_id: AttemptId) -> None:
     """Go on with an attempt whose connection is ready, according to its kind."""
-    if run.attempts[attempt_id].kind < AttemptKind.BULK:
+    if run.attempts[attempt_id].url_route_index == CONNECT_ONLY:
+        push_operation(run, Event.handle_attempt_end(attempt_id, RequestOutcome.COMPLETED, 1))
+    elif run.attempts[attempt_id].kind < AttemptKind.BULK:
         send_request(run, attempt_id)
     elif run.attempts[attempt_id].kind == AttemptKind.BULK:
         call_unit(run, Event.send_bulk_data(attempt_id))

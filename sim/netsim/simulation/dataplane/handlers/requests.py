@@ -48,7 +48,6 @@ from netsim.simulation.dataplane.request_stats import (
     FIRST_LATENCY_COMPONENT_COLUMN,
 )
 from netsim.simulation.dataplane.tables import (
-    DNS_MODE_API_DISCOVERY,
     UNSET,
     AttemptKind,
     ClientRow,
@@ -59,6 +58,7 @@ from netsim.simulation.dataplane.tables import (
 )
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
+    BackendId,
     ClientId,
     Ps,
     RequestId,
@@ -109,6 +109,8 @@ def create_request(
         sequence_number=index,
         parent_attempt_id=NULL_ROW_INDEX,
         last_tried_backend_client_id=NULL_ROW_INDEX,
+        tried_backends=NULL_ROW_INDEX,
+        held_bucket_id=NULL_ROW_INDEX,
         start_ps=run.now_ps,
         latency_recorded_until_ps=run.now_ps,
         skips_latency_breakdown=run.latency_breakdown_sampling_mask
@@ -162,7 +164,11 @@ def start_downstream_call(
     key = derive_key(
         attempt.entity_key, RandomKeyPurpose.CALL, call_index * 1024 + call_repetition_index
     )
-    request_id = start_request(run, client_id, key, NULL_ROW_INDEX, 0)
+    request_id = create_request(run, client_id, key, NULL_ROW_INDEX, 0)
+    if run.clients[client_id].has_limits:
+        primitives.push_operation(run, Event.enter_rate_limit(attempt_id, request_id))
+    else:
+        primitives.push_operation(run, Event.start_attempt(request_id))
     if run.request_tracer_callback_address:
         call_at(
             run.request_tracer_callback_address,
@@ -209,14 +215,14 @@ def start_attempt(run: RunState, request_id: RequestId) -> None:
     client = run.clients[request.client_id]
     client_id = client.pool_client_id
     key = derive_key(request.entity_key, RandomKeyPurpose.ATTEMPT, request.attempt_count)
-    if client.resolver.dns_mode == DNS_MODE_API_DISCOVERY:
-        client_id = primitives.call_unit(run, Event.select_discovered_backend(request_id))
+    if client.selects_backend:
+        client_id = primitives.call_unit(run, Event.select_backend(request_id))
     attempt_id = create_attempt(run, request_id, max(client_id, ClientId(0)), key)
     if client.retry.timeout_ps >= 0:
         start_timeout(run, client, attempt_id)
     if client_id != NULL_ROW_INDEX:
         acquire_connection_pool_slot(run, client_id, attempt_id)
-    else:  # The list of discovered backends is empty.
+    else:  # No backend is listed, or all are ejected.
         run.attempts[attempt_id].client_id = request.client_id
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
 
@@ -474,6 +480,8 @@ def finish_request(run: RunState, request_id: RequestId, outcome: int) -> None:
         primitives.call_unit(run, Event.finish_message_delivery(request_id, outcome))
     elif run.units.sessions and run.clients[request.client_id].server_id == NULL_ROW_INDEX:
         primitives.call_unit(run, Event.finish_session_connect_attempt(request_id, outcome))
+    elif request.url_route_index < 0:
+        primitives.call_unit(run, Event.finish_probe(BackendId(request.sequence_number), outcome))
     free_request(run, request_id, outcome)
 
 
@@ -482,6 +490,9 @@ def free_request(run: RunState, request_id: RequestId, outcome: int) -> None:
     client = run.clients[run.requests[request_id].client_id]
     client.ended_count += 1
     client.failed_count += outcome != RequestOutcome.COMPLETED
+    if run.requests[request_id].held_bucket_id != NULL_ROW_INDEX:
+        primitives.call_unit(run, Event.leave_concurrency_limit(request_id))
+    primitives.clear_queue(run, run.requests[request_id].tried_backends)
     primitives.free_row(run, run.requests, request_id)
 
 

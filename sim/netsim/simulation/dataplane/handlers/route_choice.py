@@ -1,18 +1,14 @@
-"""The decisions that differ between requests: application route, conditional calls and backend.
+"""The decisions that differ between requests: application route, conditional calls and address.
 
 Each draw depends only on the request's key, so variants of a scenario see the same requests. This
 module is compiled only for scenarios that need it; see `lazy_units`.
 """
 
-from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at
 from netsim.network.linux.conntrack.names import (
-    count_dns_records,
-    find_backend_of_nth_dns_record,
     get_backend_at_dns_position,
     has_dns_record,
 )
-from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.attempt import draw_uniform
 from netsim.simulation.dataplane.handlers.registry import event
 from netsim.simulation.dataplane.handlers.requests import start_downstream_call
@@ -20,16 +16,11 @@ from netsim.simulation.dataplane.handlers.server import get_url_route_handler
 from netsim.simulation.dataplane.keys import hash_name
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.tables import (
-    DNS_MODE_API_DISCOVERY,
     NEVER,
-    RETRY_ON_CONNECTION_ERROR,
-    RETRY_ON_NO_CONNECTION,
-    RETRY_ON_NO_RESPONSE,
-    BackendPolicy,
     ClientRow,
     RunState,
 )
-from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, RequestId
+from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId
 
 URL_ROUTE_CHOICE_RANDOM_KEY = hash_name("route")
 CALL_SHARE_RANDOM_KEY = hash_name("share")
@@ -59,111 +50,6 @@ def draw_url_route_index(run: RunState, client_id: ClientId, key: int) -> int:
 
 
 @event(unit="route_choice")
-def select_discovered_backend(run: RunState, request_id: RequestId) -> ClientId:
-    """Pick a request's backend round-robin from the task list that its caller polls from Swarm.
-
-    Returns:
-        The ID of the caller's connection pool to that backend, or `NULL_ROW_INDEX` if no backend is
-        available.
-    """
-    request = run.requests[request_id]
-    client, tables = (
-        run.clients[run.clients[request.client_id].pool_client_id],
-        conntrack_state_at(run.conntrack_tables_address),
-    )
-    if (
-        client.backend_policy_id != NULL_ROW_INDEX
-        and request.attempt_count > 1
-        and get_backend_policy(run, client).retries_same_backend
-    ):
-        return request.last_tried_backend_client_id
-    listed_count = count_dns_records(tables, client.resolver.dns_address_list_id, run.now_ps)
-    for _ in range(listed_count):
-        client.resolver.round_robin_counter += 1
-        index = find_backend_of_nth_dns_record(
-            tables,
-            client.resolver.dns_address_list_id,
-            client.resolver.round_robin_counter % listed_count,
-        )
-        last_tried_backend_client_id = run.int_lists[
-            client.resolver.per_backend_client_ids_offset + index
-        ]
-        if (
-            listed_count == 1
-            or client.backend_policy_id == NULL_ROW_INDEX
-            or is_backend_available(
-                run, get_backend_policy(run, client), last_tried_backend_client_id
-            )
-        ):
-            request.last_tried_backend_client_id = last_tried_backend_client_id
-            return last_tried_backend_client_id
-    return NULL_ROW_INDEX
-
-
-def get_backend_policy(run: RunState, client: ClientRow) -> BackendPolicy:
-    """Return a caller's rules for choosing, health-checking and retrying backends."""
-    return run.backend_policies[client.backend_policy_id]
-
-
-def is_backend_available(
-    run: RunState, policy: BackendPolicy, last_tried_backend_client_id: ClientId
-) -> bool:
-    """Return whether a backend may be used now, or is skipped because it has failed too often.
-
-    This is a passive health check like nginx's `max_fails`. `last_tried_backend_client_id` is the
-    caller's connection pool to that backend, which counts the failures.
-    """
-    if policy.max_fails == 0:
-        return True
-    health = get_backend_policy(run, run.clients[last_tried_backend_client_id])
-    if health.failure_count >= policy.max_fails:
-        if run.now_ps - health.last_health_check_at_ps <= policy.fail_timeout_ps:
-            return False
-        health.last_health_check_at_ps = run.now_ps
-    return True
-
-
-@event(unit="route_choice")
-def update_health_and_get_retry_limit(run: RunState, attempt_id: AttemptId, outcome: int) -> int:
-    """Return how many retries a request may have, given the `RequestOutcome` of its last try.
-
-    The result of the attempt also counts toward the passive health check of its backend.
-    """
-    attempt = run.attempts[attempt_id]
-    client = run.clients[run.requests[attempt.request_id].client_id]
-    policy, backend_client = get_backend_policy(run, client), run.clients[attempt.client_id]
-    has_response = outcome == RequestOutcome.COMPLETED or outcome == attempt.response_outcome
-    if policy.max_fails and backend_client.backend_policy_id != NULL_ROW_INDEX:
-        health = get_backend_policy(run, backend_client)
-        if not has_response:
-            health.failure_count += 1
-            health.failed_at_ps = run.now_ps
-            health.last_health_check_at_ps = run.now_ps
-        elif health.last_health_check_at_ps > health.failed_at_ps:
-            health.failure_count = 0
-    never_connected = attempt.is_connecting or outcome == RequestOutcome.NO_BACKEND
-    if (policy.retry_condition == RETRY_ON_NO_RESPONSE and has_response) or (
-        policy.retry_condition == RETRY_ON_NO_CONNECTION and not never_connected
-    ):
-        return 0
-    is_past_deadline = client.retry.timeout_ps >= 0 and run.now_ps >= attempt.deadline_ps
-    if policy.retry_condition == RETRY_ON_CONNECTION_ERROR and (has_response or is_past_deadline):
-        return 0
-    if not policy.tries_all_backends:
-        return client.retry.max_retries
-    if client.resolver.dns_mode != DNS_MODE_API_DISCOVERY:
-        return 0
-    return (
-        count_dns_records(
-            conntrack_state_at(run.conntrack_tables_address),
-            client.resolver.dns_address_list_id,
-            run.now_ps,
-        )
-        - 1
-    )
-
-
-@event(unit="route_choice")
 def select_nearest_address(run: RunState, attempt_id: AttemptId, default_index: int) -> int:
     """Return the index of the address in a DNS answer that the client connects to.
 
@@ -175,7 +61,7 @@ def select_nearest_address(run: RunState, attempt_id: AttemptId, default_index: 
     network_row = run.clients[client.resolver.client_row_id_for_current_network]
     tables = conntrack_state_at(run.conntrack_tables_address)
     if (
-        not get_backend_policy(run, client).prefers_nearest_address
+        not run.backend_policies[client.backend_policy_id].prefers_nearest_address
         or network_row.socket.source_address == 0
     ):
         return default_index

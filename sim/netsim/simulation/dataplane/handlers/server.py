@@ -7,6 +7,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
     draw_duration_ps,
+    draw_uniform,
     get_sending_client,
     get_server_id,
     has_server_exited,
@@ -44,7 +45,9 @@ from netsim.simulation.dataplane.keys import (
     derive_key,
     hash_name,
 )
+from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.tables import (
+    EMPTY_ROUTE,
     NEVER,
     TCP,
     AttemptKind,
@@ -53,9 +56,17 @@ from netsim.simulation.dataplane.tables import (
     UrlRouteHandlerRow,
     has_exited,
 )
-from netsim.simulation.dataplane.tables.ids import AttemptId, HealthCheckId, Ps, ServerId, WorkerId
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    HealthCheckId,
+    Ps,
+    ServerId,
+    UrlRouteId,
+    WorkerId,
+)
 
 CONNECT_CPU_RANDOM_KEY = hash_name("connect")
+ERROR_RANDOM_KEY = hash_name("error")
 
 
 def acquire_worker(run: RunState, attempt_id: AttemptId, op: int) -> None:
@@ -183,7 +194,9 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
     server = run.servers[server_id]
     conn = run.connections[attempt.connection_id]
     client = get_sending_client(run, attempt_id)
-    work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
+    if server.error_probability:
+        fail_at_random(run, attempt_id, server)
+    work = get_url_route_handler(run, attempt_id)
     attempt.server_arrived_at_ps = attempt.worker_wait_started_at_ps
     record_worker_wait(run, attempt_id)
     server.active_request_count += 1
@@ -232,6 +245,15 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
     )
 
 
+def fail_at_random(run: RunState, attempt_id: AttemptId, server: ServerRow) -> None:
+    """Decide whether a degraded task answers a request with an error instead of working on it."""
+    attempt = run.attempts[attempt_id]
+    draw = draw_uniform(run, attempt.entity_key, ERROR_RANDOM_KEY)
+    if draw * PROBABILITY_FIXED_POINT_SCALE < server.error_probability:
+        attempt.url_route_index = EMPTY_ROUTE
+        attempt.downstream_calls_outcome = RequestOutcome.SERVER_ERROR
+
+
 def charge_idle_wakeup_cpu_ps(run: RunState, server: ServerRow, work_ps: Ps) -> Ps:
     """Return the extra CPU time (ps) that a request costs because its task has been idle.
 
@@ -261,9 +283,9 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: AttemptId) -> None:
     add_cpu_wait_to_latency(run, attempt_id)
     attempt = run.attempts[attempt_id]
     server = run.servers[get_server_id(run, attempt_id)]
-    work = run.url_route_handlers[server.first_url_route_handler_id + attempt.url_route_index]
+    work = get_url_route_handler(run, attempt_id)
     server.last_request_work_end_ps = max(server.last_request_work_end_ps, run.now_ps)
-    wait_ps = draw_duration_ps(
+    wait_ps = server.fault_delay_ps + draw_duration_ps(
         run,
         work.io_wait_distribution,
         attempt.entity_key,
@@ -304,8 +326,9 @@ def get_url_route_handler(run: RunState, attempt_id: AttemptId) -> UrlRouteHandl
     They depend on the URL route that the request is for.
     """
     server = run.servers[get_server_id(run, attempt_id)]
+    index = run.attempts[attempt_id].url_route_index
     return run.url_route_handlers[
-        server.first_url_route_handler_id + run.attempts[attempt_id].url_route_index
+        UrlRouteId(0) if index == EMPTY_ROUTE else server.first_url_route_handler_id + index
     ]
 
 
@@ -409,12 +432,13 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
     conn_id = attempt.connection_id
     run.servers[get_server_id(run, attempt_id)].active_request_count -= 1
     attempt.response_outcome = attempt.downstream_calls_outcome
-    primitives.record_queueing_delay(
-        run,
-        run.servers[get_server_id(run, attempt_id)].latency_counters_id,
-        attempt.server_arrived_at_ps,
-        run.now_ps - attempt.server_arrived_at_ps,
-    )
+    if get_sending_client(run, attempt_id).call.url_route_index != EMPTY_ROUTE:  # Not a probe.
+        primitives.record_queueing_delay(
+            run,
+            run.servers[get_server_id(run, attempt_id)].latency_counters_id,
+            attempt.server_arrived_at_ps,
+            run.now_ps - attempt.server_arrived_at_ps,
+        )
     if attempt.kind == AttemptKind.DATAGRAM:
         push_release_worker_operation(run, attempt_id)
         finish_datagram(run, attempt_id, attempt.downstream_calls_outcome)

@@ -18,6 +18,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
+    call_unit,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.registry import Event
@@ -129,6 +130,8 @@ def close_connection(run: RunState, conn_id: ConnectionId) -> None:
     if conn.is_closed:
         return
     conn.is_closed = 1
+    if conn.held_bucket_id != NULL_ROW_INDEX:
+        call_unit(run, Event.release_place(conn.held_bucket_id))
     remove_connection_from_server_counts(run, conn)
     if conn.flow_id >= 0:
         tables = conntrack_state_at(run.conntrack_tables_address)

@@ -320,7 +320,7 @@ def is_port_closed(
         and get_sending_client(run, attempt_id).resolver.client_row_id_for_current_network
         == conn.client_id
     )
-    return not server.is_listening or has_port_moved
+    return not server.is_listening or server.is_refusing != 0 or has_port_moved
 
 
 def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: SkbId) -> None:

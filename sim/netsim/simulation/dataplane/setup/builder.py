@@ -48,6 +48,7 @@ class TableBuilder(ClientRowBuilder):
         self._add_servers(list(topology.servers.values()))
         self.workload_sources = WorkloadSenders(proxy(self))  # A proxy avoids a reference cycle.
         add_sessions(self)
+        self._add_probe_rows()
         self._add_rows_for_shared_dns_names()
 
     def count_max_rows_per_event(self) -> int:
@@ -69,6 +70,7 @@ class TableBuilder(ClientRowBuilder):
         for backends in grown_sets:
             for client in self.topology.discovering_clients.get(backends, ()):
                 self._add_discovered_backend_rows(client)
+        self._add_probe_rows()
         self._add_rows_for_shared_dns_names()
 
     def _add_new_resources(self) -> None:
@@ -111,6 +113,9 @@ class TableBuilder(ClientRowBuilder):
         )
         for server in servers:
             add_health_check(self, server)
+            for client in server.call_clients:
+                if client.members:
+                    self._add_member_rows(client)
             for client in server.backend_clients:
                 self._add_discovered_backend_rows(client)
         for queue_key, clients in self.topology.deliveries.items():

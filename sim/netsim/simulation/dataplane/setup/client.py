@@ -52,6 +52,10 @@ class SimulatedClient:
         self.discovery_interval_ps = call.discovery if call else None
         #: The client of an earlier call whose connections it uses, or None if it has its own.
         self.pool_owner: SimulatedClient | None = None
+        #: The `to` of the call among whose backends its target is.
+        self.upstream = spec.to.label
+        #: If it balances over several services: one client for each.
+        self.members: list[SimulatedClient] = []
         #: One target for each service that can serve its requests.
         self.targets = list_targets(spec.to)
         self.target = self.targets[0]

@@ -23,7 +23,7 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.client import RETRY_CONDITIONS, ClientSpec
-from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.random_streams import (
@@ -125,7 +125,7 @@ def build_reachability_fields(
         if dns_lookup
         else NULL_ROW_INDEX
     )
-    if client.discovery_interval_ps is not None:
+    if client.discovery_interval_ps is not None and not client.targets[1:]:
         drawn = make_random_stream_key(
             topology.seed, topology.replication, client.source, "discovery"
         )
@@ -167,16 +167,12 @@ def add_backend_policy(builder: TableRows, spec: ClientSpec) -> int:
     """
     if not has_custom_backend_selection(spec):
         return NULL_ROW_INDEX
-    retries, passive = spec.retries, spec.passive_check if isinstance(spec, CallSpec) else None
+    retries = spec.retries
     return builder.backend_policies.add(
         prefers_nearest_address=spec.dns.address_selection == "nearest",
         retry_condition=RETRY_CONDITIONS.index(retries.retry_on),
         retries_same_backend=retries.same_backend,
         tries_all_backends=retries.try_all_backends,
-        max_fails=0 if passive is None else passive.max_fails,
-        fail_timeout_ps=0 if passive is None else passive.fail_timeout,
-        failed_at_ps=-tables.NEVER,
-        last_health_check_at_ps=-tables.NEVER,
     )
 
 

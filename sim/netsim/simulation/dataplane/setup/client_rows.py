@@ -20,6 +20,7 @@ from netsim.simulation.dataplane.setup.connection_managers import (
     add_connection_manager,
     compute_dns_cache_time_ps,
 )
+from netsim.simulation.dataplane.setup.proxy_rows import build_proxy_fields
 from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, encode_none_as_unset
 from netsim.simulation.dataplane.setup.table_rows import TableRows
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -69,6 +70,7 @@ class ClientRowBuilder(TableRows):
             client_row_id_for_current_network=row,
             client_row_id_after_next_dns_lookup=row,
             backend_policy_id=add_backend_policy(self, client.spec),
+            **build_proxy_fields(self, client),
             **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
             **build_reachability_fields(self, client, client.networks[0]),
         )
@@ -117,6 +119,9 @@ class ClientRowBuilder(TableRows):
             congestion_algorithm=TCP_CONGESTION_ALGORITHMS.index(policy.congestion),
             first_idle_pool_slot_id=NULL_ROW_INDEX,
             waiting_attempts=NULL_ROW_INDEX,
+            rate_limit_id=NULL_ROW_INDEX,
+            concurrency_limit_id=NULL_ROW_INDEX,
+            backend_id=NULL_ROW_INDEX,
             connect_timeout_ps=min(connect_timeouts_ps, default=tables.UNSET),
             **build_outgoing_call_fields(self, client),
             **build_proxy_session_fields(topology, client),
@@ -177,6 +182,26 @@ class ClientRowBuilder(TableRows):
             for backend in self.topology.servers[client.source].backend_clients[client][start:]
         ]
         offset = self.int_lists.store(client, rows, start)
+        list_id = self.clients.get(self.client_ids[client], "dns_address_list_id")
+        for number, row in enumerate(rows, start):
+            if row != NULL_ROW_INDEX and (backend_id := self.clients.get(row, "backend_id")) >= 0:
+                self.backends.set(backend_id, address_list_id=list_id, backend_number=number)
         self.enqueue_row_update(
             "clients", self.client_ids[client], per_backend_client_ids_offset=offset
         )
+
+    def _add_member_rows(self, client: SimulatedClient) -> None:
+        """Add a row for each of the services over which a call balances."""
+        rows = [self.add_client(member) for member in client.members]
+        offset = self.int_lists.add(rows)
+        self.clients.set(self.client_ids[client], member_ids_offset=offset, member_count=len(rows))
+
+    def _add_probe_rows(self) -> None:
+        """Add a client for the probes of each new backend with an active check."""
+        while self.unprobed_backends:
+            backend_id, client, check = self.unprobed_backends.pop()
+            row = self.add_client(self.topology.add_probe_client(client, check))
+            route = tables.EMPTY_ROUTE if check.calls_service else tables.CONNECT_ONLY
+            self.clients.set(row, url_route_index=route, url_route_count=0)
+            self.backends.set(backend_id, probe_client_id=row)
+            self.unstarted_probes.append(backend_id)

@@ -54,8 +54,6 @@ BACKEND_CHANGE_BY_COMMAND_KIND = {
         BackendListKind.DISCOVERY,
         layout.CHANGE_REMOVE_DESTINATION,
     ),
-    CommandKind.PROBE_PASSED: (BackendListKind.DISCOVERY, layout.CHANGE_ADD_DESTINATION),
-    CommandKind.PROBE_FAILED: (BackendListKind.DISCOVERY, layout.CHANGE_REMOVE_DESTINATION),
 }
 _IPVS_FLAGS = {"fallback": SCHEDULER_FLAG_FALLBACK, "port": SCHEDULER_FLAG_HASH_PORT}
 
@@ -435,13 +433,8 @@ class ConntrackAndIpvsRegistry:
             if not ids:
                 continue
             list_ids = np.array(ids, np.int64)
-            # The initial state and the result of a probe need no poll.
-            is_probe = command.kind in (CommandKind.PROBE_PASSED, CommandKind.PROBE_FAILED)
-            if (
-                copies.poll_interval_and_start_ps
-                and not is_probe
-                and command.at_ps > -self.model.scenario.warmup_ps
-            ):
+            # The initial state needs no poll.
+            if copies.poll_interval_and_start_ps and command.at_ps > -self.model.scenario.warmup_ps:
                 due_ps = _compute_next_poll_times(copies.poll_interval_and_start_ps, command.at_ps)
                 self.table.schedule_backend_change(
                     list_ids, number, operation, change.weight, due_ps

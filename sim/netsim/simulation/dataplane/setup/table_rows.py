@@ -6,16 +6,20 @@ from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.limits.max_connections import find_connection_cap
-from netsim.scenario.schema.distributions import Distribution
+from netsim.scenario.schema.call_limits import CallLimit
+from netsim.scenario.schema.distributions import ZERO_DURATION, Distribution
+from netsim.scenario.schema.work import ActiveCheck
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
 from netsim.simulation.dataplane.random_streams import DistributionKind
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.route_templates import RouteTemplateBuilder
 from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, IntLists, RowBuffer
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables.ids import (
+    BackendId,
     BackendPolicyId,
     ClientId,
     ConnectionManagerId,
@@ -23,6 +27,7 @@ from netsim.simulation.dataplane.tables.ids import (
     CoreId,
     DnsCostId,
     HealthCheckId,
+    LimitId,
     LinkId,
     NodeId,
     QueueId,
@@ -58,6 +63,13 @@ class TableRows:
         self.connection_routes_table = RowBuffer[ConnectionRoutesId](tables.ConnectionRoutesRow)
         self.clients = RowBuffer[ClientId](tables.ClientRow)
         self.backend_policies = RowBuffer[BackendPolicyId](tables.BackendPolicy)
+        self.call_limits = RowBuffer[LimitId](tables.CallLimitRow)
+        self.limit_ids: dict[tuple[str, CallLimit], LimitId] = {}  # By task and limit.
+        self.backends = RowBuffer[BackendId](tables.BackendRow)
+        self.backend_ids: dict[tuple[object, ...], BackendId] = {}
+        #: The backends that still need a client for their probes, and then their first timer.
+        self.unprobed_backends: list[tuple[BackendId, SimulatedClient, ActiveCheck]] = []
+        self.unstarted_probes: list[BackendId] = []
         self.connection_managers = RowBuffer[ConnectionManagerId](tables.ConnectionManager)
         #: The backends whose addresses a channel looks up, with the largest `pool` of any.
         self.largest_pool_by_channel_backends: dict[BackendSet, int] = {}
@@ -93,6 +105,11 @@ class TableRows:
         self.floats: list[float] = [0.0]
         # Maps parameters to their index in `floats`.
         self._distribution_indexes: dict[tuple[float, ...], int] = {}
+        self.url_route_handlers.add(  # Row 0 serves `EMPTY_ROUTE`.
+            cpu_time_distribution=self.add_distribution(ZERO_DURATION),
+            io_wait_distribution=self.add_distribution(ZERO_DURATION),
+            publish_queue_id=NULL_ROW_INDEX,
+        )
         self.node_ids = {name: NodeId(i) for i, name in enumerate(topology.model.nodes)}
         self.server_ids = {name: ServerId(i) for i, name in enumerate(topology.servers)}
         self.link_ids: dict[str, LinkId] = {}

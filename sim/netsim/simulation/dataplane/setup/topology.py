@@ -21,7 +21,7 @@ from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
-from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.schema.work import ActiveCheck, CallSpec
 from netsim.simulation.dataplane.random_streams import make_random_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, BackendSets
@@ -164,11 +164,41 @@ class Topology:
             server.call_clients.append(client)
         for client in server.call_clients:
             if client.discovery_interval_ps is not None and client.pool_owner is None:
-                backends = client.get_backends(client.networks[0])
-                self.discovering_clients.setdefault(backends, []).append(client)
-                server.backend_clients[client] = []
-                for task in backends.names:
-                    self._add_backend_client(client, task)
+                self._add_backend_clients(server, client)
+
+    def _add_backend_clients(self, server: SimulatedServer, client: SimulatedClient) -> None:
+        """Give a call with `discovery` one pool for each task or VIP of its target."""
+        if not client.targets[1:]:
+            backends = client.get_backends(client.networks[0])
+            self.discovering_clients.setdefault(backends, []).append(client)
+            server.backend_clients[client] = []
+            for task in backends.names:
+                self._add_backend_client(client, task)
+            return
+        for target in client.targets:
+            member = self._create_backend_client(client, target)
+            client.members.append(member)
+            has_vip = member.get_reachability(member.networks[0]).balancer is not None
+            if target.name in self.scenario.services and not has_vip:
+                member.discovery_interval_ps = client.discovery_interval_ps
+                self._add_backend_clients(server, member)
+
+    def _create_backend_client(self, client: SimulatedClient, target: Target) -> SimulatedClient:
+        spec = client.spec.replace(to=target)
+        other = SimulatedClient(self, f"{client.name}>{target}", client.source, spec)
+        other.dns_lookup, other.opens_on_demand, other.upstream = None, True, client.upstream
+        self.servers[client.source].other_clients.append(other)
+        return other
+
+    def add_probe_client(self, client: SimulatedClient, check: ActiveCheck) -> SimulatedClient:
+        """Return a new client that sends the probes of an active check to a client's target."""
+        spec = ClientSpec.model_construct(
+            to=client.spec.to, dns=client.spec.dns, timeout=check.timeout, response_size=0
+        )
+        probe = SimulatedClient(self, f"{client.name}/probe", client.source, spec)
+        probe.dns_lookup = client.dns_lookup
+        self.servers[client.source].other_clients.append(probe)
+        return probe
 
     def _resolve_calls(self, task: Task) -> list[_DownstreamCall]:
         """Return the calls of a task. Tasks with the same spec get the same objects."""
@@ -201,15 +231,7 @@ class Topology:
         if not self.flow_tables.can_task_be_backend(task, reach):
             server.backend_clients[client].append(None)
             return
-        backend_client = SimulatedClient(
-            self,
-            f"{client.source}/{server.call_clients.index(client)}>{task}",
-            client.source,
-            client.spec.replace(to=Target(task)),
-        )
-        backend_client.dns_lookup, backend_client.opens_on_demand = None, True
-        server.backend_clients[client].append(backend_client)
-        server.other_clients.append(backend_client)
+        server.backend_clients[client].append(self._create_backend_client(client, Target(task)))
 
     def _add_queue_delivery_clients(self, server: SimulatedServer) -> None:
         """Create the connection pools over which message brokers deliver to their consumers.

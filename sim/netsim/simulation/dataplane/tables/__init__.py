@@ -30,6 +30,8 @@ from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.request_stats import REQUEST_ROW_COLUMN_COUNT
 from netsim.simulation.dataplane.tables.applications import (
     CLOSED_LOOP,
+    CONNECT_ONLY,
+    EMPTY_ROUTE,
     OVERFLOW_BLOCK,
     OVERFLOW_DROP_OLDEST,
     OVERFLOW_REJECT,
@@ -80,7 +82,9 @@ from netsim.simulation.dataplane.tables.hosts import (
 )
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
+    BackendId,
     BackendPolicyId,
+    BucketId,
     ClientId,
     ConnectionId,
     ConnectionManagerId,
@@ -90,6 +94,7 @@ from netsim.simulation.dataplane.tables.ids import (
     EventId,
     HealthCheckId,
     HopId,
+    LimitId,
     LinkId,
     NodeId,
     Ps,
@@ -130,6 +135,7 @@ from netsim.simulation.dataplane.tables.in_flight import (
     Skb,
     TcpTransfer,
 )
+from netsim.simulation.dataplane.tables.proxies import BackendRow, CallLimitRow, LimitBucket
 from netsim.simulation.dataplane.tables.routes import (
     FIRST_PER_NODE_SNAT_POOL_CODE,
     NO_SNAT_PORT_POOL,
@@ -247,6 +253,9 @@ class ApplicationTables(Row, line=False):
 
     clients: Table[ClientId, ClientRow]
     backend_policies: Table[BackendPolicyId, BackendPolicy]
+    backends: Table[BackendId, BackendRow]
+    call_limits: Table[LimitId, CallLimitRow]
+    limit_buckets: Table[BucketId, LimitBucket]
     connection_managers: Table[ConnectionManagerId, ConnectionManager]
     int_lists: Table[int, Any]  # Variable-length lists. Fields named `*_offset` point into it.
     dns_costs: Table[DnsCostId, DnsCostRow]

@@ -23,6 +23,8 @@ from netsim.simulation.dataplane.tables.ids import (
 OVERFLOW_REJECT, OVERFLOW_BLOCK, OVERFLOW_DROP_OLDEST = range(3)
 #: The value of `WorkloadRow.interarrival_distribution_kind` for a workload of users or bulk flows.
 CLOSED_LOOP = -1
+#: Values of `url_route_index`: a request without work or calls, and a probe that only connects.
+EMPTY_ROUTE, CONNECT_ONLY = -1, -2
 
 
 def has_exited(process_epoch: int) -> bool:
@@ -55,6 +57,9 @@ class ServerRow(Row):
     last_request_work_end_ps: Ps  # When its latest work on a request ended, or is expected to end.
     active_request_count: int  # Requests that it has started to process, and not yet answered.
     request_count_alarm: int  # SimPy is notified when that count reaches this value. 0: never.
+    fault_delay_ps: Ps  # Of `degrade_task`, like the next two fields.
+    error_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
+    is_refusing: int
     # A request on an open connection reads only the fields above.
     entity_key: int
     max_workers: int

@@ -5,11 +5,13 @@ from __future__ import annotations
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
+    BackendId,
     BackendPolicyId,
     ClientId,
     ConnectionId,
     ConnectionManagerId,
     DnsCostId,
+    LimitId,
     NodeId,
     Ps,
     QueueId,
@@ -95,7 +97,6 @@ class ClientResolver(Row, line=False):
     client_row_id_for_current_network: ClientId
     # Becomes `client_row_id_for_current_network` after the next DNS lookup.
     client_row_id_after_next_dns_lookup: ClientId
-    round_robin_counter: int
     per_backend_client_ids_offset: int  # With API discovery: one client row for each task.
     # The DNS records or host ports to choose from. Static: `NULL_ROW_INDEX`.
     dns_address_list_id: int
@@ -162,6 +163,18 @@ class ClientDelivery(Row, line=False):
     consumer_connects_at_ps: Ps
 
 
+class ClientProxy(Row, line=False):
+    """The limits of a call, and the backends among which it chooses."""
+
+    rate_limit_id: LimitId
+    concurrency_limit_id: LimitId
+    waiting_count: int  # Calls that have not passed these limits yet.
+    backend_id: BackendId  # The state of its address, if it has only one and a check needs it.
+    round_robin_counter: int
+    member_ids_offset: int  # If it balances over several services: one client row for each.
+    member_count: int
+
+
 class ClientRow(Row):
     """One caller's connection pool to one target, with its timeout, retry and DNS settings.
 
@@ -180,6 +193,8 @@ class ClientRow(Row):
     connection_manager_id: ConnectionManagerId
     # Whether it is the client of sessions or a call of a proxy, whose connections a session keeps.
     opens_or_proxies_sessions: int
+    has_limits: int
+    selects_backend: int  # Whether `handlers.backend_choice` decides where an attempt goes.
     # Its requests, including those of the warm-up.
     started_count: int
     ended_count: int
@@ -192,23 +207,16 @@ class ClientRow(Row):
     target: ClientTarget
     socket: ClientSocket
     delivery: ClientDelivery
+    proxy: ClientProxy
 
 
 class BackendPolicy(Row, line=False):
-    """A caller's rules for choosing a backend and for retrying failed requests.
-
-    The row also counts a backend's recent failures, for passive health checks.
-    """
+    """A caller's rules for choosing a backend and for retrying failed requests."""
 
     prefers_nearest_address: int  # Sort DNS answers by common prefix, as glibc does.
     retry_condition: int
     retries_same_backend: int
     tries_all_backends: int
-    max_fails: int  # Failures after which a backend is skipped. 0: never.
-    fail_timeout_ps: Ps  # How long it is skipped.
-    failure_count: int
-    failed_at_ps: Ps
-    last_health_check_at_ps: Ps
 
 
 class TimeoutQueue(Row, line=False):

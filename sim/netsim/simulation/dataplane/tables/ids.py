@@ -26,8 +26,16 @@ class AttemptId(DistinctInt):
     """A row of `RunState.attempts`."""
 
 
+class BackendId(DistinctInt):
+    """A row of `RunState.backends`."""
+
+
 class BackendPolicyId(DistinctInt):
     """A row of `RunState.backend_policies`."""
+
+
+class BucketId(DistinctInt):
+    """A row of `RunState.limit_buckets`."""
 
 
 class ClientId(DistinctInt):
@@ -64,6 +72,10 @@ class HealthCheckId(DistinctInt):
 
 class HopId(DistinctInt):
     """A row of `RunState.hops`."""
+
+
+class LimitId(DistinctInt):
+    """A row of `RunState.call_limits`."""
 
 
 class LinkId(DistinctInt):

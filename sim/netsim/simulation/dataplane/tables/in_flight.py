@@ -8,6 +8,7 @@ from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 from netsim.network.linux.congestion.window import CongestionState
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
+    BucketId,
     ClientId,
     ConnectionId,
     ConnectionRoutesId,
@@ -132,7 +133,7 @@ class RequestRow(Row):
     call_repetition_index: int  # For a call that is made several times.
     workload_id: WorkloadId
     user_index: int  # For a closed-loop workload. Otherwise `UNSET`.
-    sequence_number: int  # Within its workload, user or message queue.
+    sequence_number: int  # Within its workload, user or message queue. A probe: its backend.
     latency_recorded_until_ps: Ps  # The end of the time in its latency breakdown.
     # Whether it is outside the sample whose latency is split by cause.
     skips_latency_breakdown: int
@@ -145,6 +146,8 @@ class RequestRow(Row):
     call_depth: int
     # With API discovery: the client row of the last backend tried.
     last_tried_backend_client_id: ClientId
+    tried_backends: LinkedQueueHeadAndTail  # Entries: client ID. Only with `try_all_backends`.
+    held_bucket_id: BucketId  # The concurrency limit in which it has a place.
     published_at_ps: Ps  # For a queue message, like the next two fields.
     redelivery_count: int
     is_awaited: int  # Whether a SimPy process waits for its outcome.
@@ -183,6 +186,8 @@ class ConnectionRow(Row):
     client_congestion_state: CongestionState
     server_congestion_state: CongestionState
     is_in_accept_queue: int
+    held_bucket_id: BucketId  # The concurrency limit of its server in which it has a place.
+    client_number: int  # See `call_limits.get_client_number`.
     retransmit_at_ps: Ps  # The client's next retransmission after a timeout.
     opened_at_ps: Ps  # For a client with a `ConnectionManager`, like the next field.
     expires_at_ps: Ps

@@ -92,3 +92,5 @@ class UnitAddresses(Row, line=False):
     prefetch: int
     health_checks: int
     channels: int
+    call_limits: int
+    proxy_checks: int

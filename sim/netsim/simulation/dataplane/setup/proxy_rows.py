@@ -1,0 +1,98 @@
+"""Builds the rows of call limits, and of the backends that a caller checks."""
+
+from __future__ import annotations
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.schema.call_limits import ConcurrencyLimit, RateLimit
+from netsim.scenario.schema.work import ActiveCheck, CallSpec, PassiveCheck
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.table_rows import TableRows
+from netsim.simulation.dataplane.tables import NEVER
+from netsim.simulation.dataplane.tables.proxies import MAX_WAIT_PS
+
+#: The size of the hash table of a limit per source address.
+CHAINS_PER_SOURCE_LIMIT = 256
+
+
+def build_proxy_fields(builder: TableRows, client: SimulatedClient) -> dict[str, int]:
+    """Return the `ClientRow` values that refer to a call's limits and to its backend's state."""
+    spec, fields = client.spec, dict[str, int]()
+    if not isinstance(spec, CallSpec):
+        return fields
+    for limit in spec.limits if client.call else ():
+        if (key := (client.source, limit)) not in builder.limit_ids:
+            builder.limit_ids[key] = builder.call_limits.add(**_build_limit_fields(builder, limit))
+        fields |= {"has_limits": True, f"{limit.kind}_id": builder.limit_ids[key]}
+    if client.discovery_interval_ps is not None:
+        fields["selects_backend"] = True
+    elif spec.tracks_backends:
+        fields |= {"selects_backend": True, "backend_id": _get_backend_id(builder, client, spec)}
+    return fields
+
+
+def _build_limit_fields(builder: TableRows, limit: ConcurrencyLimit | RateLimit) -> dict[str, int]:
+    chain_count = CHAINS_PER_SOURCE_LIMIT if limit.per == "source" else 1
+    fields = {
+        "chains_offset": builder.int_lists.add([NULL_ROW_INDEX] * chain_count),
+        "chain_count": chain_count,
+        "is_per_source": limit.per == "source",
+    }
+    if isinstance(limit, RateLimit):
+        interval_ps = round(min(PS_PER_S / limit.rate, MAX_WAIT_PS / limit.burst))
+        return fields | {
+            "token_interval_ps": interval_ps,
+            "burst_ps": (limit.burst - 1) * interval_ps,
+            "max_wait_ps": min(limit.max_delay, MAX_WAIT_PS),
+        }
+    return fields | {
+        "concurrency": limit.concurrency,
+        "max_waiting": limit.max_waiting,
+        "max_wait_ps": min(limit.queue_timeout or MAX_WAIT_PS, MAX_WAIT_PS),
+        "is_per_backend": limit.per == "backend",
+        "is_held_by_connection": limit.hold == "connection",
+    }
+
+
+def _get_backend_id(builder: TableRows, client: SimulatedClient, spec: CallSpec) -> int:
+    """Return the row of a client's address, which the task's calls with equal checks share."""
+    checks = (client.source, spec.passive_check, spec.active_check, spec.limit_per_backend)
+    if (key := (*checks, client.upstream, client.target.host)) in builder.backend_ids:
+        return builder.backend_ids[key]
+    row = builder.backend_ids[key] = builder.backends.add(
+        failed_at_ps=-MAX_WAIT_PS, checked_at_ps=-MAX_WAIT_PS, abandoned_at_ps=NEVER
+    )
+    if spec.passive_check:
+        builder.backends.set(row, **_build_passive_fields(spec.passive_check))
+    if check := spec.active_check:
+        first_row = builder.backend_ids.setdefault((*checks, client.upstream), row)
+        fields = _build_active_fields(client, check)
+        builder.backends.set(row, queue_owner_id=first_row if check.sequential else row, **fields)
+        builder.unprobed_backends.append((row, client, check))
+    return row
+
+
+def _build_passive_fields(check: PassiveCheck) -> dict[str, int]:
+    return {
+        "max_fails": check.max_fails,
+        "fail_timeout_ps": check.fail_timeout,
+        "recovers_fully": check.recovery == "full",
+        "ejects_single": check.eject_single,
+        "counts_abandoned": check.count_abandoned,
+    }
+
+
+def _build_active_fields(client: SimulatedClient, check: ActiveCheck) -> dict[str, int]:
+    name, interval_ps = f"{client.source}>{client.target.host}", min(check.interval, MAX_WAIT_PS)
+    timer = f"{client.source}>{client.upstream}" if check.sequential else name
+    return {
+        "entity_key": hash_name(f"{client.name}/probe"),
+        "address_list_id": NULL_ROW_INDEX,
+        "interval_ps": interval_ps,
+        "is_interval_from_end": check.interval_from == "end",
+        "failures": check.failures,
+        "successes": check.successes,
+        "due_ps": client.topology.make_stream_key(timer, "probe phase") % interval_ps,
+        "due_backends": NULL_ROW_INDEX,
+    }
