@@ -65,6 +65,14 @@ def test_each_layer_supplies_what_the_later_ones_omit() -> None:
     assert (policy.idle, policy.pool, policy.max_idle) == (90 * PS_PER_S, 15, 7)
 
 
+def test_channel_replaces_only_the_pool_of_either_kind_of_preset() -> None:
+    client = load_call(client="sqlalchemy", connection={"streams": 10}).connection
+    software = load_call("traefik", connection={"streams": 10}).connection
+
+    assert (client.streams, client.pool, client.on_error) == (10, 1, "discard_one")
+    assert (software.streams, software.pool, software.idle) == (10, 1, 90 * PS_PER_S)
+
+
 def test_targets_are_parsed_when_loaded() -> None:
     assert load_call(to="tasks.db:5432").to == Target("db", 5432, is_tasks=True)
     assert Target.parse("tasks.1") == Target("tasks.1")

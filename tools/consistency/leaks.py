@@ -43,6 +43,8 @@ def find_leaks(scenario: Scenario | Mapping[str, Any], engine: str = "fast") -> 
     # The workloads have ended, and the swarm stays as the run has left it.
     for check in _list_rows(plane.memory.run.health_checks):
         check.interval_ps = sum(DRAIN_STEPS_S) * PS_PER_S
+    for backend in _list_rows(plane.memory.run.backends):
+        backend.active.interval_ps = 2 * sum(DRAIN_STEPS_S) * PS_PER_S
     for group in _list_rows(plane.memory.run.session_groups):
         group.stop_condition = STOP_ON_DISCONNECT
     for step_s in DRAIN_STEPS_S:
@@ -59,6 +61,7 @@ def list_resources_in_use(memory: DataPlaneMemory) -> list[str]:
     """Describe each resource that an idle data plane would not have in use."""
     audit = _Audit(memory)
     counts = [*audit.count_in_tasks(), *audit.count_in_pools(), *audit.count_in_run()]
+    counts += audit.count_in_limits()
     return [f"{what}: {count}" for what, count in counts if count]
 
 
@@ -85,6 +88,18 @@ class _Audit:
             for queue in _list_rows(self.run.message_queues)
             if queue.depth >= queue.max_depth and queue.blocked_publishers.head != NULL_ROW_INDEX
         }
+        self.buckets = {
+            bucket_id: self.run.limit_buckets[bucket_id] for bucket_id in self._iter_bucket_ids()
+        }
+        # Calls rightly wait for places that are held. `count_in_limits` checks the holders.
+        self.queued_calls = [
+            self.run.requests[request_id]
+            for row in self.buckets.values()
+            if row.active_count >= self.run.call_limits[row.limit_id].concurrency
+            for request_id, deadline_ps, _ in memory.list_queue_entries(row.waiting_calls.head)
+            if deadline_ps == tables.NEVER
+        ]
+        self.blocked_servers |= {self.run.clients[x.client_id].server_id for x in self.queued_calls}
         self.blocked_clients: set[int] = set()
         self.unexplained = dict(self.attempts)
         while blocked := [key for key, row in self.unexplained.items() if self._is_blocked(row)]:
@@ -92,6 +107,27 @@ class _Audit:
             self.blocked_clients |= clients
             self.blocked_servers |= {self.run.clients[key].server_id for key in clients}
             self.blocked_servers.discard(NULL_ROW_INDEX)
+
+    def _iter_bucket_ids(self) -> Iterator[int]:
+        for chain in _list_rows(self.run.limit_chains):
+            bucket_id = chain[0]
+            while bucket_id != NULL_ROW_INDEX:
+                yield bucket_id
+                bucket_id = self.run.limit_buckets[bucket_id].next_id
+
+    def count_in_limits(self) -> Iterator[tuple[str, int]]:
+        run = self.run
+        requests = [run.requests[x.request_id] for x in self.attempts.values() if x.request_id >= 0]
+        held = Counter(row.held_bucket_id for row in (*requests, *self.connections.values()))
+        for key, bucket in self.buckets.items():
+            yield (
+                f"places of limit {bucket.limit_id} without a holder",
+                bucket.active_count - held[key],
+            )
+        at_backends = sum(row.active_count for row in _list_rows(run.backends))
+        for bucket in self.buckets.values():
+            at_backends -= bucket.active_count * run.call_limits[bucket.limit_id].is_per_backend
+        yield "places at backends without a call", at_backends
 
     def _index_rows(self, name: str, row_class: Any, end_flag: str) -> dict[int, Any]:
         rows = self.memory.view_table(name, row_class)
@@ -186,7 +222,7 @@ class _Audit:
         yield "open attempts", len(self.unexplained)
         yield (
             "requests without an attempt",
-            run.requests.rows - run.requests.left - len(self.attempts),
+            run.requests.rows - run.requests.left - len(self.attempts) - len(self.queued_calls),
         )
         unowned = self.connections.keys() - self._find_owned_connections()
         yield "open connections without an owner", len(unowned)

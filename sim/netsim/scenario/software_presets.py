@@ -6,7 +6,8 @@ and one of:
 
 - `value`: the value in scenario notation. `never` stands for no value.
 - `formula`: a Jinja expression that computes the value from the program's options.
-- `after_last_request`: a shutdown time that starts when the last request has finished.
+- `after_last_request`: a shutdown time that starts when the last request has finished, with an
+  optional upper limit, `at_most`.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError, format_key_path
-from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.programs import identify_endpoint, parse_image_version
 from netsim.scenario.queues import compute_consumer_queue_defaults
 from netsim.scenario.replica_sets import (
     add_sentinels_as_voters,
@@ -37,6 +38,7 @@ from netsim.scenario.replica_sets import (
     identify_replica_set_software,
 )
 from netsim.scenario.schema.client import merge_client_settings
+from netsim.scenario.schema.connection import drop_pool_for_channel
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, Image
 from netsim.scenario.schema.software import (
@@ -146,14 +148,23 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
     cores = max(group.cores for group in scenario.nodes.values())
     target = scenario.services.get(callee)
     values = program.compute_settings(
-        spec.software_options, cores, target.proxy_options if target else {}
+        spec.software_options,
+        cores,
+        target.proxy_options if target else {},
+        version=parse_image_version(spec.image.name),
+        has_known_pools=lambda: _has_explicit_connection_on_all_calls(scenario, name),
     )
     if entry := program.facts.get("image.shutdown_time", {}).get("after_last_request"):
         work_ps = RequestFanOut(scenario, Target(name)).compute_total_work_ps()
         drain_ps = max(MIN_DRAIN_TIME_PS, round(DRAIN_TIME_TO_MEAN_WORK_RATIO * work_ps))
+        if limit := program.facts["image.shutdown_time"].get("at_most"):
+            drain_ps = min(drain_ps, parse_duration(limit))
         values["image.shutdown_time"] = format_exact_duration(drain_ps + parse_duration(entry))
-    if "alpine" in spec.image.name:  # Unlike glibc, musl does not sort addresses.
-        values.pop("calls.dns", None)
+    # Unlike glibc, musl does not sort addresses.
+    if "alpine" in spec.image.name and (
+        dns := _omit_keys(values.pop("calls.dns", {}), ["address_selection"])
+    ):
+        values["calls.dns"] = dns
     # The settings of a queue or a replica set belong to it, not to the service.
     return {k: value for k, value in values.items() if not k.startswith(("queue.", "replica_set."))}
 
@@ -216,8 +227,6 @@ def _apply_to_call(
     has_many_addresses = sees_tasks or call.to.is_tasks
     if call.to.group:  # Only with `discovery` does the caller choose among several services.
         sees_tasks, has_many_addresses = False, call.discovery is not None
-    if call.connection.is_channel:  # The preset describes a pool, which a channel does not use.
-        entries.pop("connection", None)
     values = {
         key: value
         for key, value in entries.items()
@@ -225,6 +234,8 @@ def _apply_to_call(
     }
     written = scenario.get_input_at((*scenario.get_endpoint_path(caller), *path))
     given = CallSpec.expand_short_form(written)
+    if "connection" in values:  # Only the keys that apply are shown.
+        values["connection"] = drop_pool_for_channel(values["connection"], given.get("connection"))
     merged = merge_client_settings(values, given)
     changed = {key: merged[key] for key in values if merged[key] != given.get(key)}
     update = _parse_values(CallSpec, changed, to=callee)

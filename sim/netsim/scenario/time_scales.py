@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.scenario.call_graph import (
     iter_clients,
+    iter_endpoint_calls,
     list_route_handlers,
     resolve_target_to_endpoint,
 )
@@ -51,4 +52,11 @@ def estimate_longest_request_ps(scenario: Scenario) -> int:
         client.retries.max * ((client.timeout or 0) + client.retries.backoff)
         for _, _, client in iter_clients(scenario)
     )
-    return round(max(handling_ps, default=0) + max(retries_ps, default=0))
+    queueing_ps = (
+        (call.rate_limit.max_delay if call.rate_limit else 0)
+        + ((call.limit.queue_timeout or 0) if call.limit else 0)
+        for _, _, call in iter_endpoint_calls(scenario)
+    )
+    delays_ps = (fault.delay or 0 for fault in scenario.faults if fault.degrade_task)
+    waits_ps = max(retries_ps, default=0) + max(queueing_ps, default=0) + sum(delays_ps)
+    return round(max(handling_ps, default=0) + waits_ps)

@@ -59,6 +59,21 @@ proxy:
     users: {from: outside, to: "web:80", rate: {lognormal: {rate: 2/s}}, timeout: 1s, measured: {rate: 2/s}}
   faults: [{at: 300ms, kill_task: db.1}]
   operations: [{at: 1s, update: {db: {force: true}}}]
+limits:
+  duration: 1s
+  warmup: 0s
+  nodes: {a: {role: manager}}
+  services:
+    web:
+      ports: ["80:80"]
+      calls:
+        - to: [one, tasks.two]
+          limit: {concurrency: 1, queue: 1, queue_timeout: 200ms, per: backend}
+          rate_limit: {rate: 4/s, burst: 2, max_delay: 100ms, per: source}
+    one: {work: {io_wait: 700ms}}
+    two: {work: {io_wait: 700ms}}
+  load: {users: {from: outside, to: "web:80", rate: {constant: 7/s}}}
+  faults: [{at: 100ms, degrade_task: one.1, errors: 10%, delay: 100ms}]
 channel:
   duration: 2s
   warmup: 0s

@@ -36,6 +36,7 @@ AFFORDABLE_ENDS: dict[str, Any] = {
     "ServiceSpec.replicas high": 20,
     "WorkSpec.background_threads high": 2,
     "CallSpec.count high": 20,
+    "ActiveCheck.interval low": "50ms",
     "WorkloadSpec.users high": 20,
     "WorkloadSpec.sessions high": 20,
     "WorkloadSpec.flows high": 20,

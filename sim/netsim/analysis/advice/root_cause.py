@@ -32,6 +32,7 @@ MAX_SIMULTANEOUS_BOTTLENECKS = 4
 BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
     "blocked",
     "engine_defect",
+    "rate_limit",
     "cpu",
     "cpu_credits",
     "cpu_limit",
@@ -44,6 +45,7 @@ BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
     "connections",
     "backlog",
     "workers",
+    "concurrency_limit",
     "client_pool",
     "health_check",
     "mtu",

@@ -1,9 +1,26 @@
 description: PgBouncer in session pooling mode
 extends: [database-proxy]
 images: [pgbouncer]
-measured_on: pgbouncer 1.18.0 on Debian 12
-image.shutdown_time: {value: 0s, source: "measured: running queries are aborted"}
-work.workers: {value: 20, source: "measured: server connections; clients wait if none is free"}
+measured_on: pgbouncer 1.18.0 on Debian 12, and 1.26.1 with c-ares 1.34
+image.shutdown_time:
+  formula: >-
+    '1h' if version >= (1, 23) else '0s'
+  source: >-
+    measured: 1.18 aborts running queries. Since 1.23 (its changelog), SIGTERM closes the port and
+    waits for the clients to disconnect, so with pooled clients it runs until it is killed
+calls.limit:
+  formula: >-
+    {'concurrency': 20, 'queue_timeout': '120s',
+    'hold': 'connection' if has_known_pools() else 'request'}
+  source: >-
+    measured: default_pool_size and query_wait_timeout. A client keeps its server connection until
+    it disconnects, which is simulated only if the scenario gives the clients' pool sizes
+calls.dns:
+  formula: >-
+    {'cache': true} if version >= (1, 23) else none
+  source: >-
+    measured on 1.26.1: c-ares keeps an answer for its TTL despite dns_max_ttl. The version is
+    inferred: c-ares has had that cache by default since 1.31, which is as old as PgBouncer 1.23
 work.backlog: {value: 128, source: measured}
 work.connections:
   value: 100

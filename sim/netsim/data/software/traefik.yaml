@@ -2,6 +2,11 @@ description: Traefik with its swarm provider
 extends: [proxy, go]
 images: [traefik]
 measured_on: Traefik 3.7.15 in front of a five-node swarm
+image.shutdown_time:
+  after_last_request: 0s
+  at_most: 10s
+  source: >-
+    measured on 3.7.1: it refuses new connections at once, and cuts requests after 10 s
 calls.connection:
   value: {pool: 200, idle: 90s}
   source: >-

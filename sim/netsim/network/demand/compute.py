@@ -102,7 +102,8 @@ def _remove_avoidable_work(scenario: Scenario) -> Scenario:
     has_timeouts = any(client.timeout for _, _, client in iter_clients(scenario))
 
     def reduce_call(_: PathTuple, call: CallSpec) -> CallSpec:
-        if call.optional or (call.timeout and not call.wait) or _has_choice_of_services(call):
+        may_be_cut = call.timeout or call.limits
+        if call.optional or (may_be_cut and not call.wait) or _has_choice_of_services(call):
             return call.model_copy(update={"share": 0.0})
         if queue := scenario.queues.get(call.publish or ""):
             broker = scenario.services[queue.at]

@@ -14,11 +14,13 @@ from netsim.network.demand.times import ResponseTimes
 from netsim.network.devices import Nic
 from netsim.network.flows import Flow, iter_link_crossings, share_by_node
 from netsim.network.limits import connections
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.network.path_builder import UDP_IP_HEADER_BYTES
 from netsim.scenario.call_graph import group_calls_by_pool, list_route_handlers
 from netsim.scenario.fan_out import compute_rps_by_handler
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
+from netsim.scenario.schema.work import CallSpec
 
 _TABLE_RULES = (
     ("conntrack", connections.check_conntrack_table_capacity),
@@ -56,6 +58,7 @@ class Usage(Ledger):
                 self._add_to_tasks(stop, ("cpu_limit", "threads"), rps * task_s)
             self._add_to_tasks(flow.stops[-1], ("workers",), rps * sum(transit.task_cpu_s[-1:]))
             self._add_pool(flow, rps)
+            self._add_call_limits(flow, rps)
             self._add_links(flow, rps)
         self._add_connection_tables()
 
@@ -123,6 +126,38 @@ class Usage(Ledger):
         key = self._pool_keys.get(flow.key_path, flow.key_path)
         pools = (Resource(f"{x}/pool", "pool", size * policy.streams, key) for x in senders)
         self.add((pool, busy) for pool in pools)
+
+    def _add_call_limits(self, flow: Flow, rps: float) -> None:
+        """Add a call's tokens, and its places in a concurrency limit by Little's law."""
+        if not isinstance(call := flow.client, CallSpec):
+            return
+        for limit in call.limits:
+            size, amount = limit.size, rps / len(flow.stops[0])
+            if limit.kind == "concurrency_limit":
+                amount *= self.times.get_response_time_s(flow)
+            if limit.per == "source":
+                size *= self._count_source_addresses(flow.source)
+            elif limit.per == "backend" and call.discovery is not None:
+                size *= len(call.to.members or flow.stops[-1])
+            # Concurrent calls for one connection share its place.
+            if self.times.is_lower_bound and getattr(limit, "hold", "") == "connection":
+                continue
+            unit = flow.source, limit, limit.per == "backend" and call.to
+            self.add(
+                (Resource(f"{task}/{limit.kind}", limit.kind, size, unit), amount)
+                for task in flow.stops[0]
+            )
+
+    def _count_source_addresses(self, endpoint: str) -> float:
+        """Return an upper bound on the addresses from which a service gets requests."""
+        tasks, sources = {task.name for task in self.model.tasks_of(endpoint)}, set[str]()
+        for flow in self.times.transits:
+            if not tasks.isdisjoint(flow.stops[-1]):
+                # The routing mesh hides the senders behind its entry nodes.
+                sources.update(flow.stops[-2])
+        if not sources or getattr(self.times.specs[endpoint], "consume", None):
+            return math.inf
+        return len(sources) + (OUTSIDE_ENDPOINT in sources) * (self.model.outside.clients - 1)
 
     def _add_links(self, flow: Flow, rps: float) -> None:
         specs, is_bound = build_link_specs_by_resource_name(self.model), self.times.is_lower_bound

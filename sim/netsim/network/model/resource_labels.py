@@ -50,6 +50,8 @@ def resource_label(name: str) -> Message:
         "ephemeral_ports": message("bottleneck.ports", path=owner, is_snat=False),
         "conntrack": message("bottleneck.conntrack", node=owner),
         "connections": message("resource.connection_limit", service=owner),
+        "rate_limit": message("resource.rate_limit", service=service),
+        "concurrency_limit": message("resource.concurrency_limit", service=service),
         "pool": message("resource.connection_pool", client=service),
     }
     return labels.get(device) or message("resource.other", name=name)

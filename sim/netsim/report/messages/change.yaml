@@ -24,6 +24,11 @@ memory_limit: >-
 pool: >-
   raise the connection pool {% if callee %}from {{ client }} to {{ callee }}{% else %}of load generator "{{ client }}"{% endif %}
   to {{ new | number }} connections instead of {{ old | number }}
+rate_limit: set the rate limit of {{ service }} to {{ rate | number }} req/s with a burst of {{ burst | number }}
+concurrency_limit: raise the concurrency limit of {{ service }} to {{ concurrency | number }}
+limit_sees_nodes: >-
+  Behind the routing mesh, a limit per address counts all clients of one entry node together. A port
+  in host mode keeps their own addresses.
 streams: allow {{ new | number }} concurrent streams per connection of {{ client }} instead of {{ old | number }}
 client_options: set {{ settings | listed }} in the {{ client }} client of {{ caller }}
 connection_keepalive: >-

@@ -5,6 +5,8 @@ threads: CPU available to the threads of {{ service }}
 cpu_limit: CPU limit of {{ service }}
 connection_pool: connection pool of {{ client }}
 connection_limit: limit on connections or open files of {{ service }}
+rate_limit: rate limit of {{ service }}
+concurrency_limit: concurrency limit of {{ service }}
 nic_tx: outbound link of {{ node }}
 nic_rx: NIC receive queues of {{ node }}
 switch_port: inbound link of {{ node }}

@@ -60,7 +60,12 @@ def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         limiting += (x for x in found if _belongs_to(model, x.name, open_endpoints - elastic))
     for name, kind, demand in limiting:
         # Ports, conntrack tables and CPU credits have checks of their own.
-        if demand > 1 and kind in ("cpu", *BOTTLENECK_RESOURCE_KINDS):
+        if demand > 1 and kind in (
+            "cpu",
+            "rate_limit",
+            "concurrency_limit",
+            *BOTTLENECK_RESOURCE_KINDS,
+        ):
             yield build_condition_verdict(
                 "capacity",
                 message("implicit.capacity"),

@@ -17,6 +17,8 @@ from netsim.scenario.schema.types import (
 
 #: The longest queue, which is more than ever wait at once.
 UNLIMITED_QUEUE = 10**9
+#: The largest `concurrency` or `burst`.
+MAX_CALLS = 10**6
 _SOURCE_DESCRIPTION = (
     "`source` counts each address from which the calling task gets requests. Behind the routing "
     "mesh or a VIP, that is one address for each node, because of SNAT."
@@ -30,7 +32,7 @@ _ZONE_DESCRIPTION = (
 class ConcurrencyLimit(SchemaModel):
     """A limit on the calls in progress. Further calls wait in a FIFO queue or are rejected."""
 
-    concurrency: Annotated[int, make_integer_range_parser(1, 10**6)] = Field(
+    concurrency: Annotated[int, make_integer_range_parser(1, MAX_CALLS)] = Field(
         description="Maximum number of calls in progress."
     )
     queue: Annotated[int, make_integer_range_parser(0, UNLIMITED_QUEUE)] | None = Field(
@@ -68,6 +70,11 @@ class ConcurrencyLimit(SchemaModel):
         return self
 
     @property
+    def size(self) -> float:
+        """The calls that may be in progress."""
+        return self.concurrency
+
+    @property
     def max_waiting(self) -> int:
         """The most calls that can wait for a place."""
         if self.queue is not None:
@@ -79,7 +86,7 @@ class RateLimit(SchemaModel):
     """A token bucket. Each call takes one token, and is rejected if it gets none in time."""
 
     rate: RatePerSecond = Field(description="Rate at which the bucket is refilled.")
-    burst: Annotated[int, make_integer_range_parser(1, 10**6)] = Field(
+    burst: Annotated[int, make_integer_range_parser(1, MAX_CALLS)] = Field(
         default=1, description="Size of the bucket: the most calls that pass at the same instant."
     )
     max_delay: DurationPs = Field(
@@ -96,6 +103,11 @@ class RateLimit(SchemaModel):
     kind: ClassVar[str] = "rate_limit"
     key: ClassVar[str] = "rate_limit"
     expected_description = "a rate limit such as {rate: 20/s, burst: 10}"
+
+    @property
+    def size(self) -> float:
+        """The calls that may pass per second."""
+        return self.rate
 
     @field_validator("rate")
     @classmethod

@@ -11,7 +11,7 @@ from netsim.scenario.schema.client_presets import (
     compute_client_preset,
     merge_mappings,
 )
-from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.connection import ConnectionPolicy, drop_pool_for_channel
 from netsim.scenario.schema.targets import TargetField
 from netsim.scenario.schema.types import (
     DurationPs,
@@ -120,8 +120,11 @@ def merge_client_settings(preset: dict[str, Any], given: dict[str, Any]) -> dict
 
     Mappings merge key by key, and any other given value wins. A short form counts as the mapping
     that it stands for, except that `connection: new` and a `pool` replace each other entirely.
+    A given channel, as with `streams`, replaces the preset's pool but keeps its other keys.
     """
     connection = given.get("connection")
+    if "connection" in preset:
+        preset = {**preset, "connection": drop_pool_for_channel(preset["connection"], connection)}
     if (
         preset.get("connection") == "new"
         and isinstance(connection, dict)

@@ -238,7 +238,7 @@ class ConnectionPolicy(SchemaModel):
         A gRPC channel works this way. A pool instead lends each connection to one request.
         """
         return (
-            self.streams > 1
+            self.streams != 1
             or self.balance == "round_robin"
             or self.on_timeout == "keep"
             or self.reconnect is not None
@@ -268,3 +268,22 @@ class ConnectionPolicy(SchemaModel):
     def max_requests_per_connection(self) -> int | None:
         """The most requests that one connection serves, or None without a limit."""
         return self.requests if self.max_kept_connections else 1
+
+
+def drop_pool_for_channel(preset: Any, given: Any) -> Any:
+    """Return a preset's `connection`, without its pool if the given one asks for a channel.
+
+    Both are in YAML notation. The keys that also apply to a channel, such as `tls`, stay.
+    """
+    if _describes_channel(preset) or not _describes_channel(given):
+        return preset
+    keys = preset if isinstance(preset, dict) else {}
+    return {k: v for k, v in keys.items() if k not in ("pool", "max_idle", *_POOL_ONLY_KEYS)}
+
+
+def _describes_channel(connection: Any) -> bool:
+    # The keys are not validated yet, and may be incomplete without those of the preset.
+    return (
+        isinstance(connection, dict)
+        and ConnectionPolicy.defaults().model_copy(update=connection).is_channel
+    )

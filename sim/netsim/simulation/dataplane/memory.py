@@ -278,6 +278,7 @@ class DataPlaneMemory:
             "clients": builder.clients.rows,
             "backend_policies": builder.backend_policies.rows,
             "backends": builder.backends.rows,
+            "limit_chains": builder.limit_chains,
             "call_limits": builder.call_limits.rows,
             "connection_managers": builder.connection_managers.rows,
             "servers": builder.servers.rows,

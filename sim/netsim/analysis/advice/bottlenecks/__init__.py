@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from netsim.analysis.advice.bottlenecks import (
     blockages,
+    call_limits,
     connections,
     cpu,
     health_checks,
@@ -22,6 +23,7 @@ from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMe
 
 BOTTLENECK_FINDERS = (
     blockages.find_blocked_traffic_bottlenecks,
+    call_limits.find_call_limit_bottlenecks,
     connections.find_client_pool_bottlenecks,
     connections.find_service_pool_bottlenecks,
     connections.find_connection_cap_bottlenecks,

@@ -35,6 +35,8 @@ _CAUSES_DETECTED_BY_ERRORS = (
     "connections",
     "open_files",
     "health_check",
+    "rate_limit",
+    "concurrency_limit",
 )
 
 

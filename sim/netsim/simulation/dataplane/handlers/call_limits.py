@@ -66,8 +66,8 @@ def find_bucket(run: RunState, limit_id: LimitId, request: RequestRow, source_ke
     source ^= source_key * limit.is_per_source
     # A restarted process starts with new buckets.
     key = derive_key(source, RandomKeyPurpose.CALL, request.client_process_epoch)
-    chain = limit.chains_offset + key % limit.chain_count
-    bucket_id, idle_id = BucketId(run.int_lists[chain]), BucketId(NULL_ROW_INDEX)
+    chain = run.limit_chains[limit.first_chain_id + key % limit.chain_count]
+    bucket_id, idle_id = BucketId(chain[0]), BucketId(NULL_ROW_INDEX)
     while bucket_id != NULL_ROW_INDEX:
         bucket = run.limit_buckets[bucket_id]
         if bucket.entity_key == key:
@@ -79,13 +79,13 @@ def find_bucket(run: RunState, limit_id: LimitId, request: RequestRow, source_ke
         idle_id = primitives.allocate_row(run, run.limit_buckets)
         init_row(
             run.limit_buckets[idle_id],
-            next_id=run.int_lists[chain],
+            next_id=chain[0],
             limit_id=limit_id,
             in_use_until_ps=-NEVER,
             timer_at_ps=-NEVER,
             waiting_calls=NULL_ROW_INDEX,
         )
-        run.int_lists[chain] = idle_id
+        chain[0] = idle_id
     run.limit_buckets[idle_id].entity_key = key
     return idle_id
 

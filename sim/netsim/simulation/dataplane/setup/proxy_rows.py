@@ -35,10 +35,11 @@ def build_proxy_fields(builder: TableRows, client: SimulatedClient) -> dict[str,
 def _build_limit_fields(builder: TableRows, limit: ConcurrencyLimit | RateLimit) -> dict[str, int]:
     chain_count = CHAINS_PER_SOURCE_LIMIT if limit.per == "source" else 1
     fields = {
-        "chains_offset": builder.int_lists.add([NULL_ROW_INDEX] * chain_count),
+        "first_chain_id": len(builder.limit_chains),
         "chain_count": chain_count,
         "is_per_source": limit.per == "source",
     }
+    builder.limit_chains += [NULL_ROW_INDEX] * chain_count
     if isinstance(limit, RateLimit):
         interval_ps = round(min(PS_PER_S / limit.rate, MAX_WAIT_PS / limit.burst))
         return fields | {

@@ -65,6 +65,7 @@ class TableRows:
         self.backend_policies = RowBuffer[BackendPolicyId](tables.BackendPolicy)
         self.call_limits = RowBuffer[LimitId](tables.CallLimitRow)
         self.limit_ids: dict[tuple[str, CallLimit], LimitId] = {}  # By task and limit.
+        self.limit_chains: list[int] = []
         self.backends = RowBuffer[BackendId](tables.BackendRow)
         self.backend_ids: dict[tuple[object, ...], BackendId] = {}
         #: The backends that still need a client for their probes, and then their first timer.

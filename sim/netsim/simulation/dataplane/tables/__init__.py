@@ -255,6 +255,7 @@ class ApplicationTables(Row, line=False):
     backend_policies: Table[BackendPolicyId, BackendPolicy]
     backends: Table[BackendId, BackendRow]
     call_limits: Table[LimitId, CallLimitRow]
+    limit_chains: Table[int, Annotated[IntView, 1]]  # The first bucket of each hash chain.
     limit_buckets: Table[BucketId, LimitBucket]
     connection_managers: Table[ConnectionManagerId, ConnectionManager]
     int_lists: Table[int, Any]  # Variable-length lists. Fields named `*_offset` point into it.

@@ -12,7 +12,7 @@ MAX_WAIT_PS = 1 << 60
 class CallLimitRow(Row, line=False):
     """One task's concurrency limit or rate limit. Its counts leave out the warm-up."""
 
-    chains_offset: int  # A hash table in `int_lists`: the first bucket of each chain.
+    first_chain_id: int  # The start of its hash table in `limit_chains`.
     chain_count: int
     is_per_source: int
     max_wait_ps: Ps  # For a token, or in the queue.

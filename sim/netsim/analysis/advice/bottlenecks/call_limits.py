@@ -1,0 +1,79 @@
+"""Bottleneck candidates: the rate limits and concurrency limits of calls."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.core.grouping import group_by_key
+from netsim.core.messages import message
+from netsim.core.units import MAX_EVENT_RATE_PER_S
+from netsim.network.demand import compute_demand
+from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.schema.call_limits import MAX_CALLS, CallLimit, RateLimit
+
+#: With Poisson arrivals at 70% of its rate, a bucket of this size rejects less than 0.001%.
+MIN_PROPOSED_BURST = 20
+
+
+def find_call_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield a bottleneck candidate for each limit that has rejected or delayed calls.
+
+    Random arrivals are rejected long before a limit is fully used, so a limit that rejects ranks as
+    saturated. Otherwise its rank is the fraction of the calls that waited.
+    """
+    groups = group_by_key(((x.caller, x.limit), x) for r in trial.records for x in r.call_limits)
+    for (caller, limit), records in groups.items():
+        rank = max(1.0 if x.rejected else x.delayed / max(1, x.calls) for x in records)
+        if rank < 1 and _is_overloaded_in_the_long_run(trial, caller, limit):
+            rank = 1.0
+        calls = {
+            (*trial.scenario.get_endpoint_path(caller), *path, limit.key): call
+            for path, call in iter_calls(trial.scenario.endpoints[caller])
+            if limit in call.limits
+        }
+        if rank and calls:
+            yield BottleneckCandidate(
+                limit.kind,
+                caller,
+                message(
+                    f"bottleneck.{limit.kind}",
+                    service=caller,
+                    callees=sorted({call.to.group or call.to.name for call in calls.values()}),
+                    size=limit.size,
+                    per=limit.per,
+                ),
+                rank,
+                dict.fromkeys(calls),
+                [_propose_higher_limit(trial, caller, limit, list(calls))],
+            )
+
+
+def _is_overloaded_in_the_long_run(trial: TrialMeasurements, caller: str, limit: CallLimit) -> bool:
+    """Return whether the demand exceeds such a limit, which a large `burst` can hide in a run."""
+    names = {f"{task.name}/{limit.kind}" for task in trial.model.tasks_of(caller)}
+    return any(x.name in names and x.utilization > 1 for x in compute_demand(trial.model).limiting)
+
+
+def _propose_higher_limit(
+    trial: TrialMeasurements, caller: str, limit: CallLimit, paths: list[PathTuple]
+) -> ScenarioChange:
+    scale = max(2.0, trial.compute_scale_up_factor(1.0))
+    if isinstance(limit, RateLimit):
+        # With too small a bucket, the overload says nothing about the rate, but the calls do.
+        calls = (x.calls for r in trial.records for x in r.call_limits if x.limit == limit)
+        needed = min(limit.rate * scale, 2 * max(calls) / trial.duration_s)
+        rate = math.ceil(min(max(limit.rate, needed), MAX_EVENT_RATE_PER_S))
+        values = {"rate": rate, "burst": max(limit.burst, MIN_PROPOSED_BURST)}
+    else:
+        values = {"concurrency": min(math.ceil(limit.concurrency * scale), MAX_CALLS)}
+    by_path = {(*path, key): value for path in paths for key, value in values.items()}
+    return ScenarioChange(
+        by_path,
+        {format_key_path(p): f"{x}/s" if p[-1] == "rate" else str(x) for p, x in by_path.items()},
+        (message(f"change.{limit.kind}", service=caller, **values),),
+        (message("change.limit_sees_nodes"),) if limit.per == "source" else (),
+    )

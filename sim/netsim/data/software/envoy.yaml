@@ -1,0 +1,5 @@
+description: Envoy, without its configuration
+extends: [proxy]
+images: [envoy, envoy-*]
+measured_on: Envoy 1.40.2
+image.shutdown_time: {value: 0s, source: "measured: SIGTERM cuts all requests at once"}
