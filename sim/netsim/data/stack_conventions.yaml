@@ -20,7 +20,7 @@ words:
   # These serve pages, and leave the data stores to a backend.
   frontend: 'front\w*|ui|client|ssr|spa|landing|docs|static|website|storybook'
   # Programs for operators, and servers of other protocols than HTTP.
-  operations: 'sshd?|openssh|bastion|s?ftpd?|vsftpd|smtp\w*|postfix|dovecot|mail(hog|pit|dev|catcher|server)|(open)?vpn|coturn|flower|bull-?board|rq-dashboard|asynqmon|pgweb|pghero|dbgate|cloudbeaver|akhq|cerebro|swagger(-ui)?|metabase|autoheal|crowdsec|error-pages|grafana|kibana|prometheus|alertmanager|portainer|adminer|pgadmin\d?|phpmyadmin|jaeger|loki'
+  operations: 'sshd?|openssh|bastion|s?ftpd?|vsftpd|smtp\w*|postfix|dovecot|mail(hog|pit|dev|catcher|server)|(open)?vpn|coturn|flower|bull-?board|rq-dashboard|asynqmon|pgweb|pghero|dbgate|cloudbeaver|akhq|cerebro|swagger(-ui)?|metabase|autoheal|crowdsec|error-pages|grafana|kibana|prometheus|alertmanager|portainer|adminer|pgadmin\d?|phpmyadmin|monitor(ing)?|jaeger|loki'
   one_shot: 'migrat(e|ions?|or|er)|init(db)?|seed(er|s)?|setup|bootstrap|createbuckets?|collectstatic|flyway|liquibase|dbmate|mc'
   # A second copy would repeat their work, or take over their session.
   singleton: '(celery)?beat|schedul(e|er)|cron\w*|ofelia|clock|(discord|telegram|tg|slack|cert)?bot|backups?|poller|watcher|sync|indexer'

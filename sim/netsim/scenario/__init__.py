@@ -10,9 +10,9 @@ start with `schema.root.Scenario`, then follow `loader.parse_scenario` through i
 4. `queues`, `aliases` and `default_network` resolve names, and `validation` checks the values
    against each other. Every error is a `problems.Problem`.
 5. `programs` identifies what each service runs, `software_presets` fills in the defaults of known
-   programs, and `load_factor` scales the load.
+   programs, `proxy_sizes` passes sizes through proxies, and `load_factor` scales the load.
 
-`call_graph`, `fan_out`, `open_load`, `time_scales`, `engine_versions` and `replace` answer
+`call_graph`, `fan_out`, `open_load`, `time_scales`, `engine_versions`, `safety` and `replace` answer
 questions about a loaded scenario.
 """
 

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.importers.stack.service import StackService
+from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.yaml_tree import YamlNode, read_text
 
 
@@ -59,3 +63,21 @@ def dump_networks(stack: Stack) -> dict[str, dict[str, Any]]:
 
 def _dump_node(node: YamlNode | None) -> Any:
     return {} if node is None else node.to_python()
+
+
+def write_services(folder: Path, *services: str, name: str = "stack.yml", rest: str = "") -> Path:
+    """Write a stack file with one service on each line, followed by the top-level keys `rest`."""
+    (folder / name).write_text("\n  ".join(["services:", *services]) + f"\n{rest}\n")
+    return folder / name
+
+
+def list_edges(scenario: Scenario) -> set[tuple[str, str]]:
+    """Return the caller and callee of each simulated call."""
+    calls = iter_endpoint_calls(scenario)
+    return {(name, to.name) for _, name, call in calls for to in list_targets(call.to)}
+
+
+def list_entry_points(scenario: Scenario) -> set[str]:
+    """Return the user's services that get requests from outside the stack."""
+    behind = {to for name, to in list_edges(scenario) if name == "outer-proxy"}
+    return ({each.to.name for each in scenario.load.values()} | behind) - {"outer-proxy"}

@@ -134,14 +134,16 @@ class CapacityExperiment:
             tester = replace(self.user_facing_load_tester, run_length=after.run_length)
             variant = change.apply_to(self.scenario)
             cause = find_bottleneck(tester, variant, after, MAX_BOTTLENECKS_TESTED_PER_EXTRA_CHANGE)
-            if cause is None or not cause.bottleneck.proposed_changes:
+            proposed = cause.bottleneck.proposed_changes if cause else ()
+            allowed = [each for each in proposed if each.is_allowed(variant)]
+            if cause is None or not allowed:
                 break
             if cause.bottleneck.is_on_load_generator:
                 # Changing the clients is no part of fixing the swarm.
                 note = message("change.next_limit", resource=cause.bottleneck.description)
                 change = change._replace(notes=(*change.notes, note))
                 break
-            combined = change.combine(cause.bottleneck.proposed_changes[0])
+            combined = change.combine(allowed[0])
             search = self._find_capacity_after_change(combined)
             if (
                 not search

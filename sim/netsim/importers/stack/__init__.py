@@ -8,6 +8,7 @@ Read the modules in this order:
    converts the stack to scenario keys, and `include` merges them into a scenario.
 3. `call_graph` infers which services call each other. `deploy_checks`, `lint` and `lint_storage`
    produce findings, and `not_modeled` lists the settings that the simulation leaves out.
+   They draw on `conventions`, `storage`, `routing_labels` and `env_templates`.
 4. `importer` implements `netsim import`: `draft` estimates the missing inputs, using
    `entry_points`, `nodes` and `assumed_load`, and `writer` formats the scenario.
 

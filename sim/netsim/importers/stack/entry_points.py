@@ -103,11 +103,7 @@ def _find_entry_points(
 ) -> list[StackEntryPoint]:
     """Return the entry points for which the stack has the strongest kind of evidence."""
     services = [each for name, each in stack.services.items() if name in running]
-    public = [
-        each
-        for each in services
-        if infer_service_role(each) in _USER_FACING_ROLES and not is_for_operators(each)
-    ]
+    public = list(filter(_can_serve_users, services))
     return (
         _find_declared_entry_points(stack, public, calls)
         or _guess_services_behind_proxy(stack, public, calls)
@@ -122,6 +118,13 @@ def _find_entry_points(
         ]
         or _find_infrastructure_entry_points(stack, services)
     )
+
+
+def _can_serve_users(service: StackService) -> bool:
+    role = infer_service_role(service)
+    if role == "worker" and is_named_like("web", service):  # A name such as `jobs-api` misleads.
+        return bool(find_router(service) or list_web_ports(service))
+    return role in _USER_FACING_ROLES and not is_for_operators(service)
 
 
 def _find_declared_entry_points(

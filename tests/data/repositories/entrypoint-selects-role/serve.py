@@ -1,0 +1,4 @@
+"""Settings of gunicorn."""
+
+bind = ":8000"
+workers = 3

@@ -1,0 +1,95 @@
+"""Tests of where the requests of an imported stack enter, where they go, and how large they are."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.analysis.compare.run import _align_assumed_clients
+from netsim.analysis.loading import loads
+from netsim.scenario.call_graph import list_route_handlers
+from tests.importers.stack.helpers import list_entry_points, write_services
+
+WEB = "web: {image: example/web, ports: ['80:8000']}"
+ROUTER = "deploy: {labels: ['traefik.http.routers.a.rule=Host(`a`)']}"
+API = "api: {image: a, ports: ['81:80']}"
+
+
+@pytest.mark.parametrize(
+    ("services", "expected"),
+    [
+        ([WEB, "mx: {image: a, ports: ['25:25']}", "flower: {image: a, ports: ['81:80']}"], "web"),
+        ([WEB, f"shop: {{image: a, {ROUTER}}}"], "web shop"),
+        ([WEB, "bot: {image: a, environment: {URL: 'http://web'}}", API], "web api"),
+        (["lb: {image: nginx, ports: ['80:80'], depends_on: [api]}", API], "lb"),
+        (["a: {image: a, environment: {VIRTUAL_HOST: a.example}}", "api: {image: a}"], "a"),
+        (["shop: {image: a}", "migrate: {image: a}", "discord-bot: {image: a}"], "shop"),
+        ([WEB, "rooms: {image: example/hotel-consulting, ports: ['81:80']}"], "web rooms"),
+        (["box: {image: a, ports: ['2222:22']}"], ""),
+    ],
+)
+def test_entry_points(services: list[str], expected: str, tmp_path: Path) -> None:
+    assert list_entry_points(netsim.load(write_services(tmp_path, *services))) == set(
+        expected.split()
+    )
+
+
+def test_dashboard_gets_almost_no_traffic(tmp_path: Path) -> None:
+    backends = (f"{name}: {{image: {name}, {ROUTER}}}" for name in ("shop", "grafana"))
+    stack = write_services(tmp_path, "lb: {image: traefik, ports: ['80:80']}", *backends)
+
+    handlers = list_route_handlers(netsim.load(stack).services["lb"])
+
+    assert {each.calls[0].to.name: each.share for each in handlers} == {
+        "shop": 0.99,
+        "grafana": 0.01,
+    }
+
+
+def test_env_template_shows_calls_but_no_secrets(tmp_path: Path) -> None:
+    (tmp_path / ".env.sample").write_text(
+        "PAY=http://u:hunter2@pay/?k=hunter2\nADS_URL=http://ads\n"
+    )
+    web = WEB.replace("ports", "environment: {A: $PAY, B: 'Server=db;Password=hunter2'}, ports")
+    stack = write_services(tmp_path, web, *(f"{n}: {{image: a}}" for n in ("pay", "ads", "db")))
+
+    imported = netsim.import_stack(stack)
+
+    assert {call.to for call in imported.service_calls if call.source == "web"} == {"pay", "db"}
+    assert "hunter2" not in f"{imported.to_yaml()} {imported.to_dict()}"
+
+
+@pytest.mark.parametrize(
+    ("image", "call", "size_bytes"),
+    [
+        ("nginx", "", 2000),
+        ("nginx", "response_size: 7B", 7),
+        ("varnish", "", 4096),
+        ("a", "", 4096),
+    ],
+)
+def test_proxy_fetches_what_it_returns(image: str, call: str, size_bytes: int) -> None:
+    scenario = loads(f"""
+netsim: 1
+nodes: {{node: {{role: manager}}}}
+services:
+  lb: {{image: haproxy, ports: ['80:80'], calls: [{{to: edge}}]}}
+  edge: {{image: {image}, calls: [{{to: store, {call}}}]}}
+  store: {{}}
+load:
+  small: {{from: outside, to: 'lb:80', rate: 30/s, response_size: 1000B}}
+  large: {{from: outside, to: 'lb:80', rate: 10/s, response_size: 5000B}}
+""")
+
+    assert scenario.services["edge"].calls[0].response_size == size_bytes
+
+
+def test_compared_stacks_get_the_same_clients(tmp_path: Path) -> None:
+    web = WEB.replace("ports", "deploy: {replicas: N, resources: {limits: {cpus: '0.5'}}}, ports")
+    three, one = (netsim.load(write_services(tmp_path, web.replace("N", n))) for n in "31")
+
+    assert three.load["users"].connection == one.load["users"].connection
+    assert three.load != one.load
+    assert [each.load for each in _align_assumed_clients(three, one)] == [three.load] * 2
