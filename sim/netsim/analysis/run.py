@@ -18,6 +18,7 @@ from netsim.analysis.advice.advise import (
 )
 from netsim.analysis.early_stopping import build_early_stopping_rules
 from netsim.analysis.failure_matrix.build import count_useful_worker_processes, start_failure_matrix
+from netsim.analysis.follow_up import follow_up
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.progress import ProgressTracker
 from netsim.core.errors import EngineError
@@ -207,6 +208,8 @@ def run(
     @cache  # The first call takes a while, so it comes after the failure matrix has started.
     def get_result() -> ResultData:
         result = build_result(model, records, work.engine, wall_s, baseline=baseline)
+        if level != "none" and not interrupted:
+            result = follow_up(result, completed, pool)
         return result.model_copy(update={"manifest": result.manifest.model_copy(update=update)})
 
     def show(summary: Summary | None) -> None:

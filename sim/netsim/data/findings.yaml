@@ -427,6 +427,11 @@ simulation:
     messages: [run_warning.interrupted, run_warning.advice_interrupted]
     why: The result covers only the work that had finished.
     fix: Run the scenario again.
+  short-duration:
+    title: Duration is too short for a verdict
+    messages: [run_warning.followed_up]
+    why: A recovery, an update or a backlog was still in progress when the runs ended.
+    fix: Increase `duration` to see the figures of the whole event.
   short-warmup:
     title: Warm-up is too short
     messages: [run_warning.short_warmup]

@@ -343,6 +343,12 @@ class _LoadSearch:
             length = length.cover_feedback(period_ps, total)
         return length.apply_to(scale_scenario_load(self.scenario, factor, self.scaled), total)
 
+    def _lacks_requests(self, low: float, high: float) -> bool:
+        """Return whether `low` may have passed only because its runs had few requests to fail."""
+        check = self.outcomes[high].worst_check
+        is_rare = 1 + (low - 1) * self.share < min(1.0, self.bound) / MAX_RUN_STRETCH**2
+        return is_rare and check is not None and check.metric.endswith((".errors", ".failed"))
+
     def _estimate(self, bracket: SearchResult, guess: float) -> Estimate:
         low, high = bracket.passing_bound, bracket.failing_bound
         if high and self.outcomes[high].status != "fail":  # It only saturates a resource.
@@ -350,6 +356,8 @@ class _LoadSearch:
         trial = self.outcomes[low].trial if low and high else None
         if low and trial and any(find_feedback_period_ps(self.scenario, r) for r in trial.records):
             low *= COLLAPSE_SAFETY_FACTOR
+        if low and high and self._lacks_requests(low, high):
+            return Estimate(bracket.crossing or min(max(guess, low), high), 0.0, high)
         if self.exhausted and low and (high or math.inf) >= self.bound and not bracket.crossing:
             return Estimate(self.bound, low, self.bound)
         if bracket.end_reason == "all_fail":

@@ -18,7 +18,7 @@ from netsim.scenario.thresholds import (
 )
 
 # The value of these depends on the length of a run, or an upper limit on them is no service level.
-LOAD_INDEPENDENT_METRICS = ("throughput", "goodput", "completed", "outage")
+LOAD_INDEPENDENT_METRICS = ("throughput", "goodput", "completed", "outage", "redelivery")
 
 
 class ServiceLevelObjectives(NamedTuple):
@@ -105,7 +105,7 @@ def select_load_sensitive_objectives(
         threshold
         for threshold in parse_thresholds(scenario)
         if not threshold.relative
-        and threshold.kind in ("workload", "resource", "node", "bottleneck")
+        and threshold.kind in ("workload", "resource", "node", "bottleneck", "queue")
         and threshold.metric not in LOAD_INDEPENDENT_METRICS
         and (threshold.op in ("<", "<=")) != (threshold.metric == "headroom")
         and (threshold.kind == "workload" or not user_facing)

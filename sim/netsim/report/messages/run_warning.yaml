@@ -3,6 +3,9 @@ interrupted: Interrupted. The result covers the {{ completed }} of {{ planned }}
 advice_interrupted: >-
   Interrupted. All runs finished, but
   {{ "the recommendations were" if has_capacity else "the capacity search was" }} skipped.
+followed_up: >-
+  The runs ended too soon for a verdict, so the default checks are based on runs of
+  {{ duration_s | duration }}. All figures refer to the original duration.
 short_warmup: >-
   The warm-up of {{ warmup_s | duration }} is too short for {{ workload }}: its latency takes another
   {{ transient_s | duration }} to settle. Pass `--set warmup={{ "%g" | format(suggested_s) }}s`.
