@@ -17,6 +17,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables.sessions import STOP_ON_DISCONNECT
@@ -47,6 +48,9 @@ def find_leaks(scenario: Scenario | Mapping[str, Any], engine: str = "fast") -> 
         backend.active.interval_ps = 2 * sum(DRAIN_STEPS_S) * PS_PER_S
     for group in _list_rows(plane.memory.run.session_groups):
         group.stop_condition = STOP_ON_DISCONNECT
+    # A node that stays frozen rightly keeps its work, which must end once it can run again.
+    stolen = plane.link_conditions.cpu_steal_ppm
+    plane.apply([DataPlaneCommand(CommandKind.CPU_STEAL, node) for node in stolen])
     for step_s in DRAIN_STEPS_S:
         until_ps = plane.now_ps + step_s * PS_PER_S
         while plane.advance(until_ps) < until_ps:

@@ -33,7 +33,8 @@ def follow_up(result: ResultData, completed: CompletedSimulation, pool: ThreadPo
         each.status != "pass" and each.implicit and each.value is None and each.text != "headroom"
         for each in result.thresholds
     )
-    if not (is_open and is_cheap_to_repeat(records := completed.records)):
+    never_settles = any(fault.mtbf and not fault.for_ for fault in completed.scenario.faults)
+    if never_settles or not (is_open and is_cheap_to_repeat(records := completed.records)):
         return result
     duration_ps = LENGTH_FACTOR * completed.scenario.duration
     length = {"duration": duration_ps, "warmup": completed.scenario.warmup_ps}

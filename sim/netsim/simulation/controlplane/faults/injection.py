@@ -310,13 +310,11 @@ class FaultInjector(SwarmComponent):
         """
         name = fault.target.random_of or fault.target.text
         if name in self.store.services:
-            yield from self._run_until_fault_ends(fault, self._kill_tasks_at_random(fault, name))
+            yield from self._kill_tasks_at_random(fault, name)
             return
         for node in self.model.nodes.values():
             if name in (node.group, node.role, node.name):
-                self.env.process(
-                    self._run_until_fault_ends(fault, self._crash_at_random(fault, node.index))
-                )
+                self.env.process(self._crash_at_random(fault, node.index))
         yield self.env.timeout_ps(0)
 
     def steal(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
@@ -419,14 +417,8 @@ class FaultInjector(SwarmComponent):
             self.underlay.rx_up[nodes] = up
         self.swarm.on_topology_change()
 
-    def _run_until_fault_ends(
-        self, fault: FaultSpec, steps: SimpyProcessGenerator
-    ) -> SimpyProcessGenerator:
-        """Run the SimPy generator `steps`, and abandon it when the fault's duration has passed."""
-        for event in steps:
-            if fault.for_ is not None and self.env.now_ps >= fault.at + fault.for_:
-                return
-            yield event
+    def _has_ended(self, fault: FaultSpec) -> bool:
+        return fault.for_ is not None and self.env.now_ps >= fault.at + fault.for_
 
     def _create_exponential_timeout(self, entity: str, purpose: str, mean_ps: float) -> simpy.Event:
         delay_ps = self.rng.exponential(entity, purpose, mean_ps)
@@ -436,6 +428,8 @@ class FaultInjector(SwarmComponent):
         name = self.underlay.names[node]
         while True:
             yield self._create_exponential_timeout(name, "mtbf", fault.mtbf or 0)
+            if self._has_ended(fault):
+                return
             if self.underlay.powered[node]:
                 self._start_failover_record(FaultSpec.model_construct(crash=Selector(name)), [node])
                 self.power.power_off(node)
@@ -447,6 +441,8 @@ class FaultInjector(SwarmComponent):
         mean_ps = (fault.mtbf or 0) / max(1, self.store.services[service].replicas)
         while True:
             yield self._create_exponential_timeout(service, "mtbf", mean_ps)
+            if self._has_ended(fault):
+                return
             if task := resolve_task(swarm, Selector(f"random({service})", random_of=service)):
                 self._start_failover_record(
                     FaultSpec.model_construct(kill_task=Selector(task.name)), tasks=[task]
