@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from netsim.core.process_pool import create_process_pool
 from tools.consistency import (  # noqa: F401 (importing a module registers its claims)
+    causes,
     cheapest,
     failure_matrix,
     gate,
