@@ -63,6 +63,7 @@ class Repository:
         self.notes: list[Finding] = []
         self._real_root = None if folder is None else os.path.realpath(self.root)
         self._files: dict[str, SourceFile | None] = {}
+        self._listings: dict[str, list[str]] = {}
         self._bytes_left = MAX_TOTAL_BYTES
 
     def contains(self, path: str) -> bool:
@@ -148,19 +149,32 @@ class Repository:
         """The directory of the stack's application: `folder`, or the one above `deploy/prod`."""
         pattern = re.compile(load_conventions()["deployment_folders"], re.IGNORECASE)
         parts = Path(os.path.relpath(self.folder, self.root)).parts
+        if self._is_sample:
+            return self.folder
         last_three = range(max(0, len(parts) - 3), len(parts))
         end = next((i for i in last_three if pattern.fullmatch(parts[i])), len(parts))
         return os.path.normpath(os.path.join(self.root, *parts[:end]))
 
-    def search(self, pattern: str) -> list[str]:
-        """Return the files below `project` whose whole name matches a regular expression."""
-        matches = re.compile(pattern, re.IGNORECASE).fullmatch
-        found = (path for path in self._project_files if matches(path.rpartition(os.sep)[2]))
-        return [os.path.normpath(path) for path in found]
-
     @cached_property
-    def _project_files(self) -> list[str]:
-        return [] if _is_shared_folder(self.project) else list(self.walk(self.project))
+    def _is_sample(self) -> bool:
+        """Whether the stack file is a test or an example, which the files above it are not for."""
+        parts = Path(os.path.relpath(self.folder, self.root)).parts
+        pattern = load_conventions()["skipped_folders"]
+        return any(re.fullmatch(pattern, part) and part[0] != "." for part in parts)
+
+    def search(self, pattern: str, *, everywhere: bool = False) -> list[str]:
+        """Return the files whose whole name matches a regular expression, the nearest first.
+
+        The search covers `project`, and with `everywhere` the rest of the repository too.
+        """
+        matches = re.compile(pattern, re.IGNORECASE).fullmatch
+        top = self.root if everywhere and not self._is_sample else self.project
+        found = []
+        for folder in dict.fromkeys((self.project, top)):
+            if folder not in self._listings:
+                self._listings[folder] = [] if _is_shared_folder(folder) else [*self.walk(folder)]
+            found += [p for p in self._listings[folder] if matches(p.rpartition(os.sep)[2])]
+        return list(dict.fromkeys(map(os.path.normpath, found)))
 
 
 def _scan(folder: str) -> list[os.DirEntry[str]]:

@@ -1,0 +1,231 @@
+"""Reads the image that a Dockerfile describes, with its stages and variables resolved."""
+
+from __future__ import annotations
+
+import json
+import os
+import posixpath
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from copy import copy
+from dataclasses import dataclass, field, replace
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+from netsim.importers.repository.container_files import MAX_LISTED_FILES, ContainerFiles, Layer
+from netsim.importers.repository.files import MAX_FILE_BYTES, Location, Repository, SourceFile
+from netsim.importers.repository.shell import Shell
+from netsim.importers.repository.syntax import SyntaxTree, get_text
+from netsim.importers.repository.words import Variables
+
+MAX_INSTRUCTIONS, MAX_LAYERS = 500, 300
+_INSTRUCTION_PATTERN = re.compile(r"\s*(\w*)\s*((?:--\S+\s+)*)(.*)", re.DOTALL)
+
+
+class Instruction(NamedTuple):
+    """A Dockerfile instruction. `flags` are its `--name=value` options, and `text` is the rest."""
+
+    keyword: str
+    flags: Mapping[str, str]
+    text: str
+    location: Location
+
+
+class Setting(NamedTuple):
+    """The words of an image's setting, such as its command, and where they are written."""
+
+    words: Sequence[str]
+    location: Location
+    flags: Mapping[str, str] = {}
+
+
+@dataclass(slots=True)
+class BuiltImage:
+    """A stage of a Dockerfile.
+
+    Attributes:
+        base: The outside image that it is built on.
+        location: The `FROM` that names that image.
+        files: What it copies from the repository.
+        settings: Its `ENTRYPOINT`, `CMD`, `SHELL`, `HEALTHCHECK` and `STOPSIGNAL`.
+        environment: Its `ENV` variables, each with a single word.
+        arguments: Its `ARG` variables.
+        builders: The `FROM` of each stage that it copies from, by its image.
+        edits: Text that `RUN` puts into configuration files of the base image.
+    """
+
+    base: str
+    location: Location
+    files: ContainerFiles
+    settings: dict[str, Setting] = field(default_factory=dict)
+    environment: dict[str, Setting] = field(default_factory=dict)
+    arguments: dict[str, str] = field(default_factory=dict)
+    builders: dict[str, Location] = field(default_factory=dict)
+    edits: tuple[SourceFile, ...] = ()
+
+    @property
+    def variables(self) -> Variables:
+        """The variables that the next instruction can use."""
+        return Variables(self.arguments | {k: v.words[0] for k, v in self.environment.items()})
+
+    def derive(self) -> BuiltImage:
+        """Return a new stage that starts from this one."""
+        image = BuiltImage(*(copy(getattr(self, name)) for name in self.__dataclass_fields__))
+        return replace(image, files=replace(self.files, layers=list(self.files.layers)))
+
+
+def read_instructions(repository: Repository, path: str) -> list[Instruction]:
+    """Return the instructions of a Dockerfile, with continued lines joined."""
+    if (file := repository.read(path)) is None:
+        return []
+    tree, instructions = SyntaxTree(file.text, "Dockerfile", (file.path, 1), repository), []
+    for node in [n for n in tree.root.children if n.type != "comment"]:
+        # After a syntax error, a node can span several instructions.
+        pattern = r"(?m)^(?=[A-Z]{3,11} )" if node.has_error else r"(?!)"
+        line = tree.locate(node)[1]
+        for text in re.split(pattern, get_text(node)):
+            joined = re.sub(r"\\[ \t]*\n(?:[ \t]*(?:#.*)?\n)*", "", text).strip()
+            if (match := _INSTRUCTION_PATTERN.match(joined)) and match[3]:
+                flags = dict(re.findall(r"--([\w-]{1,30})=(\S+)", match[2]))
+                instructions.append(Instruction(match[1].upper(), flags, match[3], (path, line)))
+            line += text.count("\n")
+    return instructions[:MAX_INSTRUCTIONS]
+
+
+def split_paths(text: str, variables: Variables) -> list[str]:
+    """Return the sources and the destination of a `COPY`."""
+    listed = _parse_json_list(text)
+    return [*map(variables.expand, listed)] if listed else variables.split(text.partition("\n")[0])
+
+
+def read_stages(
+    repository: Repository, path: str, context: str, arguments: Mapping[str, str]
+) -> dict[str, BuiltImage]:
+    """Return the stages of a Dockerfile by number and by name. The last one also has the key ""."""
+    stages: dict[str, BuiltImage] = {}
+    image = outer = BuiltImage("", (path, 0), ContainerFiles(repository))
+    start = count = 0
+    for each in read_instructions(repository, path):
+        match each.keyword:
+            case "FROM":
+                base, *alias = outer.variables.split(each.text) or [""]
+                parent = stages.get(base.lower()) if base else None
+                empty = BuiltImage(base, each.location, ContainerFiles(repository))
+                image = parent.derive() if parent else empty
+                stages |= dict.fromkeys(("", str(count), *map(str.lower, alias[1:2])), image)
+                start, count = each.location[1], count + 1
+            case "ARG":
+                for word in image.variables.split(each.text):
+                    name, _, default = word.partition("=")
+                    value = arguments.get(name) or default or outer.arguments.get(name, "")
+                    image.arguments[name] = value
+            case "COPY" | "ADD":
+                image.files.layers += list(_iter_copies(image, each, context, stages))
+            case _:
+                _apply(image, each, start)
+        del image.files.layers[:-MAX_LAYERS]
+    return stages
+
+
+def _apply(image: BuiltImage, instruction: Instruction, stage_line: int) -> None:
+    keyword, flags, text, location = instruction
+    match keyword:
+        case "ENV":
+            words = image.variables.split(text) or [""]
+            for word in words if "=" in words[0] else [f"{words[0]}={' '.join(words[1:])}"]:
+                name, _, value = word.partition("=")
+                image.environment[name] = Setting([value], location)
+        case "WORKDIR":
+            image.files.workdir = image.files.resolve(image.variables.expand(text))
+        case "STOPSIGNAL":
+            image.settings[keyword] = Setting([image.variables.expand(text)], location)
+        case "HEALTHCHECK":
+            listed = _parse_json_list(command := text[len("CMD") :].strip())
+            test = ["CMD", *listed] if listed else ["CMD-SHELL", command]
+            is_disabled = text.upper() == "NONE"
+            image.settings[keyword] = Setting(["NONE"] if is_disabled else test, location, flags)
+        case "CMD" | "ENTRYPOINT" | "SHELL":
+            listed = _parse_json_list(text)
+            shell = image.settings.get("SHELL", Setting(["/bin/sh", "-c"], location)).words
+            image.settings[keyword] = Setting([*shell, text] if listed is None else listed, location)
+            earlier = image.settings.get("CMD")
+            if keyword == "ENTRYPOINT" and earlier and earlier.location[1] < stage_line:
+                del image.settings["CMD"]  # Docker resets a command that is inherited.
+        case "RUN" if re.search(r">|\b(sed|cp|mv|ln) ", text):
+            _apply_run(image, text, location)
+
+
+def _parse_json_list(text: str) -> list[str] | None:
+    with suppress(ValueError, RecursionError):
+        if isinstance(value := json.loads(text), list):
+            return [str(each) for each in value]
+    return None
+
+
+def _embed(text: str, line: int) -> str:
+    """Pad a text that is written inside a Dockerfile, so that it keeps its line numbers."""
+    return "\n" * (line - 1) + text
+
+
+def _iter_copies(
+    image: BuiltImage, instruction: Instruction, context: str, stages: Mapping[str, BuiltImage]
+) -> Iterator[Layer]:
+    *sources, written = split_paths(instruction.text, image.variables) or [""]
+    origin = ContainerFiles(image.files.repository, [Layer("/", context)])
+    if name := image.variables.expand(instruction.flags.get("from", "")):
+        if (stage := stages.get(name.lower())) is None:
+            return
+        origin = replace(stage.files, workdir="/")
+        image.builders |= stage.builders | {stage.base: stage.location}
+    for source in sources[:MAX_LISTED_FILES]:
+        if source.startswith("<<"):
+            file, line = instruction.location
+            body = "\n".join(instruction.text.split("\n")[1:-1])
+            yield Layer(image.files.resolve(written), file, text=_embed(body, line + 1))
+        else:
+            yield from _copy(origin, origin.resolve(source), image.files, written)
+
+
+def _copy(origin: ContainerFiles, path: str, files: ContainerFiles, written: str) -> Iterator[Layer]:
+    """Yield the layers that copying `path`, which can end in a pattern, to `written` adds."""
+    target, (folder, pattern) = files.resolve(written), posixpath.split(path)
+    is_folder = target == files.workdir or re.search(r"(/|\.|/s?bin|\.d|^/etc/\w+)$", written)
+    for layer in origin.layers:
+        found = []
+        if "*" in pattern and (parent := layer.locate(folder)):
+            names = [n for n in files.repository.list_folder(parent) if fnmatchcase(n, pattern)]
+            found = [(name, os.path.join(parent, name)) for name in names[:MAX_LISTED_FILES]]
+        elif posixpath.dirname(layer.target) == folder and fnmatchcase(layer.target, path):
+            found = [(posixpath.basename(layer.target), layer.source)]
+        elif (source := layer.locate(path)) and os.path.exists(source):
+            found = [(pattern, source)]
+        elif below := Layer(path, target).locate(layer.target):
+            yield layer._replace(target=below)
+        for name, source in found:
+            is_inside = is_folder and not os.path.isdir(source)
+            yield Layer(posixpath.join(target, name) if is_inside else target, source, text=layer.text)
+
+
+def _apply_run(image: BuiltImage, script: str, location: Location) -> None:
+    """Add the files that a `RUN` writes or copies with simple commands."""
+    shell = Shell(Repository(), image.variables, workdir=image.files.workdir)
+    for command in shell.list_commands(script, location):
+        files = replace(image.files, workdir=command.workdir)
+        match [word for word in command.arguments if not re.fullmatch(r"-\w+|%s\\n", word)]:
+            case ["cp" | "mv" | "ln", source, target] if len(files.layers) < MAX_LAYERS:
+                files.layers += list(_copy(files, files.resolve(source), files, target))
+            case ["sed", *words]:
+                parts = [word.split(word[1]) for word in words if re.match(r"s\W", word)]
+                text = " ".join(each[2] for each in parts if len(each) > 2)
+                image.edits += (SourceFile(location[0], _embed(text, location[1])),)
+            case ["echo" | "printf" | "cat" as name, *words] if command.output:
+                text = command.stdin if name == "cat" else "\n".join(words).replace("\\n", "\n")
+                sign, path = command.output
+                before = files.read(path) if sign == ">>" else None
+                text = f"{before.text}\n{text}" if before else _embed(text, location[1])
+                file = SourceFile(before.path if before else location[0], text[:MAX_FILE_BYTES])
+                if sign == ">>" and not before:
+                    image.edits += (file,)
+                elif text.strip():
+                    files.layers.append(Layer(files.resolve(path), file.path, text=file.text))

@@ -1,0 +1,94 @@
+"""Works out what the stop signal does to a container's main process."""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import re
+from collections.abc import Iterator
+from typing import Literal, NamedTuple
+
+from netsim.importers.repository.builds import Build
+from netsim.importers.repository.container_files import ContainerFiles
+from netsim.importers.repository.dockerfile import Setting
+from netsim.importers.repository.files import Location, SourceFile
+from netsim.importers.repository.processes import Process, load_process_rules
+from netsim.scenario.programs import Program
+
+
+class StopBehavior(NamedTuple):
+    """How a container stops, if that is not simply what its program's preset says.
+
+    Attributes:
+        outcome: It "ignores" the signal until it is killed, or "cuts" the requests in progress.
+            If the outcome is "unknown", the preset applies.
+        cause: A "parent" has no handler, the program has "no_handler", or it is due to the "signal".
+        name: The parent or the signal.
+        location: Where that is written.
+    """
+
+    outcome: Literal["ignores", "cuts", "unknown"]
+    cause: Literal["parent", "no_handler", "signal"]
+    name: str
+    location: Location
+
+
+def find_stop_behavior(
+    process: Process, program: Program, signal: Setting | None, *, has_handler: bool
+) -> StopBehavior | None:
+    """Follow the stop signal from PID 1 down. Return None if the program's preset applies.
+
+    Linux drops a signal for which PID 1 has no handler, and ends any other process without one.
+    When PID 1 exits, all other processes of the container are killed.
+    """
+    if signal and _name_signal(signal) == "SIGKILL":
+        return StopBehavior("cuts", "signal", "SIGKILL", signal.location)
+    parents = [each for each in process.parents if each.forwards is not None]
+    for index, parent in enumerate(parents):
+        if not parent.forwards:
+            outcome: Literal["cuts", "ignores"] = "cuts" if index else "ignores"
+            return StopBehavior(outcome, "parent", parent.name, parent.location)
+        signal = Setting([parent.signal], parent.location) if parent.signal else signal
+    if not has_handler:
+        return StopBehavior("cuts", "no_handler", parents[0].name, parents[0].location) if parents else None
+    if signal:
+        name, signals = _name_signal(signal), program.facts.get("stop_signals", {})
+        if name in signals.get("cuts", ()):
+            return StopBehavior("cuts", "signal", name, signal.location)
+        if name not in signals.get("usual", ["SIGTERM"]):
+            return StopBehavior("unknown", "signal", name, signal.location)
+    if len(parents) < len(process.parents):
+        return StopBehavior("unknown", "parent", "shell", process.location)
+    return None
+
+
+def _name_signal(signal: Setting) -> str:
+    text = signal.words[0].upper().removeprefix("SIG")
+    signals = load_process_rules()["signals"].items()
+    return next((f"SIG{name}" for name, n in signals if text in (name, str(n))), "SIGOTHER")
+
+
+def find_signal_handler(
+    process: Process, program: Program, files: ContainerFiles, build: Build | None
+) -> Location | None:
+    """Return where an application or its framework handles SIGTERM, if its main files show it."""
+    rule = program.facts["sigterm_handler"]
+    for file in _iter_main_files(process, rule["files"], files, build):
+        if match := re.search(rule["pattern"], file.text):
+            return file.path, file.text.count("\n", 0, match.start()) + 1
+    return None
+
+
+def _iter_main_files(
+    process: Process, patterns: list[str], files: ContainerFiles, build: Build | None
+) -> Iterator[SourceFile]:
+    scripts = [word for word in process.arguments[:10] if not word.startswith("-")]
+    stem = posixpath.basename(scripts[-1]).partition(".")[0] if scripts else ""
+    names = [*scripts[1:], *(pattern.format(stem) for pattern in patterns)]
+    folders = (os.path.dirname(build.dockerfile), build.context) if build else ()
+    for name in names:
+        # The image often has only the compiled form of a source file.
+        sources = (files.repository.read(os.path.join(f, name.lstrip("/"))) for f in folders)
+        file = files.read(posixpath.join(process.workdir, name)) or next(filter(None, sources), None)
+        if file:
+            yield file
