@@ -52,6 +52,7 @@ nav:
       - howto/sessions.md
       - howto/replica-sets.md
       - howto/several-stacks.md
+      - howto/dockerfiles.md
       - howto/firewall.md
       - howto/vpn.md
       - howto/compare.md

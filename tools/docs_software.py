@@ -33,7 +33,8 @@ services:
 
 - `work.workers` is the number of requests in progress, and `work.threads` is the number of CPUs
   that a task can use at once. The service above has 8 and 4.
-- `cores` is the largest number of CPUs of a node. An option with the value `auto` equals it.
+- `cores` is the largest number of CPUs of a node. An option with the value `auto` equals it, and
+  a count can also have the form `2*auto+1`.
 - The CPU time is assumed only when a stack is imported. It has a range, and the reported maximum
   load covers that range.
 - Measured values are those of the program's default configuration.

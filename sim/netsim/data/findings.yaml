@@ -19,6 +19,20 @@ stack:
     severity: error
     why: "`docker stack deploy` stops at this line. It accepts fewer keys than `docker compose`, does not read `.env`, and needs the files of all configs and secrets."
     fix: Correct the line, and confirm with `docker stack config -c FILE`.
+  image-contents:
+    title: What the image runs
+    severity: note
+    why: netsim followed the service to its Dockerfile and startup scripts. The note lists each fact that the simulation uses, with its file and line.
+    fix: If a fact is wrong, set `dockerfile`, `software` or `software_options` under the service's `x-netsim`.
+  ambiguous-dockerfile:
+    title: Dockerfile is ambiguous
+    why: The repository does not show which Dockerfile builds the image, so netsim reads none. Without the program's worker limit, the simulated capacity can be too high.
+    fix: "Add `x-netsim: {dockerfile: PATH}` to the service, or `dockerfile: false` if the image is built elsewhere."
+  stop-signal:
+    title: Program may not shut down gracefully
+    severity: note
+    why: Docker sends the stop signal only to PID 1. A shell does not pass it on, and a process without a handler exits at once unless it is PID 1.
+    fix: Start the program with `exec` or the JSON form of `CMD`, and make it finish its requests on the stop signal. If it already does, set `image.shutdown_time` in a scenario.
   unread-file:
     title: File was not read completely
     severity: note

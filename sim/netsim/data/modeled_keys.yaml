@@ -36,7 +36,7 @@ rules:
 
   - class: modeled
     match:
-      - 'services\.(?:image|command|entrypoint|depends_on|links|restart|stop_grace_period|env_file)[.=]'
+      - 'services\.(?:image|command|entrypoint|depends_on|links|restart|init|stop_signal|stop_grace_period|env_file)[.=]'
       - 'services\.(?:environment\.|networks\.[^=]*\.aliases=)'
       - 'services\.ulimits\.nofile[.=]'
       - 'services\.ports\.(?:target|published|protocol|mode)='
@@ -64,7 +64,7 @@ rules:
     match:
       - '(?:version|name)='
       - '(?:\w+\.)?x-'
-      - 'services\.(?:build|cap_add|cap_drop|configs|credential_spec|dns_search|extra_hosts|hostname|init|isolation|platform|pull_policy|read_only|secrets|stdin_open|tmpfs|tty|user|working_dir)[.=]'
+      - 'services\.(?:build|cap_add|cap_drop|configs|credential_spec|dns_search|extra_hosts|hostname|isolation|platform|pull_policy|read_only|secrets|stdin_open|tmpfs|tty|user|working_dir)[.=]'
       # docker stack ignores these keys too, which is reported as a finding.
       - 'services\.(?:cgroupns_mode|cgroup_parent|container_name|devices|domainname|expose|external_links|ipc|mac_address|network_mode|pid|privileged|security_opt|shm_size|userns_mode)[.=]'
       - 'services\.networks\.[^=]*\.ipv4_address='

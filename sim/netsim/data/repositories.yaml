@@ -34,7 +34,7 @@ ci_variables:
 # Words in the names of images, variables, Dockerfiles, stages and directories.
 filler_words: 'docker(files?)?|container(s|file)?|images?|img|tag|name|latest|src|apps|packages|services?|svc|deploy\w*|infra\w*|compose|build|ops|v?\d+'
 production_words: 'prod|production|prd|release|swarm|live'
-development_words: 'dev|devel|develop|development|local|tests?|testing|debug|e2e|staging'
+development_words: 'dev|devel|develop|development|local|tests?|testing|debug|e2e|ci|staging'
 synonyms:
   - [api, backend, back, server]
   - [frontend, front, client, ui, web, webapp]
@@ -62,4 +62,4 @@ base_images:
 # A stage with one of these programs supplies the executable of an image without a runtime.
 compiled_programs: [go, rust, dotnet, beam, jvm, bun, deno]
 # The container paths of copied files that count as configuration.
-copied_config: '.*/(etc|conf)/.*|.*(\.(conf|cfg|cnf|ini|template)|Caddyfile)'
+copied_config: '.*/(etc|conf)/.*|.*(\.(conf|cfg|cnf|template)|Caddyfile)'

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from netsim.importers.repository.files import Location, SourceFile
 from netsim.scenario.programs import (
     OPTION_VALUE_UNKNOWN,
     Program,
@@ -19,10 +20,7 @@ from netsim.scenario.programs import (
 
 #: Only this much of a command is searched, which bounds the time for a very long script.
 _MAX_COMMAND_CHARS = 20_000
-_SHELL_SCRIPT_PATTERN = re.compile(r"(?:^|[ /])(?:ba|da|a)?sh(?: -\w+)* -\w*c\w* (.*)", re.DOTALL)
-_SHELL_COMMAND_PATTERN = re.compile(r"""(?:'[^']*'|"[^"]*"|>&|\\\n|[^;&\n])+""")
-#: Shell commands that can follow the one that starts the server.
-_SCRIPT_EPILOGUE_PATTERN = re.compile(r"\s*(?:$|#|(?:wait|done|fi|exit|sleep|tail)\b)")
+_MAX_MATCHES = 20
 _VARIABLE_PATTERN = re.compile(r"\$(?:\{(\w+)(?::?-([^}]*))?\}|(\w+))")
 _OPTION_VALUE_PATTERN = r"""["']?([^\s"';]+)"""
 
@@ -35,46 +33,57 @@ class ProgramOptions:
         values: The value of each option that is set.
         spellings: The flags, directives and variables that were found, as they are written.
         unreadable: The spellings and configuration files whose values could not be read.
+        locations: Where each option is set.
     """
 
     values: dict[str, int | str] = field(default_factory=dict)
     spellings: set[str] = field(default_factory=set)
     unreadable: list[str] = field(default_factory=list)
+    locations: dict[str, Location] = field(default_factory=dict)
 
 
 class CommandLine:
     """The command that a container ends up running, with its environment."""
 
-    def __init__(self, arguments: Sequence[str], environment: Mapping[str, str]) -> None:
-        """Join a container's entrypoint and command (`arguments`), and expand their variables.
+    def __init__(
+        self,
+        arguments: Sequence[str],
+        environment: Mapping[str, str],
+        script: str = "",
+        locations: Mapping[str, Location] | None = None,
+    ) -> None:
+        """Describe a container's main process.
 
-        If they run a shell script, only the script's final main command is kept.
+        Args:
+            arguments: The program and its arguments.
+            environment: Its variables.
+            script: The whole command of the container, which starts this one.
+            locations: Where each variable is set. The key "" is for the command.
         """
         self.environment = environment
-        text = " ".join(arguments)[:_MAX_COMMAND_CHARS]
+        self._locations = locations or {}
         # A script can contain a configuration file, with its line breaks written as \n.
-        self._scripts = (
-            "\n".join([text, *environment.values()]).replace("\\n", "\n").replace('\\"', '"')
-        )
-        if script := _SHELL_SCRIPT_PATTERN.search(text):
-            commands = reversed(_SHELL_COMMAND_PATTERN.findall(script[1]))
-            text = next((each for each in commands if not _SCRIPT_EPILOGUE_PATTERN.match(each)), "")
-        self.text = " ".join(self._expand_variables(text.replace("\\\n", " ")).split())
+        scripts = "\n".join([script[:_MAX_COMMAND_CHARS], *environment.values()])
+        self._scripts = scripts.replace("\\n", "\n").replace('\\"', '"')
+        text = self._expand_variables(" ".join(arguments)[:_MAX_COMMAND_CHARS])
+        self.text = " ".join(text.split())
 
-    def recognize_software(self, image: str, service: str) -> str | None:
+    def list_flags(self, program: Program) -> str:
+        """Return the command, after the flags that a program takes from variables."""
+        extra = [self.environment.get(key, "") for key in program.facts.get("flag_variables", ())]
+        return " ".join(["", *extra, self.text])
+
+    def recognize_software(self, image: str, service: str, base: str | None = None) -> str | None:
         """Identify a container's software from its command or environment variables.
 
-        Returns None if they reveal nothing beyond what the image and service names already do.
+        Returns None if they reveal nothing beyond what the image and service names already do, or
+        `base`, the software of the image that this one is built on.
         """
-        default = identify_program(image, service)
+        default = identify_program(image, service, base)
         files = load_program_files().items()
-        matches = (
-            (-file.get("priority", 0), match.start(), name)
-            for name, file in files
-            for pattern in file.get("commands", ())
-            if (match := re.search(rf"(?:^| )(?:\S*/)?(?:{pattern})(?= |$)", self.text))
-        )
-        name = min(matches, default=("",))[-1]
+        name, runtime = match_command(self.text), ""
+        if name and load_program_files()[name].get("priority", 0) < 0:
+            name, runtime = "", "" if default.name and not base else name
         # Services often share one environment file, so variables identify only an unknown
         # application, or a data store of the kind that the image suggests.
         is_unknown = default.role == "app" and not default.facts["options"]
@@ -84,40 +93,45 @@ class CommandLine:
             ):
                 name = candidate
                 break
+        name = name or runtime
         return name if name and name not in list_program_and_ancestors(default.name) else None
 
-    def read_options(self, program: Program, config_texts: Sequence[str] = ()) -> ProgramOptions:
+    def read_options(self, program: Program, files: Sequence[SourceFile] = ()) -> ProgramOptions:
         """Read a program's options. Flags override configuration files, which override variables.
 
         Args:
             program: The program that the command starts.
-            config_texts: The contents of the configuration files that are mounted.
+            files: Its configuration files. Later ones take precedence.
         """
         options = ProgramOptions()
-        config = self._expand_variables(re.sub(r"(?m)^\s*;.*|#.*", "", "\n".join(config_texts)))
+        config = [
+            SourceFile(path, self._expand_variables(re.sub(r"(?m)^[ \t]*;.*|#.*", "", text)))
+            for path, text in files
+        ]
         pattern = program.facts.get("config_argument")
-        missing_file = re.search(pattern, self.text) if pattern and not config_texts else None
+        missing_file = re.search(pattern, self.text) if pattern and not files else None
         for name in program.facts["options"]:
             found = list(self._find_option(program, name, config))
-            options.spellings.update(spelling for spelling, _ in found)
+            options.spellings.update(spelling for spelling, _, _ in found)
             if found:
                 value = program.parse_option(name, found[0][1])
                 options.values[name] = OPTION_VALUE_UNKNOWN if value is None else value
+                options.locations[name] = found[0][2]
                 options.unreadable += [found[0][0]] if value is None else []
-            elif missing_file:
+            elif missing_file and "in_source" not in program.facts["options"][name]:
                 options.values[name] = OPTION_VALUE_UNKNOWN
                 options.unreadable.append(missing_file[1])
         return options
 
-    def _find_option(self, program: Program, name: str, config: str) -> Iterator[tuple[str, str]]:
+    def _find_option(
+        self, program: Program, name: str, config: Sequence[SourceFile]
+    ) -> Iterator[tuple[str, str, Location]]:
         """Yield each place that sets a program's option `name`, the highest precedence first.
 
-        Each item is the flag, directive or variable as it is written, and its value. `config` is
-        the text of the configuration files.
+        Each item is the flag, directive or variable as it is written, its value and its location.
         """
         option = program.facts["options"][name]
-        extra = [self.environment.get(key, "") for key in program.facts.get("flag_variables", ())]
-        arguments = " ".join([*extra, self.text])
+        arguments, here = self.list_flags(program), self._locations.get("", ("", 0))
         # A short flag can be joined to its value, as in -w4.
         flags = [
             re.escape(flag) + ("(?=[ =])" if len(flag) > 2 else "")
@@ -125,15 +139,20 @@ class CommandLine:
         ]
         if flags:
             pattern = rf"(?<!\S)({'|'.join(flags)})[ =]?{_OPTION_VALUE_PATTERN}"
-            yield from reversed(re.findall(pattern, arguments))
+            yield from ((key, text, here) for key, text in re.findall(pattern, arguments)[::-1])
         in_files = []
         if directive := option.get("directive"):
             pattern = rf"(?<![\w.])({directive})(?:[ \t]*[=:][ \t]*|[ \t]+){_OPTION_VALUE_PATTERN}"
-            yield from reversed(re.findall(pattern, arguments))
+            yield from ((key, text, here) for key, text in re.findall(pattern, arguments)[::-1])
             scripts = self._expand_variables(self._scripts) if option.get("in_scripts") else ""
-            in_files = re.findall(pattern, f"{config}\n{scripts}")[::-1]
+            in_files = [(key, text, here) for key, text in re.findall(pattern, scripts)[::-1]]
+            in_files += [
+                (match[1], match[2], (path, text.count("\n", 0, match.start()) + 1))
+                for path, text in reversed(config)
+                for match in list(re.finditer(pattern, text))[:-_MAX_MATCHES:-1]
+            ]
         in_variables = [
-            (key, self.environment[key].strip())
+            (key, self.environment[key].strip(), self._locations.get(key, here))
             for key in option.get("variables", ())
             if self.environment.get(key)
         ]
@@ -147,6 +166,17 @@ class CommandLine:
             lambda match: self.environment.get(match[1] or match[3]) or match[2] or match[0],
             re.sub(r"\$\(nproc\)|`nproc`", "auto", text),
         )
+
+
+def match_command(text: str) -> str:
+    """Return the name of the software that a command line starts, or "" if it is not known."""
+    matches = (
+        (-file.get("priority", 0), match.start(), name)
+        for name, file in load_program_files().items()
+        for pattern in file.get("commands", ())
+        if (match := re.search(rf"(?:^| )(?:\S*/)?(?:{pattern})(?= |$)", text))
+    )
+    return min(matches, default=("",))[-1]
 
 
 def _is_variant_of_data_store(name: str, default: Program) -> bool:

@@ -37,6 +37,8 @@ OPTION_VALUE_ONE_PER_CORE = "auto"
 OPTION_VALUE_UNKNOWN = "unknown"
 _MAX_AMBIGUOUS_PRODUCT_LENGTH = 6
 _PRODUCT_END_PATTERN = r"(?:db|d|s|col|server|proxy|json|search|mod)?(?![a-z])"
+#: A count that follows the number of CPU cores, such as `2*auto+1`.
+_PER_CORE_PATTERN = re.compile(r"(?:([1-9]\d?)\*)?auto(?:\+(\d\d?))?")
 _COUNT_PATTERN = r"([1-9]\d{0,5})"
 
 
@@ -75,6 +77,8 @@ class Program(NamedTuple):
         option = self.facts["options"][name]
         if text in option.get("per_core", ()):
             return OPTION_VALUE_ONE_PER_CORE
+        if "pattern" not in option and _PER_CORE_PATTERN.fullmatch(text):
+            return text
         match = re.fullmatch(option.get("pattern", _COUNT_PATTERN), text)
         return match and (int(match[1]) if match[1].isdecimal() else match[1])
 
@@ -101,8 +105,10 @@ class Program(NamedTuple):
         for key, option in self.facts["options"].items():
             given = options.get(key)
             value = option.get("default") if given is None else self.parse_option(key, str(given))
+            if per_core := _PER_CORE_PATTERN.fullmatch(str(value)):
+                value = int(per_core[1] or 1) * cores + int(per_core[2] or 0)
             if given != OPTION_VALUE_UNKNOWN:
-                variables[key] = cores if OPTION_VALUE_ONE_PER_CORE in (given, value) else value
+                variables[key] = cores if given == OPTION_VALUE_ONE_PER_CORE else value
         values = {
             key: _evaluate(entry["formula"], variables)
             if "formula" in entry
@@ -208,6 +214,11 @@ def parse_image_version(image: str) -> tuple[float, ...]:
 def find_well_known_image_name(image: str) -> str:
     """Return the well-known part of an image name, such as "postgres", or "" if it has none."""
     return next((part for _, part in _match_image_families(image)), "")
+
+
+def find_software_for_image(image: str) -> str:
+    """Return the program that an image contains, or else its family, or "" if neither is known."""
+    return _find_program_for_image(image) or next(_match_image_families(image), ("",))[0]
 
 
 def _find_program_for_image(image: str) -> str:

@@ -7,7 +7,7 @@ and one of:
 - `value`: the value in scenario notation. `never` stands for no value.
 - `formula`: a Jinja expression that computes the value from the program's options.
 - `after_last_request`: a shutdown time that starts when the last request has finished, with an
-  optional upper limit, `at_most`.
+  optional upper limit, `at_most`. Next to a `formula`, it applies if that yields `drain`.
 """
 
 from __future__ import annotations
@@ -154,7 +154,9 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         version=parse_image_version(spec.image.name),
         has_known_pools=lambda: _has_explicit_connection_on_all_calls(scenario, name),
     )
-    if entry := program.facts.get("image.shutdown_time", {}).get("after_last_request"):
+    shutdown = program.facts.get("image.shutdown_time", {})
+    drains = "formula" not in shutdown or values.get("image.shutdown_time") == "drain"
+    if drains and (entry := shutdown.get("after_last_request")):
         work_ps = RequestFanOut(scenario, Target(name)).compute_total_work_ps()
         drain_ps = max(MIN_DRAIN_TIME_PS, round(DRAIN_TIME_TO_MEAN_WORK_RATIO * work_ps))
         if limit := program.facts["image.shutdown_time"].get("at_most"):
@@ -203,7 +205,7 @@ def describe_preset_entry(key: str, entry: Mapping[str, Any], value: Any) -> Pre
     `key` is the setting's dotted path and `value` is the value that was applied. `entry` is its
     definition in `data/software`, which names the source of the default.
     """
-    if "after_last_request" in entry:
+    if "after_last_request" in entry and value not in ("never", "0s"):
         value = f"{entry['after_last_request']} after the last request"
     return PresetValue(key, str(value).replace("'", "").lower(), entry["source"])
 

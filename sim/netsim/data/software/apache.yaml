@@ -2,6 +2,7 @@ description: Apache httpd as a reverse proxy
 extends: [proxy]
 images: [httpd, apache]
 measured_on: apache 2.4.72 on Debian 12
+stop_signals: {usual: [SIGWINCH], cuts: [SIGTERM, SIGINT], source: documented}
 image.startup_time: {value: 100ms, source: measured}
 image.shutdown_time:
   after_last_request: 3s

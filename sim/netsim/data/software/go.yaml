@@ -4,7 +4,18 @@ images: [consul*, vault*, prometheus*, alertmanager*, victoria*, thanos*, minio*
   cloudflared*, nats*, node-exporter, mysqld-exporter, golang]
 variables: [GOMAXPROCS]
 open_files: 524288  # Package os raises the soft limit since Go 1.19.
+image.shutdown_time:
+  formula: "{'true': 'drain', 'false': '0s'}.get(sigterm_handler)"
+  after_last_request: 0s
+  source: >-
+    documented in os/signal: without a handler, the runtime exits at once; a handler is assumed to
+    wait for the requests
 options:
+  sigterm_handler:
+    pattern: (true|false)
+    files: [main.go, 'cmd/{}/main.go', cmd/main.go, cmd/server/main.go, cmd/api/main.go]
+    in_source: {'true': '\.SIGTERM', 'false': 'signal\.Notify|ListenAndServe'}
+    source: found in the main source file
   gomaxprocs:
     variables: [GOMAXPROCS]
     source: >-

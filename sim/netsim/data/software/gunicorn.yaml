@@ -5,7 +5,9 @@ commands: [gunicorn]
 priority: 3
 variables: [GUNICORN_CMD_ARGS, GUNICORN_WORKERS]
 flag_variables: [GUNICORN_CMD_ARGS]
-config_argument: ' (-c|--config)[ =]'
+config_argument: ' (-c|--config)[ =](?:file:)?(?P<file>\S+)'
+config_files: [gunicorn.conf.py]
+stop_signals: {cuts: [SIGINT, SIGQUIT], source: documented}
 connection_per_worker: true
 process_setting: --workers
 images: [gunicorn]

@@ -3,6 +3,7 @@ extends: [proxy]
 open_files: 524288  # It raises its own limit to fit maxconn.
 images: [haproxy]
 measured_on: haproxy 2.6.12 on Debian 12
+stop_signals: {usual: [SIGUSR1], cuts: [SIGTERM, SIGINT], source: documented}
 image.startup_time: {value: 1.3s, source: measured}
 image.shutdown_time:
   after_last_request: 0s

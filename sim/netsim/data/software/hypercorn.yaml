@@ -2,7 +2,7 @@ description: hypercorn
 extends: [python]
 role: app
 commands: [hypercorn]
-config_argument: ' (-c|--config)[ =]'
+config_argument: ' (-c|--config)[ =](?:file:)?(?P<file>\S+)'
 images: [hypercorn]
 measured_on: hypercorn 0.18.0 on Debian 12
 image.startup_time: {value: 2.8s, source: measured}

@@ -25,3 +25,7 @@ wakeup_fraction:
   source: >-
     measured (medium confidence) in Apache: at saturation, Adminer, MediaWiki, DokuWiki, phpMyAdmin
     and Roundcube saved up to 13% of their CPU time per request
+stop_signals: {usual: [SIGWINCH], cuts: [SIGTERM, SIGINT], source: documented}
+image.shutdown_time:
+  after_last_request: 0s
+  source: "measured with Apache 2.4.72: on SIGWINCH, the image's stop signal, it finishes its requests"

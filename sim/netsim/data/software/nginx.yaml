@@ -3,6 +3,7 @@ extends: [proxy]
 commands: [nginx]
 images: [nginx, nginx-unprivileged, openresty]
 measured_on: nginx 1.22.1 on Debian 12
+stop_signals: {usual: [SIGQUIT], cuts: [SIGTERM, SIGINT], source: documented}
 image.startup_time: {value: 50ms, source: measured}
 image.shutdown_time:
   after_last_request: 0s

@@ -1,10 +1,15 @@
-description: Node.js with its built-in HTTP server and no SIGTERM handler
+description: Node.js with its built-in HTTP server
 images: [node, ghost, node-red, verdaccio]
-commands: [node, nodejs, npm, npx, yarn, pnpm, next start]
+commands: [node, nodejs, npm, npx, yarn, pnpm, next start, tsx, ts-node, nodemon]
 open_files: 524288  # PlatformInit in src/node.cc raises the soft limit.
 measured_on: Node 20.20.2 on Debian 12
 image.startup_time: {value: 700ms, source: measured}
-image.shutdown_time: {value: never, source: "measured: it keeps serving until it is killed"}
+image.shutdown_time:
+  formula: "'drain' if sigterm_handler == 'true' else 'never'"
+  after_last_request: 0s
+  source: >-
+    measured: without a SIGTERM handler, it keeps serving until it is killed; a handler is assumed
+    to close the server and to wait for its requests
 work.backlog: {value: 511, source: measured}
 calls.dns:
   value: {address_selection: nearest}
@@ -12,6 +17,15 @@ calls.dns:
     measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
     Alpine images, whose musl keeps the DNS order
 options:
+  sigterm_handler:
+    pattern: (true|false)
+    default: 'false'
+    files: ['src/{}.ts', '{}.ts', 'src/{}.js', package.json]
+    in_source:
+      'true': '[''"]SIGTERM[''"]|enableShutdownHooks|"(next|nuxt|@sveltejs/adapter-node|@adonisjs/core|close-with-grace|@godaddy/terminus)":'
+    source: >-
+      found in the main source file, or implied by a framework in package.json (measured for Next.js
+      16.5.3, documented for the others)
   processes:
     variables: [WEB_CONCURRENCY]
     default: 1

@@ -8,7 +8,20 @@ variables: &variables
   PM_MAX_CHILDREN]
 connection_per_worker: true
 process_setting: pm.max_children
+stop_signals: {usual: [SIGQUIT], cuts: [SIGTERM, SIGINT], source: documented}
+image.shutdown_time:
+  formula: "'drain' if process_control_timeout else '0s'"
+  after_last_request: 0s
+  source: >-
+    measured with PHP 8.2.37: on SIGQUIT, the image's stop signal, it cuts off requests unless
+    process_control_timeout is set
 options:
+  process_control_timeout:
+    directive: process_control_timeout
+    variables: [PHP_FPM_PROCESS_CONTROL_TIMEOUT]
+    pattern: '(\d{1,5})[sm]?'
+    default: 0
+    source: sapi/fpm/php-fpm.conf.in in php-src
   max_children:
     directive: 'pm\.max_children'
     variables: *variables

@@ -3,7 +3,7 @@ extends: [node]
 priority: 2
 images: [pm2]
 commands: ['pm2(-runtime|-docker)?']
-config_argument: '([\w.-]+\.(?:config\.[cm]?js|json|ya?ml))(?: |$)'
+config_argument: ' (?P<file>[\w./-]+\.(?:config\.[cm]?js|json|ya?ml))(?: |$)'
 options:
   processes:
     flags: [-i, --instances]

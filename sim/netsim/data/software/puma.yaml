@@ -5,6 +5,7 @@ images: [redmine]
 commands: [puma, 'rails s(erver)?']
 variables: [RAILS_MAX_THREADS, PUMA_MAX_THREADS]
 connection_per_worker: true
+image.shutdown_time: {after_last_request: 0s, source: "documented: docs/signals.md in Puma"}
 options:
   workers:
     flags: [-w, --workers]

@@ -1,7 +1,7 @@
 description: a Python server with a single process
 extends: [python]
 role: app
-commands: [daphne, 'manage\.py runserver', 'flask( \S+)* run']
+commands: ['manage\.py runserver', 'flask( \S+)* run']
 work.threads:
   value: 1
   source: >-

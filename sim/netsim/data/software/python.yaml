@@ -1,5 +1,7 @@
 description: a Python program that resolves names with getaddrinfo
 images: [python]
+commands: ['(?<! )python[\d.]*']
+priority: -1
 measured_on: Python 3.11 on Debian 12
 calls.dns:
   value: {address_selection: nearest}

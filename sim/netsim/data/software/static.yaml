@@ -1,4 +1,5 @@
 description: a static web server
+extends: [nginx]
 role: pages
 cost:
   cpu: [50us, 200us, 1ms]

@@ -6,6 +6,7 @@ priority: 2
 variables: [UVICORN_WORKERS]
 images: [uvicorn]
 measured_on: uvicorn 0.58.0 on Debian 12
+stop_signals: {usual: [SIGTERM, SIGINT], source: documented}
 image.startup_time: {value: 1.2s, source: measured}
 image.shutdown_time: {after_last_request: 0s, source: measured}
 work.backlog: {value: 2048, source: measured}

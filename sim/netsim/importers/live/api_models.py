@@ -20,6 +20,8 @@ from netsim.importers.live.redact import (
     extract_service_addresses,
     select_routing_labels,
 )
+from netsim.importers.repository.container_files import ContainerFiles
+from netsim.importers.repository.processes import Process, find_main_process
 from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.programs import identify_program
 
@@ -312,7 +314,7 @@ def _convert_service_to_compose(
             for item in container.get("Mounts") or ()
             if item.get("Type") == "volume" and item.get("Source")
         ],
-        "x-netsim": _describe_program(spec, CommandLine(arguments, dict(environment))),
+        "x-netsim": _describe_program(spec, Process(arguments, dict(environment))),
         "healthcheck": _convert_healthcheck(container.get("Healthcheck") or {}),
         "stop_grace_period": _format_docker_duration(container.get("StopGracePeriod")),
         "deploy": _drop_empty_settings(_build_deploy_section(spec, task)),
@@ -320,13 +322,15 @@ def _convert_service_to_compose(
     return _drop_empty_settings(settings)
 
 
-def _describe_program(spec: Mapping[str, Any], command: CommandLine) -> dict[str, Any]:
+def _describe_program(spec: Mapping[str, Any], start: Process) -> dict[str, Any]:
     """Return the name and options of the software that a service runs, as scenario settings.
 
     A recording stores these instead of the command line.
     """
     image = str((spec["TaskTemplate"].get("ContainerSpec") or {}).get("Image", ""))
     name = _strip_stack_prefix(spec)
+    process = find_main_process(start, ContainerFiles(), image)
+    command = CommandLine(process.arguments, process.environment, " ".join(start.arguments))
     program = identify_program(image, name, command.recognize_software(image, name))
     options = command.read_options(program).values
     return _drop_empty_settings({"software": program.name, "software_options": options})

@@ -83,7 +83,11 @@ def _is_yaml(file: SourceFile) -> bool:
 
 def _mentions_build(file: SourceFile) -> bool:
     has_key = _is_yaml(file) and _BUILD_KEY_PATTERN.search(file.text)
-    return bool(has_key or ("build" in file.text or "kaniko" in file.text) and _BUILD_COMMAND_PATTERN.search(file.text))
+    return bool(
+        has_key
+        or ("build" in file.text or "kaniko" in file.text)
+        and _BUILD_COMMAND_PATTERN.search(file.text)
+    )
 
 
 @dataclass(slots=True)
@@ -170,7 +174,9 @@ class _BuildFile:
         commands = shell.list_commands(text, (self.file.path, line))
         tags = [each.arguments[-2:] for each in commands if "tag" in each.arguments[-3:-2]]
         for command in commands:
-            if _BUILD_COMMAND_PATTERN.search(" ".join(w for w in command.arguments[:4] if " " not in w)):
+            if _BUILD_COMMAND_PATTERN.search(
+                " ".join(w for w in command.arguments[:4] if " " not in w)
+            ):
                 found = _read_build_flags(command)
                 names = {image.removesuffix(":latest") for image in found["images"]}
                 found["images"] += [b for a, b in tags if a.removesuffix(":latest") in names]
@@ -186,8 +192,11 @@ class _BuildFile:
         names = (file, os.path.join(context, file or "Dockerfile"))
         evidence = "workflow" if _is_yaml(self.file) else "script"
         arguments = {k: v for k, v in _read_pairs(found["arguments"]).items() if UNKNOWN not in v}
-        for start, name in product(starts, names):
-            path, top = (os.path.normpath(os.path.join(start, workdir, p)) for p in (name, context))
+        # A script that runs on a server first changes to the checkout's path there.
+        parts = workdir.split("/")[-6:]
+        folders = ["/".join(parts[index:]) for index in range(len(parts) + 1)]
+        for folder, start, name in product(folders, starts, names):
+            path, top = (os.path.normpath(os.path.join(start, folder, p)) for p in (name, context))
             if self.repository.is_file(path) and not path.endswith((".yml", ".yaml")):
                 top = top if context and self.repository.is_folder(top) else ""
                 yield Build(path, top, evidence, location, found["images"], target, arguments)
@@ -239,7 +248,11 @@ def _list_matrix_jobs(job: YamlNode) -> list[dict[str, str]]:
             row = dict(zip(axes, values, strict=True))
             if not any(all(other.get(k, v) == v for k, v in row.items()) for other in included):
                 rows.append(row)
-            rows += [row | other for other in included[:MAX_MATRIX_JOBS] if row | other not in rows[:MAX_MATRIX_JOBS]]
+            rows += [
+                row | other
+                for other in included[:MAX_MATRIX_JOBS]
+                if row | other not in rows[:MAX_MATRIX_JOBS]
+            ]
     prefix = "" if isinstance(matrix, list) else "matrix."
     return [
         {f"{prefix}{name}": str(value) for name, value in row.items()}

@@ -8,7 +8,9 @@ from fnmatch import fnmatchcase
 
 from netsim.importers.repository.words import UNKNOWN
 
-_COMPARISONS = {f"-{name}": getattr(operator, name) for name in "eq ne lt le gt ge".split()}
+_COMPARISONS = {
+    f"-{name}": getattr(operator, name) for name in ["eq", "ne", "lt", "le", "gt", "ge"]
+}
 _MAX_WORDS = 100
 
 

@@ -53,6 +53,7 @@ class BuiltImage:
         arguments: Its `ARG` variables.
         builders: The `FROM` of each stage that it copies from, by its image.
         edits: Text that `RUN` puts into configuration files of the base image.
+        copies_web_pages: Whether it copies a build result, or anything into a web root.
     """
 
     base: str
@@ -63,6 +64,7 @@ class BuiltImage:
     arguments: dict[str, str] = field(default_factory=dict)
     builders: dict[str, Location] = field(default_factory=dict)
     edits: tuple[SourceFile, ...] = ()
+    copies_web_pages: bool = False
 
     @property
     def variables(self) -> Variables:
@@ -122,6 +124,9 @@ def read_stages(
                     image.arguments[name] = value
             case "COPY" | "ADD":
                 image.files.layers += list(_iter_copies(image, each, context, stages))
+                image.copies_web_pages |= bool(
+                    re.search(r"html|www|\b(dist|build|public)\b", each.text)
+                )
             case _:
                 _apply(image, each, start)
         del image.files.layers[:-MAX_LAYERS]
@@ -148,7 +153,9 @@ def _apply(image: BuiltImage, instruction: Instruction, stage_line: int) -> None
         case "CMD" | "ENTRYPOINT" | "SHELL":
             listed = _parse_json_list(text)
             shell = image.settings.get("SHELL", Setting(["/bin/sh", "-c"], location)).words
-            image.settings[keyword] = Setting([*shell, text] if listed is None else listed, location)
+            image.settings[keyword] = Setting(
+                [*shell, text] if listed is None else listed, location
+            )
             earlier = image.settings.get("CMD")
             if keyword == "ENTRYPOINT" and earlier and earlier.location[1] < stage_line:
                 del image.settings["CMD"]  # Docker resets a command that is inherited.
@@ -187,7 +194,9 @@ def _iter_copies(
             yield from _copy(origin, origin.resolve(source), image.files, written)
 
 
-def _copy(origin: ContainerFiles, path: str, files: ContainerFiles, written: str) -> Iterator[Layer]:
+def _copy(
+    origin: ContainerFiles, path: str, files: ContainerFiles, written: str
+) -> Iterator[Layer]:
     """Yield the layers that copying `path`, which can end in a pattern, to `written` adds."""
     target, (folder, pattern) = files.resolve(written), posixpath.split(path)
     is_folder = target == files.workdir or re.search(r"(/|\.|/s?bin|\.d|^/etc/\w+)$", written)
@@ -204,7 +213,9 @@ def _copy(origin: ContainerFiles, path: str, files: ContainerFiles, written: str
             yield layer._replace(target=below)
         for name, source in found:
             is_inside = is_folder and not os.path.isdir(source)
-            yield Layer(posixpath.join(target, name) if is_inside else target, source, text=layer.text)
+            yield Layer(
+                posixpath.join(target, name) if is_inside else target, source, text=layer.text
+            )
 
 
 def _apply_run(image: BuiltImage, script: str, location: Location) -> None:

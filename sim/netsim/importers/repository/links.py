@@ -156,7 +156,12 @@ class ImageLinker:
             return 2
         is_private = not owner or _is("private_registries", owner.partition("/")[0])
         is_public = identify_program(image.reference).product or owners or owner == name
-        return int(is_private or not is_public)
+        has_custom_sibling = any(
+            _split_reference(each.reference)[0] == owner
+            and not identify_program(each.reference).product
+            for each in self.candidates.keys() - {image}
+        )
+        return int(is_private or has_custom_sibling or not is_public)
 
     def _is_related(self, image: StackImage, path: str, depth: int = 1) -> bool:
         """Return whether a file is close enough to the stack for weak evidence to count.
@@ -165,8 +170,14 @@ class ImageLinker:
         """
         folders = Path(os.path.relpath(path, self.repository.project)).parts[:-1]
         if os.pardir in folders:
-            return self._is_named_after_project(image)
+            return self._is_named_after_project(image) or self._is_deployed_by_a_build(image)
         return self.repository.is_checkout or sum(map(bool, map(_simplify, folders))) <= depth
+
+    def _is_deployed_by_a_build(self, image: StackImage) -> bool:
+        """Return whether a workflow or script that builds an image also names the stack file."""
+        stack = os.path.relpath(image.location[0], self.repository.root)
+        files = map(self.repository.read, {each.location[0] for each in self._builds})
+        return any(file and stack in file.text for file in files)
 
     def _rate_purpose(self, build: Build) -> tuple[int, bool, int]:
         """Prefer what is meant for production, and then what CI or a script really builds."""
@@ -227,6 +238,9 @@ class ImageLinker:
         def rate(build: Build) -> tuple[int, int, int]:
             label = self._dockerfiles[build.dockerfile]
             rating = _rate_name(label, names)
+            above = Path(os.path.relpath(build.dockerfile, self.repository.project)).parts[:-1]
+            if rating[0] < 2 and any(_rate_name(_simplify(p), names)[0] == 3 for p in above):
+                return 2, -len(names), 0
             if not label and self._find_stage(image, build.dockerfile):
                 return 2, 0, 0
             # A synonym is too weak if the main Dockerfile or another image fits as well.
@@ -243,7 +257,10 @@ class ImageLinker:
         """Return the Dockerfiles that no image has claimed, if this image is the likeliest."""
 
         def rate(each: StackImage) -> tuple[bool, int, bool]:
-            is_app = identify_program("", each.services[0]).role in ("app", "worker", "proxy")
+            name = _split_reference(each.reference)[1]
+            is_mirror = identify_program(name).product == name
+            role = identify_program("", each.services[0]).role
+            is_app = not is_mirror and (role in ("app", "worker") or len(self.candidates) == 1)
             return is_app, self._rate_ownership(each), _is("application_names", each.services[0])
 
         unlinked = [each for each, builds in self.candidates.items() if not builds]
@@ -266,11 +283,15 @@ class ImageLinker:
     def _is_contested(self, image: StackImage) -> bool:
         """Return whether differently named images have the same claim to the only Dockerfile."""
         builds = self.candidates[image]
-        rivals = {_split_reference(k.reference)[1] for k, v in self.candidates.items() if v == builds}
+        rivals = {
+            _split_reference(k.reference)[1] for k, v in self.candidates.items() if v == builds
+        }
         return builds[0].evidence == "only" and len(rivals) > 1
 
     def _list_stages(self, path: str) -> list[str]:
-        froms = (e.text.split() for e in read_instructions(self.repository, path) if e.keyword == "FROM")
+        froms = (
+            e.text.split() for e in read_instructions(self.repository, path) if e.keyword == "FROM"
+        )
         return ["".join(words[2:3]).lower() for words in froms]
 
     def _find_stage(self, image: StackImage, path: str) -> str:

@@ -134,7 +134,10 @@ class _Follower:
 
     def _read(self, process: Process, path: str) -> SourceFile | None:
         path = path.replace(UNKNOWN, ".")
-        folders = [*process.environment.get("PATH", "").split(":")[:20], *load_process_rules()["path"]]
+        folders = [
+            *process.environment.get("PATH", "").split(":")[:20],
+            *load_process_rules()["path"],
+        ]
         # The base image can have set a working directory, which the Dockerfile does not show.
         starts = [process.workdir, "/", *(() if "/" in path else folders)]
         return next(filter(None, (self.files.read(posixpath.join(s, path)) for s in starts)), None)
@@ -160,7 +163,10 @@ class _Follower:
                 yield child._replace(location=process.location)
         elif file := self._read(process, rest[0]):
             script = process._replace(arguments=rest[1:], location=(file.path, 1))
-            yield from self._run(script, file.text, stays=True)
+            for child in self._run(script, file.text, stays=True):
+                is_passed_on = list(child.arguments[-len(rest[1:]) :]) == list(rest[1:])
+                is_named = is_passed_on and match_command(script.text)
+                yield child._replace(location=process.location) if is_named else child
 
     def _shell_stays(self, name: str, script: str) -> bool | None:
         """Return whether `NAME -c SCRIPT` remains the parent of its last command, if known."""
@@ -291,7 +297,7 @@ def _select_long_running(commands: Sequence[Command]) -> list[Command]:
             daemons.append(command)
         elif command.is_certain:
             last = [*(each for each in last if each.is_exec and not command.is_exec), command]
-        else:
+        elif command.is_exec or match_command(process.text) or not last:
             last = [*(each for each in last if not each.is_certain), command]
     # Whatever comes before the last daemon or an `exec` only prepares for it.
     ends = [each for each in last if each.is_exec] or [

@@ -22,7 +22,7 @@ class StopBehavior(NamedTuple):
     Attributes:
         outcome: It "ignores" the signal until it is killed, or "cuts" the requests in progress.
             If the outcome is "unknown", the preset applies.
-        cause: A "parent" has no handler, the program has "no_handler", or it is due to the "signal".
+        cause: A "parent" without a handler, "no_handler" in the program, or the "signal".
         name: The parent or the signal.
         location: Where that is written.
     """
@@ -50,7 +50,11 @@ def find_stop_behavior(
             return StopBehavior(outcome, "parent", parent.name, parent.location)
         signal = Setting([parent.signal], parent.location) if parent.signal else signal
     if not has_handler:
-        return StopBehavior("cuts", "no_handler", parents[0].name, parents[0].location) if parents else None
+        return (
+            StopBehavior("cuts", "no_handler", parents[0].name, parents[0].location)
+            if parents
+            else None
+        )
     if signal:
         name, signals = _name_signal(signal), program.facts.get("stop_signals", {})
         if name in signals.get("cuts", ()):
@@ -70,12 +74,14 @@ def _name_signal(signal: Setting) -> str:
 
 def find_signal_handler(
     process: Process, program: Program, files: ContainerFiles, build: Build | None
-) -> Location | None:
-    """Return where an application or its framework handles SIGTERM, if its main files show it."""
-    rule = program.facts["sigterm_handler"]
-    for file in _iter_main_files(process, rule["files"], files, build):
-        if match := re.search(rule["pattern"], file.text):
-            return file.path, file.text.count("\n", 0, match.start()) + 1
+) -> tuple[str, Location] | None:
+    """Return the option `sigterm_handler` and its evidence, if the main source files show it."""
+    rule = program.facts["options"]["sigterm_handler"]
+    sources = list(_iter_main_files(process, rule["files"], files, build))
+    for value, pattern in rule["in_source"].items():
+        for file in sources:
+            if match := re.search(pattern, file.text):
+                return value, (file.path, file.text.count("\n", 0, match.start()) + 1)
     return None
 
 
@@ -84,11 +90,14 @@ def _iter_main_files(
 ) -> Iterator[SourceFile]:
     scripts = [word for word in process.arguments[:10] if not word.startswith("-")]
     stem = posixpath.basename(scripts[-1]).partition(".")[0] if scripts else ""
-    names = [*scripts[1:], *(pattern.format(stem) for pattern in patterns)]
+    names = [word for word in scripts[1:] if re.search(r"\.[cm]?[jt]s$", word)]
+    names += [pattern.format(stem) for pattern in patterns]
     folders = (os.path.dirname(build.dockerfile), build.context) if build else ()
     for name in names:
         # The image often has only the compiled form of a source file.
         sources = (files.repository.read(os.path.join(f, name.lstrip("/"))) for f in folders)
-        file = files.read(posixpath.join(process.workdir, name)) or next(filter(None, sources), None)
+        file = files.read(posixpath.join(process.workdir, name)) or next(
+            filter(None, sources), None
+        )
         if file:
             yield file

@@ -6,23 +6,104 @@ import os
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
+from netsim.core.messages import message
+from netsim.importers.repository.builds import Build, read_build_key
 from netsim.importers.repository.container_files import ContainerFiles, Layer
+from netsim.importers.repository.dockerfile import BuiltImage, Setting, read_stages
 from netsim.importers.repository.files import Repository
+from netsim.importers.repository.links import ImageLinker, StackImage
+from netsim.importers.repository.processes import Parent, Process, find_main_process
+from netsim.importers.repository.words import UNKNOWN, Variables
 from netsim.importers.stack.normalize import get_list_items
+from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
+from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.yaml_tree import YamlEntry
 
 
 def inspect_services(
-    repository: Repository, services: Mapping[str, StackService], configs: Mapping[str, YamlEntry]
+    repository: Repository,
+    services: Mapping[str, StackService],
+    configs: Mapping[str, YamlEntry],
+    variables: Mapping[str, str],
 ) -> dict[str, StackService]:
-    """Return the services with what the repository says about their containers."""
-    return {
-        name: replace(
-            each, files=ContainerFiles(repository, sorted(_iter_mounts(repository, each, configs)))
+    """Return the services with what the repository says about their containers.
+
+    `configs` is the stack's section of that name, and `variables` were substituted in the stack.
+    """
+    result = dict(services)
+    images = _list_images(repository, services, Variables(dict(variables), unset=UNKNOWN))
+    for image, build in ImageLinker(repository, images).link().items():
+        stages = read_stages(repository, build.dockerfile, build.context, build.arguments)
+        if built := stages.get(build.target.lower()):
+            for name in image.services:
+                result[name] = replace(services[name], build=build, built_image=built)
+        elif stages or build.evidence == "named":
+            detail = message("repository.no_image", services=image.services, has_file=bool(stages))
+            repository.add_note(build.location, detail)
+    for name, service in result.items():
+        copied = service.built_image.files if service.built_image else ContainerFiles(repository)
+        files = ContainerFiles(
+            repository,
+            [*copied.layers, *sorted(_iter_mounts(repository, service, configs))],
+            service.get_text_at_path("working_dir") or copied.workdir,
         )
-        for name, each in services.items()
-    }
+        start = _make_first_process(service, service.built_image, files.workdir)
+        process = find_main_process(start, files, service.base_image)
+        result[name] = replace(service, files=files, process=process)
+    return result
+
+
+def _list_images(
+    repository: Repository, services: Mapping[str, StackService], variables: Variables
+) -> dict[StackImage, Build | None]:
+    """Group the services by image, and return each image with the build that the stack states."""
+    groups: dict[tuple[str, str], list[StackService]] = {}
+    for name, service in services.items():
+        node = service.get_yaml_node_at_path("image")
+        written = (node.text if node and "$" in node.text else "") or service.image
+        if service.node.get_value(NETSIM_EXTENSION_KEY, "dockerfile") is not False:
+            groups.setdefault((written, "" if written else name), []).append(service)
+    images = {}
+    for (written, _), group in groups.items():
+        names = tuple(each.name for each in group)
+        stated = [build for each in group for build in _read_builds(repository, each)]
+        image = StackImage(variables.expand(written), written, names, group[0].location)
+        images[image] = max(stated, key=lambda each: each.evidence == "named", default=None)
+    return images
+
+
+def _read_builds(repository: Repository, service: StackService) -> Iterator[Build]:
+    if node := service.get_yaml_node_at_path(NETSIM_EXTENSION_KEY, "dockerfile"):
+        path = os.path.normpath(os.path.join(repository.folder, format_scalar(node.value)))
+        yield Build(path, "", "named", (node.file, node.line))
+    if node := service.get_yaml_node_at_path("build"):
+        # With --project-directory, the paths of a file in `deploy` start above it.
+        folders = (repository.folder, repository.project)
+        builds = [read_build_key(node, folder, "build_key") for folder in folders]
+        yield next((each for each in builds if os.path.isfile(each.dockerfile)), builds[0])
+
+
+def _make_first_process(service: StackService, image: BuiltImage | None, workdir: str) -> Process:
+    """Combine the settings of a service with those of its image, as Docker does."""
+    settings = dict(image.settings if image else {})
+    for key, keyword in (("entrypoint", "ENTRYPOINT"), ("command", "CMD")):
+        if nodes := service.get_scalars_at_path(key):
+            settings.pop("CMD", None)
+            words = [format_scalar(node.value) for node in nodes]
+            settings[keyword] = Setting(words, (nodes[0].file, nodes[0].line))
+    parts = [settings[keyword] for keyword in ("ENTRYPOINT", "CMD") if keyword in settings]
+    init = service.get_yaml_node_at_path("init")
+    has_init = init and init.value is True
+    return Process(
+        [word for part in parts for word in part.words],
+        {name: each.words[0] for name, each in service.variables.items()},
+        parts[-1].location if parts else service.location,
+        workdir,
+        (Parent("tini", forwards=True, location=(init.file, init.line)),)
+        if init and has_init
+        else (),
+    )
 
 
 def _iter_mounts(

@@ -9,6 +9,7 @@ from typing import Any
 
 from netsim.core.messages import MessageRenderer
 from netsim.importers.stack.call_graph import StackCall, infer_calls
+from netsim.importers.stack.container_facts import list_container_facts
 from netsim.importers.stack.draft import ScenarioDraft, build_scenario_draft
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.include import read_stack_with_env_files
@@ -120,6 +121,9 @@ class ImportedStack:
                 "replicas": service.replicas,
                 "calls": calls,
             }
+            if service.build:
+                facts = list_container_facts(self.stack, service)
+                services[name]["facts"] = [each._asdict() for each in facts]
         if self.traces:
             for name in self.draft.services:
                 own = next((key for key, value in self.names.items() if value == name), name)

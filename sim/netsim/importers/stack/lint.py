@@ -15,6 +15,7 @@ from netsim.importers.stack.call_graph import (
     list_replica_sets,
     map_aliases_to_services,
 )
+from netsim.importers.stack.container_facts import find_container_notes
 from netsim.importers.stack.conventions import (
     is_for_operators,
     is_singleton,
@@ -94,7 +95,10 @@ def collect_findings(
         return _collect_findings_of_several_stacks(stack, calls, findings)
     unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *lint_stack(stack, calls)]))
     unique = list(
-        drop_ignored_findings([*unique, *find_unmodeled_settings(stack)], stack.ignore_rules)
+        drop_ignored_findings(
+            [*unique, *find_unmodeled_settings(stack), *find_container_notes(stack)],
+            stack.ignore_rules,
+        )
     )
     first = {FINDING_REFUSED_BY_DOCKER: 0, FINDING_EMPTY_SECRET: 1, "external-resource": 2}
     return [
@@ -298,7 +302,7 @@ def _find_rolling_update_downtime(stack: Stack, reached: Container[str]) -> Iter
         for service in stack.list_services_to_check("missing-healthcheck")
         if _get_update_order(service) == "start-first"
         and not identify_service(service).is_stateful
-        and service.get_yaml_node_at_path("healthcheck") is None
+        and not service.has_healthcheck
     ]
     if with_downtime:
         detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
@@ -331,7 +335,7 @@ def _find_slow_starts_without_start_period(stack: Stack) -> Iterator[Finding]:
             work
             and check is not None
             and service.get_scalars_at_path("healthcheck", "test")
-            and not service.get_text_at_path("healthcheck", "start_period")
+            and not (service.healthcheck or check).get_value("start_period")
         ):
             detail = message("stack.slow_start", service=name, command=work[0])
             yield make_service_finding(

@@ -185,7 +185,7 @@ def parse_stack(
     repository = Repository(os.path.dirname(first) if is_on_disk else None)
     return Stack(
         tuple(file for file, _ in texts),
-        inspect_services(repository, by_name, sections["configs"]),
+        inspect_services(repository, by_name, sections["configs"], interpolator.values),
         sections,
         tuple(findings),
         interpolator.unset_variables,

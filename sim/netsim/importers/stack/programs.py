@@ -3,24 +3,22 @@
 from __future__ import annotations
 
 import os
+import posixpath
 import re
 from collections.abc import Iterator
-from contextlib import suppress
 
 from netsim.importers.command_line import CommandLine, ProgramOptions
+from netsim.importers.repository.container_files import MAX_LISTED_FILES
+from netsim.importers.repository.files import Location, SourceFile, load_conventions
+from netsim.importers.repository.python_source import simplify_python_config
+from netsim.importers.repository.stopping import find_signal_handler
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
-from netsim.scenario.problems import ScenarioError
-from netsim.scenario.programs import Program, identify_program
+from netsim.scenario.programs import Program, find_software_for_image, identify_program
 from netsim.scenario.schema.software import DISABLED_PRESET_NAME, list_presets
-from netsim.scenario.yaml_tree import read_text
 
-#: Only this many characters of a configuration file are searched.
-MAX_CONFIG_FILE_CHARS = 500_000
-MAX_CONFIG_FILES_PER_DIRECTORY = 50
 _CONFIG_FILE_NAME_PATTERN = re.compile(
     r"\.(conf|cfg|cnf|ya?ml|json|toml|ini|properties|env|tmpl|template|xml|js|hcl)$"
     r"|Caddyfile|nginx|gunicorn",
@@ -31,14 +29,45 @@ _CONFIG_FILE_NAME_PATTERN = re.compile(
 def identify_software_from_settings(service: StackService) -> str | None:
     """Return the name of the software that a service runs, judging by more than its image.
 
-    The sources are `x-netsim.software`, the command and the environment variables.
+    The sources are `x-netsim.software`, the command, the environment variables and the Dockerfile.
 
     Returns None if they add nothing to what the image shows.
     """
     named = service.get_text_at_path(NETSIM_EXTENSION_KEY, "software")
     if named in (*list_presets(), DISABLED_PRESET_NAME):
         return named
-    return _get_command_line(service).recognize_software(service.image, service.name)
+    command = _get_command_line(service)
+    if not service.built_image:
+        return command.recognize_software(service.image, service.name)
+    base = identify_base_software(service)[0] or None
+    name = command.recognize_software("", service.name, base) or base
+    return "static" if name == "nginx" and _serves_only_files(service) else name
+
+
+def identify_base_software(service: StackService) -> tuple[str, Location]:
+    """Return the software of a Dockerfile's base image or compiler stage, and its `FROM`."""
+    built, conventions = service.built_image, load_conventions()
+    stages = [(built.base, built.location), *reversed(built.builders.items())] if built else []
+    for index, (image, location) in enumerate(stages):
+        known = (
+            name for part, name in conventions["base_images"].items() if re.search(part, image)
+        )
+        name = next(known, "") or find_software_for_image(image)
+        if name and (not index or name in conventions["compiled_programs"]):
+            return name, location
+    return "", service.location
+
+
+def _serves_only_files(service: StackService) -> bool:
+    """Return whether all of nginx's configuration is known, and forwards and limits nothing."""
+    files = service.files
+    paths = [
+        path for path in files.list_paths() if re.search(r"^/etc/|\.(conf|template|sh)$", path)
+    ]
+    return all(
+        file and not re.search(r"(?m)^[^#\n]*(_pass\s|limit_(req|conn)|_by_lua)", file.text)
+        for file in map(files.read, paths)
+    ) and bool(service.built_image and service.built_image.copies_web_pages)
 
 
 def identify_service(service: StackService) -> Program:
@@ -65,9 +94,15 @@ def read_service_options(stack: Stack, service: StackService) -> ProgramOptions:
     They come from the command, environment variables and mounted configuration files. Values under
     the service's `x-netsim.software_options` key take precedence.
     """
-    options = read_options_as_program(stack, service, identify_service(service))
+    program = identify_service(service)
+    options = read_options_as_program(stack, service, program)
+    if "sigterm_handler" in program.facts["options"] and (
+        handler := find_signal_handler(service.process, program, service.files, service.build)
+    ):
+        options.values["sigterm_handler"], options.locations["sigterm_handler"] = handler
     for name, node in service.get_mapping_at_path(NETSIM_EXTENSION_KEY, "software_options").items():
         options.values[name] = format_scalar(node.value)
+        options.locations[name] = node.file, node.line
     return options
 
 
@@ -78,39 +113,60 @@ def read_options_as_program(
 
     The service need not run `program`. It can be a setup script that configures a database.
     """
-    files = read_config_files(stack, service) if program.facts["options"] else ()
-    texts = [text for _, text in files]
+    files = _read_option_files(stack, service, program) if program.facts["options"] else []
     if "setup_command" in program.facts:  # A health check is a common place to run it.
-        texts += [str(node.value) for node in service.get_scalars_at_path("healthcheck", "test")]
-    return _get_command_line(service).read_options(program, texts)
+        nodes = service.get_scalars_at_path("healthcheck", "test")
+        files += [SourceFile(n.file, "\n" * (n.line - 1) + str(n.value)) for n in nodes]
+    return _get_command_line(service).read_options(program, files)
 
 
-def read_config_files(stack: Stack, service: StackService) -> Iterator[tuple[str, str]]:
-    """Yield the path and text of each local configuration file that a service mounts."""
-    for path in _iter_config_paths(stack.origins.get(service.name, stack), service):
-        with suppress(ScenarioError):
-            yield path, read_text(path)[:MAX_CONFIG_FILE_CHARS]
+def _read_option_files(stack: Stack, service: StackService, program: Program) -> list[SourceFile]:
+    """Return the file that a program is told to read, or else all configuration files."""
+    process, files = service.process, service.files
+    named = re.search(
+        program.facts.get("config_argument", "(?!)"), _get_command_line(service).list_flags(program)
+    )
+    paths = [named["file"]] if named else program.facts.get("config_files", [])
+    if named and paths[0].startswith("python:"):
+        paths = [paths[0].removeprefix("python:").replace(".", "/") + ".py"]
+    found = list(filter(None, (files.read(posixpath.join(process.workdir, p)) for p in paths)))
+    if not found and not (service.built_image and "config_argument" in program.facts):
+        found = list(read_config_files(stack, service))
+        found += service.built_image.edits if service.built_image else ()
+    return [
+        simplify_python_config(file, process.environment, files.repository)
+        if file.path.endswith(".py")
+        else file
+        for file in found
+    ]
 
 
-def _iter_config_paths(stack: Stack, service: StackService) -> Iterator[str]:
-    for node in get_list_items(service.get_yaml_node_at_path("configs")):
-        file = stack.get_resource_setting("configs", str(node.get_value("source")), "file")
-        if isinstance(file, str):
-            yield os.path.join(stack.folder, file)
-    for mount in service.mounts:
-        if mount.kind == "bind" and mount.source.startswith("."):
-            path = os.path.join(stack.folder, mount.source)
-            names = sorted(os.listdir(path)) if os.path.isdir(path) else ()
-            inside = [os.path.join(path, name) for name in names[:MAX_CONFIG_FILES_PER_DIRECTORY]]
-            for each in inside or [path]:
-                shown = os.path.basename(each) if inside else mount.source
-                if os.path.isfile(each) and _CONFIG_FILE_NAME_PATTERN.search(shown):
-                    yield each
+def read_config_files(stack: Stack, service: StackService) -> Iterator[SourceFile]:
+    """Yield each configuration file that a service mounts, or that its Dockerfile copies."""
+    files, paths = service.files, []
+    for layer in files.layers:
+        is_folder = os.path.isdir(layer.source)
+        names = files.repository.list_folder(layer.source)[:MAX_LISTED_FILES]
+        inside = [posixpath.join(layer.target, name) for name in names]
+        if not layer.is_mount:
+            # The application's own directory often has the configuration of other services too.
+            is_config = re.compile(load_conventions()["copied_config"]).fullmatch
+            if is_config(layer.target + "/" * is_folder):
+                paths += filter(_CONFIG_FILE_NAME_PATTERN.search, files.list_paths(layer))
+        elif is_folder:
+            paths += [p for p in inside if _CONFIG_FILE_NAME_PATTERN.search(posixpath.basename(p))]
+        elif not any(mount.target == layer.target for mount in service.mounts) or (
+            _CONFIG_FILE_NAME_PATTERN.search(layer.source.removeprefix(files.repository.folder))
+        ):
+            paths.append(layer.target)
+    yield from dict.fromkeys(filter(None, map(files.read, paths)))
 
 
 def _get_command_line(service: StackService) -> CommandLine:
-    variables = service.get_mapping_at_path("environment").items()
+    process = service.process
     return CommandLine(
-        [format_scalar(node.value) for node in service.arguments],
-        {key: format_scalar(node.value) for key, node in variables if node.value is not None},
+        process.arguments,
+        process.environment,
+        " ".join(format_scalar(node.value) for node in service.arguments),
+        {"": process.location} | {name: each.location for name, each in service.variables.items()},
     )

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from netsim.core.messages import Message
-from netsim.core.units import UnitError
+from netsim.core.units import UnitError, parse_duration
+from netsim.importers.repository.builds import Build
 from netsim.importers.repository.container_files import ContainerFiles
+from netsim.importers.repository.dockerfile import BuiltImage, Setting
+from netsim.importers.repository.processes import Process
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
+from netsim.importers.stack.scalars import format_scalar
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.programs import Program
 from netsim.scenario.schema.services import parse_constraint
@@ -59,6 +64,11 @@ class StackService:
     entry: YamlEntry
     #: The files that configs, bind mounts and the Dockerfile put into its containers.
     files: ContainerFiles = field(default_factory=ContainerFiles, compare=False)
+    #: How its image is built and what that gives, if the repository has the Dockerfile.
+    build: Build | None = field(default=None, compare=False)
+    built_image: BuiltImage | None = field(default=None, compare=False)
+    #: The main process of its containers.
+    process: Process = field(default_factory=Process, compare=False)
     #: Holds the result of `identify_service`, which most checks need.
     program_cache: list[Program] = field(default_factory=list, init=False, compare=False)
 
@@ -85,6 +95,51 @@ class StackService:
     def image(self) -> str:
         """The image reference, such as `nginx:1.27`."""
         return self.get_text_at_path("image")
+
+    @property
+    def base_image(self) -> str:
+        """The image that its Dockerfile starts from, or else its own image."""
+        return self.built_image.base if self.built_image else self.image
+
+    @property
+    def variables(self) -> dict[str, Setting]:
+        """The environment variables, including those of the Dockerfile."""
+        return (self.built_image.environment if self.built_image else {}) | {
+            name: Setting([format_scalar(node.value)], (node.file, node.line))
+            for name, node in self.get_mapping_at_path("environment").items()
+            if node.value is not None
+        }
+
+    @property
+    def stop_signal(self) -> Setting | None:
+        """The `stop_signal`, or else the Dockerfile's `STOPSIGNAL`."""
+        if node := self.get_yaml_node_at_path("stop_signal"):
+            return Setting([format_scalar(node.value)], (node.file, node.line))
+        return self.built_image.settings.get("STOPSIGNAL") if self.built_image else None
+
+    @property
+    def healthcheck(self) -> YamlNode | None:
+        """The `healthcheck`, with omitted keys taken from the Dockerfile's `HEALTHCHECK`."""
+        own = self.get_yaml_node_at_path("healthcheck")
+        if not self.built_image or not (check := self.built_image.settings.get("HEALTHCHECK")):
+            return own
+        node = YamlNode(*check.location, 1, None)
+        entries = {"test": node.to_entry([node.with_value(word) for word in check.words])}
+        for key in ("interval", "timeout", "start_period", "start_interval"):
+            with suppress(UnitError):
+                parse_duration(text := check.flags.get(key.replace("_", "-"), ""))
+                entries[key] = node.to_entry(text)
+        if re.fullmatch(r"\d{1,3}", check.flags.get("retries", "")):
+            entries["retries"] = node.to_entry(int(check.flags["retries"]))
+        return (own or node).with_value(entries | get_mapping_entries(own))
+
+    @property
+    def has_healthcheck(self) -> bool:
+        """Whether the stack file or the Dockerfile has a health check that is not turned off."""
+        check = self.healthcheck
+        return bool(
+            check and not check.get_value("disable") and check.get_value("test", 0) != "NONE"
+        )
 
     @property
     def mode(self) -> str:

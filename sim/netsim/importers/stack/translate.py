@@ -15,6 +15,7 @@ from typing import Any
 from netsim.core.messages import message
 from netsim.core.units import UnitError
 from netsim.importers.stack.call_graph import list_replica_sets
+from netsim.importers.stack.container_facts import infer_stop_behavior
 from netsim.importers.stack.conventions import (
     is_singleton,
 )
@@ -102,8 +103,11 @@ class StackTranslator:
         def locate(*path: str) -> YamlNode:
             return service.get_yaml_node_at_path(*path) or service.node
 
-        if service.image:
-            yield "image", _make_mapping_entry(locate("image"), {"name": service.image})
+        image: dict[str, Scalar] = {"name": service.image} if service.image else {}
+        if (stop := infer_stop_behavior(self.stack, service)) and stop.outcome != "unknown":
+            image["shutdown_time"] = "0s" if stop.outcome == "cuts" else None
+        if image:
+            yield "image", _make_mapping_entry(locate("image"), image)
         for key in ("mode",) if "global" in service.mode else ("mode", "replicas"):
             if (value := service.node.get_value("deploy", key)) is not None:
                 yield key, locate("deploy", key).to_entry(value)
@@ -250,13 +254,10 @@ class StackTranslator:
             if node := service.get_yaml_node_at_path("deploy", key):
                 given = _drop_null_and_zero_values(node)
                 yield key, node.to_entry({k: given[k] for k in given if k in _UPDATE_CONFIG_KEYS})
-        if check := service.get_yaml_node_at_path("healthcheck"):
+        if check := service.healthcheck:
             # The command itself is left out, because it can contain a password.
             settings = {k: v for k, v in _drop_null_and_zero_values(check).items() if k != "test"}
-            test = [
-                format_scalar(node.value)
-                for node in service.get_scalars_at_path("healthcheck", "test")
-            ]
+            test = [format_scalar(node.value) for node in get_list_items(check.get_child("test"))]
             if test[:1] == ["NONE"]:
                 settings = {"disable": check.to_entry(value=True)}
             elif test and not health_command_sends_request(tuple(test)):

@@ -1,0 +1,1 @@
+description: an Erlang or Elixir program

@@ -1,0 +1,6 @@
+description: a .NET program
+commands: ['(?<! )dotnet']
+priority: -1
+image.shutdown_time:
+  after_last_request: 0s
+  source: "documented: on SIGTERM, the generic host of ASP.NET Core waits for its requests"

@@ -1,0 +1,3 @@
+description: a PHP program without PHP-FPM or Apache
+commands: ['(?<! )(franken)?php[\d.]*']
+priority: -1

@@ -1,0 +1,121 @@
+"""Collects what was learned about a service's container, with the file and line of each fact."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from netsim.core.messages import message
+from netsim.importers.command_line import match_command
+from netsim.importers.repository.dockerfile import Setting
+from netsim.importers.repository.files import Location
+from netsim.importers.repository.stopping import StopBehavior, find_stop_behavior
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import (
+    identify_base_software,
+    identify_service,
+    read_config_files,
+    read_service_options,
+)
+from netsim.importers.stack.service import StackService
+from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
+from netsim.scenario.programs import list_program_and_ancestors
+
+
+class ContainerFact(NamedTuple):
+    """A fact such as the "program" or its "workers". A value is never free text from a file."""
+
+    name: str
+    value: int | str
+    file: str
+    line: int
+
+
+def infer_stop_behavior(stack: Stack, service: StackService) -> StopBehavior | None:
+    """Return how a service's container stops, or None if its program's preset says it."""
+    program, built = identify_service(service), service.built_image
+    signal = service.stop_signal
+    if built and not signal and "stop_signals" in program.facts:
+        # Only the program's own image sets the signal that it needs.
+        is_own = identify_base_software(service)[0] in list_program_and_ancestors(program.name)
+        signal = None if is_own else Setting(["TERM"], built.location)
+    if not signal and not service.process.parents:
+        return None
+    settings = program.compute_settings(read_service_options(stack, service).values, cores=1)
+    is_custom = program.role == "app" and program.product in ("", "python")
+    shutdown = settings.get("image.shutdown_time", "never" if is_custom else "")
+    return find_stop_behavior(service.process, program, signal, has_handler=shutdown != "never")
+
+
+def list_container_facts(stack: Stack, service: StackService) -> list[ContainerFact]:
+    """Return what is known about a service's container. Paths start at the stack file."""
+    folder = service.files.repository.folder
+    return [
+        ContainerFact(name, value, os.path.relpath(file or ".", folder), line)
+        for name, value, (file, line) in _iter_facts(stack, service)
+    ]
+
+
+def _iter_facts(stack: Stack, service: StackService) -> Iterator[tuple[str, int | str, Location]]:
+    process, folder = service.process, service.files.repository.folder
+    if service.build:
+        yield (
+            "dockerfile",
+            os.path.relpath(service.build.dockerfile, folder),
+            service.build.location,
+        )
+    if name := identify_service(service).name:
+        named = service.get_yaml_node_at_path(NETSIM_EXTENSION_KEY, "software")
+        found = (
+            process.location if match_command(process.text) else identify_base_software(service)[1]
+        )
+        yield "program", name, (named.file, named.line) if named else found
+    options = read_service_options(stack, service)
+    for option, location in options.locations.items():
+        yield option, options.values[option], location
+    if process.parents and process.parents[0].forwards is not None:
+        yield "pid_1", process.parents[0].name, process.parents[0].location
+    if (signal := service.stop_signal) and re.fullmatch(r"\w{1,8}", signal.words[0]):
+        yield "stop_signal", signal.words[0], signal.location
+    if check := service.healthcheck:
+        yield "healthcheck", "on" if service.has_healthcheck else "off", (check.file, check.line)
+    for path, _ in read_config_files(stack, service):
+        yield "config", os.path.basename(path), (path, 0)
+
+
+def find_container_notes(stack: Stack) -> Iterator[Finding]:
+    """Yield notes on what the repository shows, and on the files that could not be read."""
+    for name, service in stack.services.items():
+        process = service.process
+        if service.build or process.location[0] not in stack.files:
+            facts = [
+                message("repository.fact", name=f.name, value=f.value, file=f.file, line=f.line)
+                for f in list_container_facts(stack, service)
+            ]
+            evidence = service.build.evidence if service.build else None
+            detail = message("repository.facts", service=name, facts=facts, evidence=evidence)
+            yield from [make_finding("image-contents", service.location, detail)] if facts else []
+        if process.others:
+            detail = message("repository.other_programs", service=name, programs=process.others)
+            yield make_finding("runtime-setting", process.location, detail)
+        stop = infer_stop_behavior(stack, service)
+        if stop and (stop.outcome != "unknown" or stop.cause == "signal" or _has_preset(service)):
+            detail = message(
+                "repository.stop",
+                service=name,
+                outcome=stop.outcome,
+                cause=stop.cause,
+                name=stop.name,
+            )
+            is_modeled = stop.outcome != "unknown" or stop.cause != "signal"
+            yield make_finding(
+                "stop-signal" if is_modeled else "other-setting", stop.location, detail
+            )
+    yield from stack.repository.notes
+
+
+def _has_preset(service: StackService) -> bool:
+    return "image.shutdown_time" in identify_service(service).facts

@@ -1,0 +1,111 @@
+"""Tests of linking an image to its Dockerfile."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.importers.repository.helpers import read_repository
+
+RIGHT, WRONG = "FROM right\n", "FROM wrong\n"
+GIT = {".git/HEAD": ""}
+TWO = GIT | {"a/Dockerfile": WRONG, "b/Dockerfile": RIGHT}
+CI = ".github/workflows/ci.yml"
+MATRIX = """\
+env: {OWNER: acme}
+jobs:
+  images:
+    strategy: {matrix: MATRIX}
+    steps:
+      - {id: meta, with: {images: "${{ env.OWNER }}/${{ matrix.name }}"}}
+      - uses: docker/build-push-action@v6
+        with: {context: "${{ matrix.dir }}", tags: "${{ steps.meta.outputs.tags }}"}
+"""
+INCLUDE = "include: [{name: blog, dir: a}, {name: shop, dir: b}]"
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "line"),
+    [
+        (CI, MATRIX.replace("MATRIX", f"{{{INCLUDE}}}"), 8),
+        (CI, MATRIX.replace("MATRIX", f"{{name: [blog, shop], {INCLUDE}}}"), 8),
+        (CI, "steps:\n- working-directory: b\n  run: |\n    ls\n    docker build -t shop .", 5),
+        (CI, "steps:\n- with:\n    script: |\n      cd /opt/x\n      docker build -t shop b", 5),
+        (CI, "jobs: {x: {uses: ./y.yml, with: {image: shop, dockerfile: b/Dockerfile}}}", 1),
+        (
+            ".gitlab-ci.yml",
+            "x:\n script:\n - cd b\n - docker build -t $CI_REGISTRY_IMAGE/shop .",
+            4,
+        ),
+        (
+            "Makefile",
+            "N ?= shop\nall:\n\tcd a && docker build .\n\t@docker build -t $(N) \\\n b",
+            4,
+        ),
+        ("ci/x.sh", 'f() {\n docker build -t "$R/$1" "$2"\n}\nf blog a\nf shop b', 2),
+        ("x.sh", "docker build -t tmp -f b/Dockerfile .\ndocker tag tmp acme/shop", 1),
+        (
+            "x.sh",
+            "[ -z $1 ] && exit\ncase $1 in\n go) docker buildx build --tag=shop --push b;; esac",
+            3,
+        ),
+        ("x.sh", "docker build -t shop:2 a\ndocker build -t shop:1 b", 2),
+        ("compose.yml", "services:\n  web: {build: b}", 2),
+        ("compose.yml", "services:\n  x: {build: {context: b}, image: acme/shop}", 2),
+    ],
+)
+def test_build_links_the_image(name: str, text: str, line: int, tmp_path: Path) -> None:
+    service = read_repository(tmp_path, TWO | {name: text}).services["web"]
+
+    assert service.base_image == "right"
+    assert service.build.location == (str(tmp_path / name), line)
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"Dockerfile": WRONG, "shop/docker/Dockerfile": RIGHT},
+        {"blog.Dockerfile": WRONG, "web.Dockerfile": RIGHT},
+        {"Dockerfile": WRONG, "Dockerfile.prod": RIGHT},
+        {"Dockerfile.dev": WRONG, "Dockerfile": RIGHT, "node_modules/web/Dockerfile": WRONG},
+        {"Dockerfile": "FROM right AS web\nFROM wrong AS jobs"},
+        {"Dockerfile": "FROM wrong AS web\nFROM right\nCOPY --from=web /a /a"},
+        {"Dockerfile": "FROM right AS prod\nFROM wrong AS dev"},
+        {"frontend/Dockerfile": RIGHT, "backend/Dockerfile": WRONG},
+    ],
+)
+def test_names_link_the_image(files: dict[str, str], tmp_path: Path) -> None:
+    stack = read_repository(tmp_path, GIT | files, "deploy/prod/stack.yml")
+
+    assert stack.services["web"].base_image == "right"
+
+
+def test_ambiguous_link_is_reported_until_the_user_decides(tmp_path: Path) -> None:
+    stack = read_repository(tmp_path, TWO)
+    assert stack.services["web"].build is None
+    assert [note.code for note in stack.repository.notes] == ["ambiguous-dockerfile"]
+
+    for value, base in (("b/Dockerfile", "right"), (False, "acme/shop:1")):
+        stack = read_repository(tmp_path, TWO, **{"x-netsim": {"dockerfile": value}})
+        assert stack.services["web"].base_image == base
+        assert not [*stack.repository.notes, *stack.findings]
+
+
+@pytest.mark.parametrize(
+    ("files", "stack", "image"),
+    [
+        ({"Dockerfile": WRONG}, "deploy/stack.yml", "acme/shop"),
+        ({"other/Dockerfile": WRONG, "other/web/Dockerfile": WRONG}, "stack.yml", "acme/shop"),
+        ({"web/Dockerfile": WRONG, "web/.git/HEAD": ""}, "stack.yml", "acme/shop"),
+        (GIT | {"Dockerfile": WRONG}, "notes/stack.yml", "acme/shop"),
+        (GIT | {"Dockerfile": WRONG}, "examples/swarm/stack.yml", "acme/shop"),
+        (GIT | {"web/Dockerfile": WRONG}, "stack.yml", "nginx:1.29"),
+        (GIT | {"Dockerfile": WRONG}, "stack.yml", "grafana/grafana"),
+        (GIT | {"Dockerfile": WRONG}, "stack.yml", "${MIRROR}/postgres"),
+    ],
+)
+def test_unrelated_dockerfile_is_not_used(
+    files: dict[str, str], stack: str, image: str, tmp_path: Path
+) -> None:
+    assert read_repository(tmp_path, files, stack, image=image).services["web"].build is None

@@ -1,0 +1,102 @@
+"""Tests of following a Dockerfile to the program and its options."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.importers.stack.container_facts import list_container_facts
+from netsim.importers.stack.programs import identify_service, read_service_options
+from tests.importers.repository.helpers import read_repository
+
+FILES = {
+    "Dockerfile": 'FROM debian\nWORKDIR /srv\nENV N=3\nCOPY . .\nENTRYPOINT ["./run.sh"]\nCMD ["http"]',
+    "lib.sh": "W=3",
+    "conf.py": "import os\nn = int(os.getenv('N', '1'))\nworkers = n",
+    "main.py": "import uvicorn\nif __name__ == '__main__':\n  uvicorn.run('a:b', workers=3)",
+    "u.ini": "[uwsgi]\nprocesses = 3\nenable-threads = true",
+    "package.json": '{"scripts": {"start": "npm run go", "go": "x && pm2-runtime -i 3 a.js"}}',
+    "s.conf": "[program:a]\ncommand=gunicorn -w %(ENV_N)s a\n[program:b]\ncommand=nginx",
+}
+
+
+@pytest.mark.parametrize(
+    ("script", "program", "count"),
+    [
+        ('if [ "$1" = http ]; then gunicorn -w $N; else uvicorn a; fi', "gunicorn", 3),
+        (
+            "if [[ $1 == j* || -n $X ]]; then puma; elif test $N -gt 2; then uvicorn; fi",
+            "uvicorn",
+            None,
+        ),
+        ('[ "$ENV" = dev ] && exec uvicorn a\nexec gunicorn -w "${W:-3}"', "gunicorn", 3),
+        ('main() { shift; exec gosu node "$@"; }\nmain x granian --workers 3', "granian", 3),
+        ('. "$(dirname "$0")/lib.sh"\nC="gunicorn -w $W"\neval $C', "gunicorn", 3),
+        ('A=(-w 3)\nA+=(a:b)\ngunicorn "${A[@]}" 2>&1 | tee log', "gunicorn", 3),
+        ("gunicorn -w $((2 * $(nproc) + 1))", "gunicorn", "2*auto+1"),
+        ("W=1\nif [ -f /big ]; then W=8; fi\ngunicorn -w $W", "gunicorn", "unknown"),
+        ("until nc db 1; do sleep 1; done\nuv run gunicorn -c conf.py", "gunicorn", 3),
+        ("gunicorn -w 3 &\ncelery -A a worker &\nwait", "gunicorn", 3),
+        ("gunicorn -w 3\nif [ $? != 0 ]; then report; fi", "gunicorn", 3),
+        ("php-fpm -D\nnginx -g 'daemon off;'", "php-fpm", None),
+        ("npm run build\nexec ./server", "", None),
+        ("python main.py", "uvicorn", 3),
+        ("uwsgi --ini u.ini", "uwsgi", 3),
+        ("yarn start", "pm2", 3),
+        ("supervisord -c s.conf", "gunicorn", 3),
+    ],
+)
+def test_script_leads_to_program(script: str, program: str, count: object, tmp_path: Path) -> None:
+    stack = read_repository(tmp_path, FILES | {"run.sh": script})
+    service = stack.services["web"]
+
+    assert identify_service(service).name == program
+    assert [*read_service_options(stack, service).values.values()] == ([count] if count else [])
+    assert stack.repository.notes == []
+
+
+@pytest.mark.parametrize(
+    ("dockerfile", "program"),
+    [
+        ('FROM golang AS b\nFROM scratch\nCOPY --from=b /a /a\nCMD ["/a"]', "go"),
+        ('FROM node AS b\nFROM scratch\nCOPY --from=b /a /a\nCMD ["/a"]', ""),
+        ('FROM gcr.io/distroless/nodejs22\nCMD ["a.js"]', "node"),
+        ("ARG V=8\nfrom php:${V}-${KIND:-fpm} as Base\nFROM base", "php-fpm"),
+        ('FROM x AS a\nCMD ["puma"]\nFROM a\nENTRYPOINT ["/b"]', ""),
+        ("FROM x AS a\nCOPY . /a\nFROM x\nCOPY --from=a /a/*.sh /usr/bin/\nCMD go.sh", "puma"),
+        ("FROM x\nCOPY go.sh /tmp/\nRUN mv /tmp/go.sh /s.sh\nCMD /s.sh", "puma"),
+        ("FROM x\nCOPY <<EOF /s\n#!/bin/sh\npuma\nEOF\nCMD /s", "puma"),
+        ("FROM x\nRUN cat > /s.sh <<'EOF'\npuma\nEOF\nCMD /s.sh", "puma"),
+        ("FROM x\nRUN echo '#!/bin/sh' > /s && \\\n echo puma >> /s && ls\nCMD /s", "puma"),
+        ("FROM nginx\nCOPY dist /usr/share/nginx/html", "static"),
+        ("FROM nginx\nCOPY dist /var/www\nCOPY a.conf /etc/nginx/conf.d", "nginx"),
+    ],
+)
+def test_dockerfile_leads_to_program(dockerfile: str, program: str, tmp_path: Path) -> None:
+    files = {"Dockerfile": dockerfile, "go.sh": "puma", "a.conf": "proxy_pass http://a;"}
+
+    assert identify_service(read_repository(tmp_path, files).services["web"]).name == program
+
+
+def test_facts_have_lines_and_reach_the_scenario(tmp_path: Path) -> None:
+    extra = "\nSTOPSIGNAL SIGINT\nHEALTHCHECK --interval=1m30s --retries=2 CMD curl localhost"
+    files = {
+        "Dockerfile": FILES["Dockerfile"] + extra,
+        "run.sh": "set -e\nexec tini -- gunicorn a:b",
+        "gunicorn.conf.py": "import os\n\nworkers = os.cpu_count() * 2 + 1",
+    }
+    stack = read_repository(tmp_path, files, build=".", healthcheck={"retries": 5})
+
+    assert list_container_facts(stack, stack.services["web"]) == [
+        ("dockerfile", "Dockerfile", "stack.yml", 1),
+        ("program", "gunicorn", "run.sh", 2),
+        ("workers", "2*auto+1", "gunicorn.conf.py", 3),
+        ("pid_1", "tini", "run.sh", 2),
+        ("stop_signal", "SIGINT", "Dockerfile", 7),
+        ("healthcheck", "on", "stack.yml", 1),
+    ]
+    web = netsim.load(stack.files[0]).services["web"]
+    assert (web.work.workers, web.image.shutdown_time) == (9, 0)
+    assert (web.healthcheck.interval, web.healthcheck.retries) == (90 * 10**12, 5)

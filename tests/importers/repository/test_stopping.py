@@ -1,0 +1,60 @@
+"""Compares the imported stop behavior with measurements of real programs."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+import netsim
+from tests.importers.repository.helpers import read_repository
+
+DATA = Path(__file__).parents[2] / "data/stop_behavior"
+RUNS, SHELLS = (
+    [json.loads(line) for line in (DATA / name).read_text().splitlines()]
+    for name in ("stop-signal.jsonl", "shell-exec.jsonl")
+)
+FILES = {
+    "noexec.sh": "node n.js",
+    "supa.conf": "[program:a]\ncommand=node n.js",
+    "supb.conf": "[program:a]\ncommand=sh noexec.sh",
+    "fpm.conf": "process_control_timeout = 20s",
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("run", [r for r in RUNS if r["mode"] == "full"], ids=lambda r: r["case"])
+def test_stop_matches_measurement(run: dict, tmp_path: Path) -> None:
+    case = run["case"]
+    base = "alpine" if "busybox" in case else "php:apache" if "apache" in case else "debian"
+    dockerfile = f"FROM {base}\nCOPY . .\nSTOPSIGNAL {run['signal']}\n"
+    handler = "" if "no-handler" in case else "process.on('SIGTERM', close)"
+    files = FILES | dict.fromkeys(("n.js", "b.js", "f.js"), handler)
+    files["Dockerfile"] = dockerfile + "COPY fpm.conf /etc/" * (case == "fpm-timeout")
+    files["package.json"] = json.dumps(
+        {"scripts": {"start": "node n.js"}, "dependencies": {case: "1"}}
+    )
+    stack = read_repository(tmp_path, files, command=run["command"].removeprefix("busybox "))
+
+    shutdown_ps = netsim.load(stack.files[0]).services["web"].image.shutdown_time
+
+    is_cut, is_serving = run["inflight"][0] == "cut", str(run["new"][0]) == "200"
+    measured = "cuts" if is_cut else "ignores" if is_serving else "drains"
+    assert {None: "ignores", 0: "cuts"}.get(shutdown_ps, "drains") == measured
+
+
+@pytest.mark.parametrize("row", SHELLS, ids=lambda row: row["command"])
+def test_shell_replaces_itself_as_measured(row: dict, tmp_path: Path) -> None:
+    script = row["command"].replace("SERVER", "uvicorn a:b")
+    command = ["sh", "/a.sh"] if script == "FILE" else ["sh", "-c", script]
+    for shell, image in (("dash", "debian"), ("busybox", "alpine"), ("bash", "fedora")):
+        stack = read_repository(
+            tmp_path,
+            {"a.sh": "uvicorn a:b"},
+            image=image,
+            command=command,
+            volumes=["./a.sh:/a.sh"],
+        )
+        process = stack.services["web"].process
+        assert (process.arguments[0], not process.parents) == ("uvicorn", row[shell])
