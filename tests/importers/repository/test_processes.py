@@ -12,7 +12,9 @@ from netsim.importers.stack.programs import identify_service, read_service_optio
 from tests.importers.repository.helpers import read_repository
 
 FILES = {
-    "Dockerfile": 'FROM debian\nWORKDIR /srv\nENV N=3\nCOPY . .\nENTRYPOINT ["./run.sh"]\nCMD ["http"]',
+    "Dockerfile": "FROM debian\nWORKDIR /srv\nENV N=3\nCOPY . .\n"
+    'ENTRYPOINT ["./run.sh"]\nCMD ["http"]',
+    "forks.js": "cluster.fork()",
     "lib.sh": "W=3",
     "conf.py": "import os\nn = int(os.getenv('N', '1'))\nworkers = n",
     "main.py": "import uvicorn\nif __name__ == '__main__':\n  uvicorn.run('a:b', workers=3)",
@@ -44,6 +46,7 @@ FILES = {
         ("npm run build\nexec ./server", "", None),
         ("python main.py", "uvicorn", 3),
         ("uwsgi --ini u.ini", "uwsgi", 3),
+        ("node forks.js", "node", "unknown"),
         ("yarn start", "pm2", 3),
         ("supervisord -c s.conf", "gunicorn", 3),
     ],
@@ -70,6 +73,7 @@ def test_script_leads_to_program(script: str, program: str, count: object, tmp_p
         ("FROM x\nCOPY <<EOF /s\n#!/bin/sh\npuma\nEOF\nCMD /s", "puma"),
         ("FROM x\nRUN cat > /s.sh <<'EOF'\npuma\nEOF\nCMD /s.sh", "puma"),
         ("FROM x\nRUN echo '#!/bin/sh' > /s && \\\n echo puma >> /s && ls\nCMD /s", "puma"),
+        ("FROM x\nCOPY . .\nCMD /workdir/of/x/go.sh", "puma"),
         ("FROM nginx\nCOPY dist /usr/share/nginx/html", "static"),
         ("FROM nginx\nCOPY dist /var/www\nCOPY a.conf /etc/nginx/conf.d", "nginx"),
     ],

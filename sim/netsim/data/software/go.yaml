@@ -10,10 +10,10 @@ image.shutdown_time:
   source: >-
     documented in os/signal: without a handler, the runtime exits at once; a handler is assumed to
     wait for the requests
+source_files: [main.go, 'cmd/{}/main.go', cmd/main.go, cmd/server/main.go, cmd/api/main.go]
 options:
   sigterm_handler:
     pattern: (true|false)
-    files: [main.go, 'cmd/{}/main.go', cmd/main.go, cmd/server/main.go, cmd/api/main.go]
     in_source: {'true': '\.SIGTERM', 'false': 'signal\.Notify|ListenAndServe'}
     source: found in the main source file
   gomaxprocs:

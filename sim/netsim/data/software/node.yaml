@@ -16,11 +16,11 @@ calls.dns:
   source: >-
     measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
     Alpine images, whose musl keeps the DNS order
+source_files: ['src/{}.ts', '{}.ts', 'src/{}.js', package.json]
 options:
   sigterm_handler:
     pattern: (true|false)
     default: 'false'
-    files: ['src/{}.ts', '{}.ts', 'src/{}.js', package.json]
     in_source:
       'true': '[''"]SIGTERM[''"]|enableShutdownHooks|"(next|nuxt|@sveltejs/adapter-node|@adonisjs/core|close-with-grace|@godaddy/terminus)":'
     source: >-
@@ -28,6 +28,7 @@ options:
       16.5.3, documented for the others)
   processes:
     variables: [WEB_CONCURRENCY]
+    in_source: {unknown: 'cluster\.fork\('}
     default: 1
     source: >-
       a convention of applications that use the cluster module; Node.js itself starts one process

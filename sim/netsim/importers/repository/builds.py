@@ -82,12 +82,9 @@ def _is_yaml(file: SourceFile) -> bool:
 
 
 def _mentions_build(file: SourceFile) -> bool:
-    has_key = _is_yaml(file) and _BUILD_KEY_PATTERN.search(file.text)
-    return bool(
-        has_key
-        or ("build" in file.text or "kaniko" in file.text)
-        and _BUILD_COMMAND_PATTERN.search(file.text)
-    )
+    if _is_yaml(file) and _BUILD_KEY_PATTERN.search(file.text):
+        return True
+    return bool(_BUILD_COMMAND_PATTERN.search(file.text))
 
 
 @dataclass(slots=True)
@@ -105,7 +102,8 @@ class _BuildFile:
         try:
             tree = parse_yaml(text, path, [])
         except ScenarioError as error:
-            self.repository.add_syntax_note((path, error.problems[0].line), "YAML")
+            if not re.search(r"(?<!\$)\{[{%]", text):  # A template need not be valid YAML.
+                self.repository.add_syntax_note((path, error.problems[0].line), "YAML")
             return
         for keys, node in tree.find_all("services", "*", "build"):
             image = Variables(unset=UNKNOWN).expand(str(tree.get_value(*keys[:2], "image") or ""))

@@ -138,9 +138,13 @@ class _Follower:
             *process.environment.get("PATH", "").split(":")[:20],
             *load_process_rules()["path"],
         ]
-        # The base image can have set a working directory, which the Dockerfile does not show.
-        starts = [process.workdir, "/", *(() if "/" in path else folders)]
-        return next(filter(None, (self.files.read(posixpath.join(s, path)) for s in starts)), None)
+        starts = [process.workdir, *(() if "/" in path else folders)]
+        paths = [posixpath.join(start, path) for start in starts]
+        if self.files.workdir == "/":
+            # The base image can have a working directory, which the Dockerfile does not show.
+            parts = paths[0].split("/")[-6:]
+            paths += ["/".join(parts[index:]) for index in range(len(parts))]
+        return next(filter(None, map(self.files.read, paths)), None)
 
     def _follow_launcher(self, process: Process) -> Iterator[Process]:
         for name, rule in load_process_rules()["launchers"].items():

@@ -2,16 +2,10 @@
 
 from __future__ import annotations
 
-import os
-import posixpath
-import re
-from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
-from netsim.importers.repository.builds import Build
-from netsim.importers.repository.container_files import ContainerFiles
 from netsim.importers.repository.dockerfile import Setting
-from netsim.importers.repository.files import Location, SourceFile
+from netsim.importers.repository.files import Location
 from netsim.importers.repository.processes import Process, load_process_rules
 from netsim.scenario.programs import Program
 
@@ -70,34 +64,3 @@ def _name_signal(signal: Setting) -> str:
     text = signal.words[0].upper().removeprefix("SIG")
     signals = load_process_rules()["signals"].items()
     return next((f"SIG{name}" for name, n in signals if text in (name, str(n))), "SIGOTHER")
-
-
-def find_signal_handler(
-    process: Process, program: Program, files: ContainerFiles, build: Build | None
-) -> tuple[str, Location] | None:
-    """Return the option `sigterm_handler` and its evidence, if the main source files show it."""
-    rule = program.facts["options"]["sigterm_handler"]
-    sources = list(_iter_main_files(process, rule["files"], files, build))
-    for value, pattern in rule["in_source"].items():
-        for file in sources:
-            if match := re.search(pattern, file.text):
-                return value, (file.path, file.text.count("\n", 0, match.start()) + 1)
-    return None
-
-
-def _iter_main_files(
-    process: Process, patterns: list[str], files: ContainerFiles, build: Build | None
-) -> Iterator[SourceFile]:
-    scripts = [word for word in process.arguments[:10] if not word.startswith("-")]
-    stem = posixpath.basename(scripts[-1]).partition(".")[0] if scripts else ""
-    names = [word for word in scripts[1:] if re.search(r"\.[cm]?[jt]s$", word)]
-    names += [pattern.format(stem) for pattern in patterns]
-    folders = (os.path.dirname(build.dockerfile), build.context) if build else ()
-    for name in names:
-        # The image often has only the compiled form of a source file.
-        sources = (files.repository.read(os.path.join(f, name.lstrip("/"))) for f in folders)
-        file = files.read(posixpath.join(process.workdir, name)) or next(
-            filter(None, sources), None
-        )
-        if file:
-            yield file

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
@@ -62,6 +63,7 @@ def _list_images(
     for name, service in services.items():
         node = service.get_yaml_node_at_path("image")
         written = (node.text if node and "$" in node.text else "") or service.image
+        written = re.sub(r"\{\{ *(\w+)[^{}]*\}\}", r"${\1}", written)  # As in Ansible.
         if service.node.get_value(NETSIM_EXTENSION_KEY, "dockerfile") is not False:
             groups.setdefault((written, "" if written else name), []).append(service)
     images = {}

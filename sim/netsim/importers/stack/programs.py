@@ -11,12 +11,17 @@ from netsim.importers.command_line import CommandLine, ProgramOptions
 from netsim.importers.repository.container_files import MAX_LISTED_FILES
 from netsim.importers.repository.files import Location, SourceFile, load_conventions
 from netsim.importers.repository.python_source import simplify_python_config
-from netsim.importers.repository.stopping import find_signal_handler
+from netsim.importers.repository.source_options import find_source_options
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
-from netsim.scenario.programs import Program, find_software_for_image, identify_program
+from netsim.scenario.programs import (
+    OPTION_VALUE_UNKNOWN,
+    Program,
+    find_software_for_image,
+    identify_program,
+)
 from netsim.scenario.schema.software import DISABLED_PRESET_NAME, list_presets
 
 _CONFIG_FILE_NAME_PATTERN = re.compile(
@@ -96,10 +101,12 @@ def read_service_options(stack: Stack, service: StackService) -> ProgramOptions:
     """
     program = identify_service(service)
     options = read_options_as_program(stack, service, program)
-    if "sigterm_handler" in program.facts["options"] and (
-        handler := find_signal_handler(service.process, program, service.files, service.build)
+    for name, value, at in find_source_options(
+        service.process, program, service.files, service.build
     ):
-        options.values["sigterm_handler"], options.locations["sigterm_handler"] = handler
+        if name not in options.values:
+            options.values[name], options.locations[name] = value, at
+            options.unreadable += [name] if value == OPTION_VALUE_UNKNOWN else []
     for name, node in service.get_mapping_at_path(NETSIM_EXTENSION_KEY, "software_options").items():
         options.values[name] = format_scalar(node.value)
         options.locations[name] = node.file, node.line
