@@ -93,7 +93,7 @@ def _iter_rows(file: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
         default = f"; default: {option['default']}" if "default" in option else ""
         yield f"`software_options.{name}`", _format_code(spellings) + default, option["source"]
     for name, label in file.get("labels", {}).items():
-        yield f"`proxy_options.{name}`", label["description"], "a label of the called service"
+        yield f"`proxy_options.{name}`", label["description"], "a key of the called service"
     for key, entry in file.items():
         if "." in key:
             value = describe_preset_entry(key, entry, entry.get("value")).value

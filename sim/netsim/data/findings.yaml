@@ -488,8 +488,12 @@ not_modeled:
     fix: Include the I/O time in the service's work, and plan for the storage server's failure separately.
   proxy-label:
     title: Proxy label
-    why: netsim reads the labels that route requests. It does not apply rate limits, retries, health checks, sticky sessions or other proxy behavior from labels.
-    fix: Describe retries, timeouts and pools in the proxy's calls in a scenario.
+    why: netsim applies Traefik's labels for routing, retries, health checks and limits. It does not simulate circuit breakers, sticky sessions, other balancing methods or the labels of other proxies.
+    fix: Approximate the effect with the keys of the proxy's calls in a scenario.
+  proxy-setting:
+    title: Proxy setting
+    why: netsim reads upstreams, keep-alive, DNS resolution, timeouts, retries, health checks and limits from nginx, Caddy, HAProxy, Traefik and PgBouncer. This setting can affect traffic too, but netsim has no mechanism for it, cannot read it, or sends no requests along the route that it applies to.
+    fix: Approximate the effect with the keys of the proxy's calls in a scenario.
   controller-label:
     title: Label for an external controller
     why: Tools such as autoscalers, cron schedulers and image updaters act on labels. netsim does not run them.

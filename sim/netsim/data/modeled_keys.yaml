@@ -49,16 +49,10 @@ rules:
       - 'networks\.(?:name|driver|external|external\.name|internal|attachable|ipam\.config\.subnet)='
       - 'networks\.driver_opts\.(?:encrypted|com\.docker\.network\.driver\.mtu)='
       # Traefik labels that route requests, in the syntax of versions 2 and 3 and of version 1.
-      - 'services\.(?:deploy\.)?labels\.traefik\.(?:enable|(?:docker|swarm)\.network)='
-      - 'services\.(?:deploy\.)?labels\.traefik\.(?:http|tcp|udp)\.(?:routers\.[^=]*\.(?:rule|entrypoints|service)|services\.[^=]*\.server\.port)='
-      - 'services\.deploy\.labels\.traefik\.(?:http\.middlewares\.[^.=]+\.retry\.(?:attempts|initialinterval)|(?:docker|swarm)\.lbswarm)='
-      - 'services\.deploy\.labels\.traefik\.http\.services\.[^.=]+\.loadbalancer\.healthcheck\.(?:(?:path|port|scheme|hostname|method)=|(?:interval|timeout)=[1-9]\d*(?:ms|s|m)$)'
+      - 'services\.(?:deploy\.)?labels\.traefik\.(?:enable|(?:docker|swarm)\.(?:network|lbswarm))='
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:[\w-]+\.)?(?:port|backend|frontend\.(?:rule|entrypoints))='
-
-  # A reference to a middleware from another provider, whose name suggests that it shapes traffic.
-  - class: proxy-label
-    match:
-      - 'services\.(?:deploy\.)?labels\.traefik\.[^=]*\.middlewares=(?:.*[, ])?([\w-]*(?:limit|retry|breaker|inflight|buffer|cache)[\w-]*@(?!docker|swarm)\w+)'
+      # proxies/traefik.yaml decides about routers, services and middlewares.
+      - 'services\.(?:deploy\.)?labels\.traefik\.(?:http|tcp|udp)\.\w+\.[^.=]+\.'
 
   - class: irrelevant
     match:
@@ -78,8 +72,6 @@ rules:
       - 'services\.(?:deploy\.)?labels\.traefik\.[^=]*(?:sticky|stickiness|swarm)=false$'
       # Traefik labels that only rewrite or filter requests, or configure certificates.
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:constraint(?:-label)?|tags|[\w.-]*(?:protocol|passhostheader|priority|server\.scheme))='
-      - 'services\.(?:deploy\.)?labels\.traefik\.(?:http|tcp)\.routers\.[^=]*\.(?:tls|middlewares|observability)[.=]'
-      - 'services\.(?:deploy\.)?labels\.traefik\.(?:http|tcp)\.middlewares\.[^.=]+\.(?:redirect\w+|headers|(?:add|strip)prefix\w*|replacepath\w*|ip(?:allow|white)list|(?:basic|digest)auth|chain|contenttype)[.=]'
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:[\w-]+\.)?frontend\.(?:redirect|headers|auth\.basic|whitelist)'
 
   - class: logging-driver
@@ -87,7 +79,6 @@ rules:
       - 'services\.logging\.driver=(.*)'
   - class: proxy-label
     match:
-      - 'services\.(?:deploy\.)?labels\.(traefik\.\w+\.(?:middlewares|services)\.[^.=]+\.(?:loadbalancer\.)?\w+)'
       - 'services\.(?:deploy\.)?labels\.(caddy)(?:_\d+)?[.=]'
       - 'services\.(?:deploy\.)?labels\.((?:traefik|com\.df|com\.docker\.lb|[^=]*(?:proxy|nginx|envoy|kong|ingress|bunkerweb))[^=]*)'
   - class: controller-label

@@ -253,7 +253,7 @@ def _apply_to_call(
         for key in update
         if key not in given or getattr(call, key) != update[key]
     }
-    used |= {"calls.tasks": True} if sees_tasks and bypasses_vip else {}
+    used |= {"calls.tasks": True} if sees_tasks and bypasses_vip and merged["discovery"] else {}
     if sees_tasks and "discovery" in update:
         update["to"] = replace(call.to, is_tasks=True)
     return call.model_copy(update=update)

@@ -11,6 +11,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.cli.main import main
 from netsim.core.data_files import load_data_table
+from netsim.importers.stack.call_graph import list_proxies
 from netsim.importers.stack.loader import parse_stack
 from netsim.importers.stack.not_modeled import find_unmodeled_settings
 from netsim.scenario.findings import load_finding_kinds
@@ -37,7 +38,9 @@ load: {users: {from: outside, to: "web:80", rate: 20/s}}
 
 def list_entries(*texts: str) -> list[tuple[str, str, int]]:
     stack = parse_stack([(f"{index}.yml", text) for index, text in enumerate(texts)], {})
-    return [(entry.code, entry.file, entry.line) for entry in find_unmodeled_settings(stack)]
+    entries = [*find_unmodeled_settings(stack)]
+    entries += [entry for proxy in list_proxies(stack).values() for entry in proxy.findings]
+    return [(entry.code, entry.file, entry.line) for entry in entries]
 
 
 def with_label(label: str) -> str:

@@ -22,7 +22,13 @@ calls.dns:
     measured on 1.26.1: c-ares keeps an answer for its TTL despite dns_max_ttl. The version is
     inferred: c-ares has had that cache by default since 1.31, which is as old as PgBouncer 1.23
 work.backlog: {value: 128, source: measured}
+options:
+  max_client_conn:
+    directive: max_client_conn
+    variables: [MAX_CLIENT_CONN, PGBOUNCER_MAX_CLIENT_CONN]
+    default: 100
+    source: https://www.pgbouncer.org/config.html
 work.connections:
-  value: 100
+  formula: max_client_conn
   source: >-
     measured: max_client_conn; further connections get an error

@@ -30,26 +30,20 @@ options:
     default: 15
     source: >-
       https://doc.traefik.io/traefik/reference/install-configuration/providers/swarm/
-# The `proxy_options` of a backend, each read from a label NAME=VALUE. Source:
+# The `proxy_options` of a backend, for scenarios without a stack file. Source:
 # https://doc.traefik.io/traefik/reference/dynamic-configuration/swarm/
 labels:
   attempts:
-    pattern: '.*\.retry\.attempts=([1-9]\d?)'
     description: Attempts of the retry middleware, including the first.
   retry_interval:
-    pattern: '.*\.retry\.initialinterval=(\d{1,6}(?:ms|s))'
     description: Delay before the first retry.
   check_path:
-    pattern: '.*\.loadbalancer\.healthcheck\.path=(/).*'
     description: Turns the health check on. The path itself has no effect.
   check_interval:
-    pattern: '.*\.loadbalancer\.healthcheck\.interval=([1-9]\d{0,5}(?:ms|s|m))'
     description: Time between two health checks.
   check_timeout:
-    pattern: '.*\.loadbalancer\.healthcheck\.timeout=([1-9]\d{0,5}(?:ms|s|m))'
     description: Time after which a health check fails.
   lbswarm:
-    pattern: 'traefik\.(?:docker|swarm)\.lbswarm=(true)'
     description: Whether Traefik connects to the VIP instead of the tasks.
 calls.tasks:
   formula: >-
@@ -77,7 +71,8 @@ cost:
 calls.active_check:
   formula: >-
     {'interval': route.check_interval | default('30s'),
-    'timeout': route.check_timeout | default('5s')} if route.check_path else none
+    'timeout': route.check_timeout | default('5s'), 'sequential': true, 'calls_service': true}
+    if route.check_path else none
   source: >-
     documented: https://doc.traefik.io/traefik/reference/routing-configuration/http/load-balancing/service/
 # Go's TCP keepalive: the dialer's 30 idle seconds, then 9 probes 15 s apart (documented, package net).

@@ -1,7 +1,7 @@
 """Infers which services of a stack call each other, and records the line that shows it.
 
-Explicit evidence comes first: addresses in variables, commands, mounted configuration files and
-Traefik labels. Indirect evidence follows: `depends_on` on a data store, a proxy in front of
+Explicit evidence comes first: the upstreams of proxies, and addresses in variables, commands and
+mounted files. Indirect evidence follows: `depends_on` on a data store, a proxy in front of
 services that have no other caller, and exporters next to Prometheus.
 """
 
@@ -24,14 +24,13 @@ from netsim.importers.stack.env_templates import iter_template_variables
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.programs import identify_service, infer_service_role, read_config_files
+from netsim.importers.stack.proxies import OUTER_TRAEFIK, StackProxy, read_proxies
 from netsim.importers.stack.replica_sets import (
     StackReplicaSet,
     find_replica_sets,
     read_driver_options,
 )
-from netsim.importers.stack.routing_labels import get_routing_labels
 from netsim.importers.stack.service import StackService
-from netsim.importers.stack.traefik import list_traefik_services
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
@@ -40,9 +39,6 @@ _CLI_OPTION_PATTERN = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
 _SHELL_VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)")
 _CONFIG_WRITING_COMMAND_PATTERN = re.compile(
     r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf"
-)
-_TRAEFIK_LABEL_PATTERN = re.compile(
-    r"traefik\.(enable$|http\.|tcp\.|udp\.|frontend|port|backend|\w+\.frontend|\w+\.port)"
 )
 
 
@@ -145,8 +141,8 @@ def infer_calls(stack: Stack) -> list[StackCall]:
     graph = CallCollector(
         stack, {name: infer_service_role(service) for name, service in stack.services.items()}
     )
+    _add_upstream_calls(graph)
     _add_explicit_calls(graph)
-    _add_traefik_calls(graph)
     _add_calls_from_env_templates(graph)
     _add_inferred_calls(graph)
     _add_calls_to_unused_data_stores(graph)
@@ -155,6 +151,18 @@ def infer_calls(stack: Stack) -> list[StackCall]:
     for replica_set in list_replica_sets(stack):
         calls = _merge_calls_to_replica_set(stack, calls, replica_set)
     return calls
+
+
+def list_proxies(stack: Stack) -> dict[str, StackProxy]:
+    """Return the configuration of each proxy and connection pooler in a stack."""
+    if stack.proxy_cache is None:
+        stack.proxy_cache = read_proxies(stack, _HostResolver(stack).list_services)
+    return stack.proxy_cache
+
+
+def _has_known_calls(stack: Stack, name: str) -> bool:
+    """Return whether a service is a proxy whose configuration shows all its calls."""
+    return list_proxies(stack).get(name, StackProxy()).is_complete
 
 
 def list_replica_sets(stack: Stack) -> list[StackReplicaSet]:
@@ -242,6 +250,8 @@ class _HostResolver:
 def _add_explicit_calls(graph: CallCollector) -> None:
     resolver = _HostResolver(graph.stack)
     for name, service in graph.stack.services.items():
+        if _has_known_calls(graph.stack, name):
+            continue
         stored = _find_variables_only_written_to_config(service)
         for key, text, node in _iter_settings_that_may_hold_addresses(graph.stack, service):
             for host, port in () if key in stored else find_hosts_and_ports_in_setting(text, key):
@@ -349,42 +359,17 @@ def _iter_settings_that_may_hold_addresses(
                 yield (key.strip() if value else ""), line, YamlNode(path, number, 1, line)
 
 
-def _add_traefik_calls(graph: CallCollector) -> None:
-    """Add a call from Traefik to each service with Traefik labels on a shared network."""
-    proxies = [service.name for service in list_traefik_services(graph.stack)]
-    for name, service in graph.stack.services.items():
-        labels = {
-            key: node
-            for key, node in get_routing_labels(graph.stack, service).items()
-            if _TRAEFIK_LABEL_PATTERN.match(key)
-        }
-        routed = next(
-            (node for key, node in labels.items() if "rule" in key),
-            next(iter(labels.values()), None),
-        )
-        if (
-            routed is None
-            or str(getattr(labels.get("traefik.enable"), "value", "true")).lower() == "false"
-        ):
-            continue
-        port = next(
-            (
-                str(n.value)
-                for k, n in labels.items()
-                if k.endswith(("server.port", "traefik.port"))
-            ),
-            "",
-        )
-        for proxy in proxies:
-            if proxy != name and graph.stack.list_shared_networks(proxy, name):
-                graph.add(
-                    proxy,
-                    name,
-                    routed,
-                    f"a Traefik label of {name}",
-                    CONFIDENCE_EXPLICIT,
-                    int(port) if port.isdigit() else None,
-                )
+def _add_upstream_calls(graph: CallCollector) -> None:
+    """Add a call from each proxy to each server in its configuration."""
+    resolver = _HostResolver(graph.stack)
+    for name, proxy in list_proxies(graph.stack).items():
+        for call in proxy.calls if name != OUTER_TRAEFIK else ():
+            for to, (host, port, directive) in call.servers.items():
+                evidence = _format_address(directive.name, host, port)
+                evidence = f"a Traefik label of {to}" if directive.label else evidence
+                graph.add(name, to, directive.location, evidence, CONFIDENCE_EXPLICIT, port)
+                if not directive.label and resolver.list_services(name, host)[1:]:
+                    graph.calls[name, to] = replace(graph.calls[name, to], shared_name=host)
 
 
 def _add_inferred_calls(graph: CallCollector) -> None:
@@ -400,7 +385,7 @@ def _add_inferred_calls(graph: CallCollector) -> None:
             for node in service.get_scalars_at_path("links")
             if str(node.value).partition(":")[0] in graph.stack.services
         ]
-        for target, node in depends:
+        for target, node in () if _has_known_calls(graph.stack, name) else depends:
             calls_all = identify_service(service).facts.get("calls_all_dependencies")
             if calls_all or _is_dependency_likely_called(
                 graph, name, target, [name for name, _ in depends]

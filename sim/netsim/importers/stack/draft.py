@@ -15,7 +15,7 @@ from typing import Any
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.units import parse_events_per_second, parse_memory
 from netsim.importers.stack.assumed_load import ServiceCapacity, find_sustainable_rate
-from netsim.importers.stack.call_graph import CONFIDENCE_INFERRED, StackCall
+from netsim.importers.stack.call_graph import CONFIDENCE_INFERRED, StackCall, list_proxies
 from netsim.importers.stack.conventions import (
     is_for_operators,
 )
@@ -27,8 +27,9 @@ from netsim.importers.stack.programs import (
     infer_service_role,
     read_service_options,
 )
+from netsim.importers.stack.proxies import OUTER_TRAEFIK, StackProxy
+from netsim.importers.stack.proxy_calls import DraftUpstream, plan_upstreams
 from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX, StackService, parse_constraints
-from netsim.importers.stack.traefik import read_proxy_options
 from netsim.importers.stack.translate import (
     StackTranslator,
     read_open_file_limit,
@@ -62,6 +63,8 @@ class ScenarioDraft:
         nodes: The settings of each node group.
         services: The settings of each service that are not in the stack file.
         calls: The calls of each service, with their evidence.
+        upstreams: The upstreams of each proxy, by the service that stands for each in `calls`
+            and in routes.
         load: The settings of each workload.
         assumptions: The values that were estimated.
         header_comment_sentences: Sentences for the comment at the top of the file.
@@ -78,6 +81,7 @@ class ScenarioDraft:
     nodes: dict[str, dict[str, object]]
     services: dict[str, dict[str, object]] = field(default_factory=dict)
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
+    upstreams: dict[str, dict[str, DraftUpstream]] = field(default_factory=dict)
     load: dict[str, dict[str, object]] = field(default_factory=dict)
     assumptions: list[Assumption] = field(default_factory=list)
     header_comment_sentences: list[str] = field(default_factory=list)
@@ -208,6 +212,16 @@ def _add_services(
 
     Each service that receives requests gets an estimated CPU time and its calls to other services.
     """
+    proxies = list_proxies(stack)
+    routes = {
+        name: tuple(call.to for call in calls)
+        for name, calls in tree.calls.items()
+        if calls[1:]
+        and (
+            infer_service_role(stack.services[name]) == "proxy"
+            or proxies.get(name, StackProxy()).calls
+        )
+    }
     for name, service in stack.services.items():
         settings = draft.services.setdefault(translator.names[name], {})
         if name in tree.calls and not any(
@@ -220,6 +234,11 @@ def _add_services(
                 service,
                 _find_typical_cpu_and_memory(stack, tree, name),
             )
+            proxy = proxies.get(name, StackProxy())
+            callees = [call.to for call in tree.calls[name] if not call.shared_name]
+            upstreams = plan_upstreams(proxy, callees, translator.names, routes)
+            draft.upstreams[translator.names[name]] = upstreams
+            pooled = {member for each in upstreams.values() for member in each.members[1:]}
             calls = [
                 replace(
                     call,
@@ -227,8 +246,9 @@ def _add_services(
                     count=_get_call_cost(stack, call).get("count", 1),
                 )
                 for call in tree.calls[name]
+                if translator.names[call.to] not in pooled
             ]
-            if len(calls) < 2 or infer_service_role(service) != "proxy":
+            if len(calls) < 2 or name not in routes:
                 draft.calls[translator.names[name]] = calls
             else:
                 settings["routes"] = _build_equal_share_proxy_routes(
@@ -542,7 +562,10 @@ def _add_external_proxy_service(
             EXTERNAL_PROXY_SERVICE_NAME,
             [translator.names[entry_point.service] for entry_point in entry_points],
         )
-    if any(read_proxy_options(stack, stack.services[each.service]) for each in entry_points):
+    traefik = list_proxies(stack).get(OUTER_TRAEFIK, StackProxy())
+    upstreams = plan_upstreams(traefik, [e.service for e in entry_points], translator.names, {})
+    if any(each.settings for each in upstreams.values()):
+        draft.upstreams[EXTERNAL_PROXY_SERVICE_NAME] = upstreams
         settings["software"] = "traefik"
     draft.services[EXTERNAL_PROXY_SERVICE_NAME] = settings
     path = f"services.{EXTERNAL_PROXY_SERVICE_NAME}.work.cpu.exponential.mean"

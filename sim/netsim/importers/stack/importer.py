@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from netsim.core.messages import MessageRenderer
-from netsim.importers.stack.call_graph import StackCall, infer_calls
+from netsim.importers.stack.call_graph import StackCall, infer_calls, list_proxies
 from netsim.importers.stack.container_facts import list_container_facts
 from netsim.importers.stack.draft import ScenarioDraft, build_scenario_draft
 from netsim.importers.stack.finding_log import FindingLog
@@ -99,6 +99,17 @@ class ImportedStack:
             else merge_with_previous_import(parts, previous)
         )
 
+    def _describe_upstream(self, call: StackCall) -> dict[str, Any]:
+        """Return the pool and the settings of a call that a proxy's configuration shows."""
+        proxy = list_proxies(self.stack).get(call.source)
+        if (upstream := proxy.get_call(call.to) if proxy else None) is None:
+            return {}
+        settings = {
+            key: {"value": value, "file": each.location[0], "line": each.location[1]}
+            for key, value, each in upstream.settings
+        }
+        return {"pool": list(upstream.servers), "settings": settings}
+
     def to_dict(self, render: MessageRenderer | None = None) -> dict[str, Any]:
         """Return the data that `netsim import --format json` prints.
 
@@ -112,6 +123,7 @@ class ImportedStack:
                     "why": call.evidence,
                     "line": call.line,
                     "confidence": call.confidence,
+                    **self._describe_upstream(call),
                 }
                 for call in self.service_calls
                 if call.source == name
@@ -199,6 +211,7 @@ def import_parsed_stack(
         for part in (translator.translate_services(), translator.translate_networks())
     )
     draft = build_scenario_draft(stack, translator, graph, size, load)
+    findings += [each for proxy in list_proxies(stack).values() for each in proxy.findings]
     all_findings = collect_findings(stack, graph, findings)
     return ImportedStack(
         stack, graph, draft, all_findings, tuple(env_files), translator.names, services, networks

@@ -9,12 +9,13 @@ from typing import Any
 from netsim.core.messages import message
 from netsim.importers.stack.assumption_comments import parse_assumptions
 from netsim.importers.stack.assumption_summary import summarize_assumptions
-from netsim.importers.stack.call_graph import infer_calls
+from netsim.importers.stack.call_graph import infer_calls, list_proxies
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.interpolation import read_env_file
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
+from netsim.importers.stack.proxy_calls import apply_proxy_settings
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import Assumption
@@ -106,6 +107,10 @@ def merge_stack_into_scenario(
     _merge_section(tree, "services", services, findings)
     _merge_section(tree, "networks", networks, findings)
     _merge_replica_sets(tree, translator.translate_replica_sets(), services, findings)
+    proxies = list_proxies(stack)
+    apply_proxy_settings(tree, proxies, translator.names)
+    findings += [each for proxy in proxies.values() for each in proxy.findings]
+    settings = [str(s[:2]) for proxy in proxies.values() for c in proxy.calls for s in c.settings]
     for name, entry in get_mapping_entries(tree.get_child("services")).items():
         close = None if name in services else find_closest_name(name, services)
         if close:
@@ -117,7 +122,7 @@ def merge_stack_into_scenario(
         collect_findings(replace(stack, ignore_rules=all_rules), infer_calls(stack), findings)
     )
     return IncludedStackMetadata(
-        "".join(map(read_text, stack.files)),
+        "".join([*map(read_text, stack.files), *settings]),
         summary,
         assumptions,
         stack.files,

@@ -42,7 +42,11 @@ from netsim.importers.stack.programs import (
     identify_service,
     infer_service_role,
 )
-from netsim.importers.stack.routing_labels import get_routing_labels, has_only_docker_provider
+from netsim.importers.stack.routing_labels import (
+    get_routing_labels,
+    has_default_network,
+    has_only_docker_provider,
+)
 from netsim.importers.stack.service import (
     StackService,
     find_pinning_constraint,
@@ -52,7 +56,6 @@ from netsim.importers.stack.service import (
 from netsim.importers.stack.storage import (
     classify_storage,
 )
-from netsim.importers.stack.traefik import has_default_network
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
 from netsim.scenario.safety import NODE_BOUND_STORAGE

@@ -11,6 +11,7 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from netsim.core.messages import message
 from netsim.importers.repository.files import Repository
@@ -77,6 +78,8 @@ class Stack:
     misspelled_keys: Sequence[PathTuple] = ()
     parts: Mapping[str, Stack] = field(default_factory=dict)
     origins: Mapping[str, Stack] = field(default_factory=dict)
+    #: Holds the result of `list_proxies`, which parses files.
+    proxy_cache: dict[str, Any] | None = field(default=None, init=False, compare=False)
     repository: Repository = field(default_factory=Repository)
 
     @property

@@ -14,6 +14,7 @@ from functools import cache
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.importers.command_line import ProgramOptions
+from netsim.importers.stack.call_graph import list_proxies
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import read_service_options
 from netsim.importers.stack.scalars import format_scalar
@@ -46,7 +47,9 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
             # The long syntax of a port has lost the address, but the original text has it.
             value = leaf.text if key.startswith("ports.") else format_scalar(leaf.value)
             code, shown = _classify_stack_setting(f"{section}.{key}".rstrip(".") + f"={value}")
-            if code != "runtime-setting" or str(shown).lstrip("-") not in read:
+            if code != "runtime-setting" or not (
+                str(shown).lstrip("-") in read or _is_proxy_setting(stack, name, leaf)
+            ):
                 settings.append((code, shown or key or section, leaf))
         for code, shown, leaf in settings:
             if code in _UNREPORTED_SETTING_CLASSES or (section, name, shown) in reported:
@@ -60,6 +63,12 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
                 owner=name if section == "services" else name and f"{section[:-1]} {name}",
             )
             yield make_finding(code, leaf, detail)
+
+
+def _is_proxy_setting(stack: Stack, service: str, leaf: YamlNode) -> bool:
+    """Return whether a variable, such as a pooler's `DEFAULT_POOL_SIZE`, sets a key of a call."""
+    calls = proxy.calls if (proxy := list_proxies(stack).get(service)) else ()
+    return any(s.directive.location == (leaf.file, leaf.line) for c in calls for s in c.settings)
 
 
 def _is_misspelled(stack: Stack, path: tuple[str, ...]) -> bool:

@@ -5,7 +5,11 @@ from __future__ import annotations
 import re
 
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.programs import identify_service, read_config_files
+from netsim.importers.stack.programs import (
+    identify_service,
+    read_config_files,
+    read_service_options,
+)
 from netsim.importers.stack.service import StackService
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -32,6 +36,12 @@ def has_only_docker_provider(stack: Stack, service: StackService) -> bool:
     ]
     text = "\n".join(settings)
     return bool(_DOCKER_PROVIDER_PATTERN.search(text)) and not _SWARM_PROVIDER_PATTERN.search(text)
+
+
+def has_default_network(stack: Stack) -> bool:
+    """Return whether a Traefik proxy in the stack sets a default network for reaching services."""
+    proxies = (e for e in stack.services.values() if identify_service(e).product == "traefik")
+    return any("network" in read_service_options(stack, each).values for each in proxies)
 
 
 def get_routing_labels(stack: Stack, service: StackService) -> dict[str, YamlNode]:

@@ -33,7 +33,6 @@ from netsim.importers.stack.service import StackService
 from netsim.importers.stack.storage import (
     classify_storage,
 )
-from netsim.importers.stack.traefik import read_proxy_options
 from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.schema.services import MAX_OPEN_FILES, MIN_OPEN_FILES, parse_constraint
 from netsim.scenario.schema.types import NAME_REGEX
@@ -133,8 +132,6 @@ class StackTranslator:
             yield "software", service.node.to_entry(software)
         if options := read_service_options(self.stack, service).values:
             yield "software_options", _make_mapping_entry(service.node, options)
-        if proxy_options := read_proxy_options(self.stack, service):
-            yield "proxy_options", _make_mapping_entry(service.node, proxy_options)
         program, storage = identify_service(service), classify_storage(self.stack, service)
         if storage != ("local" if program.is_stateful and service.image else "none"):
             yield "storage", service.node.to_entry(storage)

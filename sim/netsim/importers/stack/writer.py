@@ -12,11 +12,15 @@ import os
 import re
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from copy import deepcopy
+from dataclasses import dataclass
+from typing import Any, cast
 
+from netsim.core.grouping import group_by_key
+from netsim.importers.proxies.rules import nest_settings
 from netsim.importers.stack.assumption_comments import format_assumption_comment
-from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.draft import ScenarioDraft, format_location
+from netsim.importers.stack.proxy_calls import DraftUpstream
 from netsim.scenario.problems import format_key_path
 
 _UNQUOTED_STRING_PATTERN = re.compile(r"[A-Za-z_./][\w./@%+-]*(?: [\w./@%+-]+)*|\d[\w./%]*")
@@ -107,12 +111,8 @@ def format_draft_as_yaml_blocks(
     for section, entries in (("networks", draft.networks), ("replica_sets", draft.replica_sets)):
         if entries:
             parts.append(_format_section(section, entries, {}))
-    for name, settings in draft.services.items():
-        calls = [
-            replace(c, to=c.shared_name or draft.get_target_name(c.to))
-            for c in draft.calls.get(name, ())
-        ]
-        lines = list(_format_service(name, settings, calls, assumptions))
+    for name in draft.services:
+        lines = list(_format_service(draft, name, assumptions, is_standalone=not files))
         if lines:
             parts.append(YamlBlock(f"services.{name}", tuple(lines)))
     if draft.queues:
@@ -142,15 +142,44 @@ def _format_section(
     return YamlBlock(section, (f"{section}:", *lines))
 
 
+def _complete_call(
+    draft: ScenarioDraft, caller: str, call: dict[str, Any], *, is_standalone: bool
+) -> dict[str, Any]:
+    """Give a proxy's call its whole upstream, and its settings unless a stack file has them."""
+    upstream = draft.upstreams.get(caller, {}).get(str(call.get("to")).partition("/")[0])
+    if upstream is None:
+        return call
+    settings = nest_settings(upstream.settings) if is_standalone else {}
+    # Traces and access logs can give the members of a pool different routes.
+    routes = {str(list(cast(Any, draft.services[n].get("routes", ())))) for n in upstream.members}
+    to = call["to"] if "/" in call["to"] or len(routes) > 1 else upstream.to
+    return call | settings | call | {"to": to}
+
+
+def _format_upstream_comments(upstreams: Mapping[str, DraftUpstream]) -> Iterator[str]:
+    """List the keys that a proxy's calls get from its configuration, by file and line."""
+    for name, upstream in upstreams.items():
+        if upstream.settings:
+            yield f"    # Calls to {name} get these keys from the proxy's configuration:"
+        for place, own in group_by_key(
+            (s.directive.location, s) for s in upstream.settings
+        ).items():
+            keys = format_single_line_yaml(nest_settings(own))[1:-1]
+            yield f"    #   {keys} ({format_location(*place)})"
+
+
 def _format_service(
-    name: str,
-    settings: Mapping[str, object],
-    calls: Sequence[StackCall],
-    assumptions: Mapping[str, str],
+    draft: ScenarioDraft, name: str, assumptions: Mapping[str, str], *, is_standalone: bool
 ) -> Iterator[str]:
+    settings: dict[str, Any] = deepcopy(draft.services[name])
+    calls = draft.calls.get(name, ())
+    for route in settings.get("routes", {}).values():
+        for each in route.get("calls", ()):
+            each |= _complete_call(draft, name, each, is_standalone=is_standalone)
     if not settings and not calls:
         return
     yield f"  {format_single_line_yaml(name)}:"
+    yield from _format_upstream_comments({} if is_standalone else draft.upstreams.get(name, {}))
     for key, value in settings.items():
         assumption = next(
             (
@@ -175,10 +204,12 @@ def _format_service(
                 options = ", ".join(f"{key}: {item}" for key, item in call.client_options.items())
                 client += f", client_options: {{{options}}}"
             if call.connection:
-                client += f", connection: {format_single_line_yaml(call.connection)}"
                 path = ("services", name, "calls", index, "connection", "max_idle")
                 yield f"      # {assumptions[format_key_path(path)]}"
-            entry = f"      - {{to: {format_single_line_yaml(call.to)}{count}{client}}}"
+            target = {"to": call.shared_name or draft.get_target_name(call.to)}
+            keys = _complete_call(draft, name, target, is_standalone=is_standalone)
+            keys |= {"connection": call.connection} if call.connection else {}
+            entry = f"      - {{{format_single_line_yaml(keys)[1:-1]}{count}{client}}}"
             yield f"{entry:<{_COMMENT_COLUMN}} # {text}"
 
 

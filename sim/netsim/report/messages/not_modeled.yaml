@@ -24,6 +24,13 @@ setting: >-
   {%- else -%}
   The setting {{ setting }}{{ " of " ~ owner if owner }} is not simulated.
   {%- endif %}
+proxy_setting: >-
+  The proxy configuration of {{ service }} has an effect that is not simulated:
+  {{ setting or "an unknown directive" }}.
+proxy_file: >-
+  {% if path %}{{ service }} gets its configuration from {{ path }}, which netsim cannot read.
+  {%- else %}netsim does not read the {{ product | capitalize or "proxy" }} configuration of
+  {{ service }}.{% endif %} Its timeouts, retries, health checks and limits are not simulated.
 localhost: >-
   {{ workload }} connects to {{ address }}, and only IPv4 is simulated. A client that resolves
   localhost to the IPv6 address ::1 gets no answer from the routing mesh.

@@ -477,7 +477,7 @@ class ServiceSpec(SchemaModel):
     proxy_options: dict[NonEmptyText, OptionValue] = Field(
         default={},
         description="How Traefik forwards requests to this service, such as `{attempts: 3}` (see "
-        "docs/software.md). Default: read from the labels in the stack file.",
+        "docs/software.md). Labels in a stack file take precedence.",
     )
     storage: (
         Annotated[

@@ -1,0 +1,86 @@
+# The format is described in docs/internals/software-files.md.
+language: a Caddyfile
+source: https://caddyserver.com/docs/caddyfile/directives/reverse_proxy, and measurements of Caddy 2.11.4
+confidence: high
+time_unit: s
+file_argument: '(?:--?config|run -c)[ =]([\w./-]+)'
+files: [/etc/caddy/Caddyfile, Caddyfile]
+file_names: '(?i)caddyfile'
+mounts: '^/etc/caddy$|Caddyfile|caddy.*\.json$'
+variable: '\{(?:\$|env\.)(?P<name>\w+)(?::(?P<default>[^{}\n]*))?\}'
+
+rules:
+  - match: '(?:php_fastcgi.*|transport fastcgi)'
+    set: {connection: new}
+  - match: 'keepalive (\d\S*)'
+    set: {connection.idle: =time(value)}
+  - match: 'keepalive_idle_conns_per_host (\d+)'
+    set: {connection.max_idle: =number(value)}
+  - match: keepalive off
+    set: {connection: new}
+  - match: 'dial_timeout (\S+)'
+    set: {connect_timeout: =time(value)}
+  - match: '(?:response_header|read)_timeout (\S+)'
+    set: {timeout: =time(value)}
+
+  - match: '(?:dynamic a\b.*|refresh \S+)'
+    if: has_tasks
+    set:
+      discovery: =time(given.get('refresh', '1m'))
+  - match: '(?:reverse_proxy|php_fastcgi).*'
+    if: (is_pool or has_tasks and 'dynamic' in given) and 'lb_policy' not in given
+    omits: lb_policy random (the default)
+  - match: 'lb_policy (\S+).*'
+    if: (is_pool or has_tasks and 'dynamic' in given) and value != 'round_robin'
+    omits: =name
+
+  - match: 'lb_retries (\d+)'
+    set:
+      retries.max: =number(value)
+      retries.retry_on: no-response
+      retries.exponential: false
+      retries.backoff: =time(given.get('lb_try_interval', '0s')) or '0s'
+  # As many attempts as fit if each fails at once. Attempts that time out overrun the duration.
+  - match: 'lb_try_duration (\S+)'
+    set:
+      retries.max: >-
+        =[(seconds(value) / seconds(given.get('lb_try_interval', '250ms'))) | round(0, 'ceil') | int,
+        number(given.get('lb_retries', 100))] | min
+      retries.retry_on: no-response
+      retries.exponential: false
+      retries.backoff: =time(given.get('lb_try_interval', '250ms'))
+    omits: deadline of lb_try_duration
+
+  - match: 'fail_duration (\S+)'
+    if: seconds(value)
+    set:
+      passive_check.fail_timeout: =time(value)
+      passive_check.max_fails: =number(given.get('max_fails', 1))
+      passive_check.recovery: full
+      passive_check.eject_single: true
+  # Caddy does not probe dynamic upstreams.
+  - match: 'health_(?:uri|path|port) .*'
+    if: &is_probed "'dynamic' not in given and ('health_uri' in given or 'health_path' in given or 'health_port' in given)"
+    set: {active_check.calls_service: true, active_check.interval: 30s, active_check.timeout: 5s}
+  - {match: 'health_interval (\S+)', if: *is_probed, set: {active_check.interval: =time(value)}}
+  - {match: 'health_timeout (\S+)', if: *is_probed, set: {active_check.timeout: =time(value)}}
+  - {match: 'health_fails (\d+)', if: *is_probed, set: {active_check.failures: =number(value)}}
+  - {match: 'health_passes (\d+)', if: *is_probed, set: {active_check.successes: =number(value)}}
+
+  - match: 'max_conns_per_host ([1-9]\d*)'
+    set: {limit.concurrency: =number(value), limit.per: backend, limit.queue: 1000000}
+  - match: 'unhealthy_request_count ([1-9]\d*)'
+    set: {limit.concurrency: =number(value), limit.per: backend, limit.queue: 0}
+
+ignored:
+  # Read by the rules above.
+  - 'to|transport http|name|port|resolvers|max_fails|lb_try_interval|versions (1\.1|ipv4)$'
+  - 'health_(status|body|headers|method|request_body|follow_redirects)'
+  # Processes, logs, TLS and files.
+  - 'admin|debug|email|order|storage\w*|persist_config|log\w*|skip_\w+|metrics|tracing|https?_port'
+  - 'tls\w*|acme_\w+|auto_https|local_certs|on_demand_tls|pki|default_\w+|bind|servers|protocols'
+  - 'root|file_server|try_files|templates|index|split|env|resolve_root_symlink|handle_errors'
+  # Directives that rewrite or filter requests. Their cost is part of the CPU time.
+  - '@\S+|header\w*|request_(header|body)|redir|respond|rewrite|uri|method|vars|map|abort|error'
+  - 'basic_?auth|encode|compression|trusted_proxies\w*|client_ip_headers|flush_interval|\w+_buffers?'
+  - 'write_timeout'

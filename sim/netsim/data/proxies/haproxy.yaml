@@ -1,0 +1,114 @@
+# The format is described in docs/internals/software-files.md.
+language: HAProxy configuration
+source: https://docs.haproxy.org/3.2/configuration.html, and measurements of HAProxy 3.2.26
+confidence: high
+time_unit: ms
+file_argument: '(?<!\S)-f +([\w./-]+)'
+files:
+  - /usr/local/etc/haproxy/haproxy.cfg
+  - /etc/haproxy/haproxy.cfg
+  - /bitnami/haproxy/conf/haproxy.cfg
+file_names: 'haproxy.*\.(cfg|conf|template|tmpl)$'
+mounts: 'etc/haproxy$|\.cfg$'
+variable: '\$(\{)?(?P<name>\w+)(?(1)(?::?-(?P<default>[^{}\n]*))?\})'
+sections: [global, defaults, frontend, backend, listen, resolvers, userlist, peers, mailers, cache,
+  program, ring, http-errors, log-forward, fcgi-app, crt-store, traces, acme]
+two_word_keywords: [timeout, option, hold, http-request, http-response, tcp-request]
+# The options of a server that have no argument.
+server_flags: [agent-check, allow-0rtt, backup, check, check-send-proxy, check-ssl, check-via-socks4,
+  disabled, enabled, non-stick, ssl, ssl-reuse, stick, strict-maxconn, tfo, tls-tickets]
+
+rules:
+  # Unlike the preset, HAProxy itself has no default timeouts.
+  - match: backend
+    set: {timeout: null, connect_timeout: null}
+  - match: 'timeout server (\S+)'
+    set: {timeout: =time(value)}
+  - match: 'timeout connect (\S+)'
+    set: {connect_timeout: =time(value)}
+  - match: 'option (?:http-server-close|httpclose|forceclose)'
+    set: {connection: new}
+
+  # Names are resolved on a timer, whatever their TTL. A plain server uses only one address.
+  - match: 'server resolvers .*'
+    set: {dns.once: false}
+  - match: '(?:server resolvers|timeout resolve) .*'
+    if: has_tasks and (is_pool or 'server-template' in given)
+    set:
+      discovery: =time(given.get('timeout resolve', '1s'))
+  - match: 'server-template \S+ (\d+(?:-\d+)?) .*'
+    if: >-
+      not is_pool and addresses > number(value.split('-')[-1])
+      - (number(value.split('-')[0]) - 1 if '-' in value else 0)
+    omits: number of slots in server-template
+  - match: '(?:balance (?!roundrobin|static-rr)|cookie |stick |server weight ).*'
+    if: is_pool or has_tasks and 'server-template' in given
+    omits: =name
+
+  - match: 'retries (\d+)'
+    set: {retries.max: =number(value)}
+  - match: 'option redispatch(?: -?[1-9]\d*)?'
+    if: is_pool or has_tasks and 'server-template' in given
+    set: {retries.same_backend: false, retries.backoff: 0s}
+  - match: 'retry-on .*empty-response.*'
+    set: {retries.retry_on: connection-error}
+  - match: 'retry-on .*response-timeout.*'
+    set: {retries.retry_on: no-response}
+  - match: 'retry-on .*(?:all-retryable-errors|50\d).*'
+    set: {retries.retry_on: any}
+  - match: retry-on none
+    set: {retries.max: 0}
+
+  - match: server check
+    set:
+      active_check.interval: 2s
+      active_check.timeout: 2s
+      active_check.failures: 3
+      active_check.successes: 2
+      active_check.interval_from: end
+  - match: 'server inter (\S+)'
+    if: &is_probed given.get('server check') == ''
+    set: {active_check.interval: =time(value), active_check.timeout: =time(value)}
+  # This is the time to connect, which decides how soon a dead server is ejected.
+  - match: 'timeout check \S+'
+    if: *is_probed
+    set:
+      active_check.timeout: >-
+        =time([seconds(given.get('server inter', '2s')), seconds(given.get('timeout connect', '1d'))] | min)
+    omits: =name
+  - {match: 'server fall (\d+)', if: *is_probed, set: {active_check.failures: =number(value)}}
+  - {match: 'server rise (\d+)', if: *is_probed, set: {active_check.successes: =number(value)}}
+  - match: 'option (?:httpchk|(?:mysql|pgsql|redis)-check)(?! off).*'
+    if: *is_probed
+    set: {active_check.calls_service: true}
+
+  - match: 'server maxconn ([1-9]\d*)'
+    set:
+      limit.concurrency: =number(value)
+      limit.per: backend
+      limit.queue: 1000000
+      limit.queue_timeout: =time(given.get('timeout connect', '0'))
+  - match: 'server maxconn [1-9]\d*'
+    if: given.get('mode') != 'http'
+    omits: idle connections that count toward maxconn
+  - match: 'timeout queue (\S+)'
+    if: given.get('server maxconn', '0') != '0'
+    set: {limit.queue_timeout: =time(value)}
+
+ignored:
+  # Read by the rules above, or equal to what is simulated.
+  - 'address|default-server|default_backend|use_backend|mode|balance|hash-type|option \S+ off'
+  - 'server (init-addr|resolve-\w+|port|addr|id|cookie|disabled|enabled|check\S*|maxconn 0)'
+  - 'nameserver|parse-resolv-conf|resolve_retries|accepted_payload_size|hold|timeout retry'
+  - 'http-check|tcp-check|option (tcp-check|http-keep-alive)|http-reuse (safe|aggressive|always)'
+  - 'retry-on conn-failure'
+  # Processes, logs and TLS.
+  - 'daemon|master-worker|user|group|[ug]id|chroot|pidfile|description|stats|monitor\S*|bind|tune'
+  - 'log\S*|option \S*log\S*|capture|unique-id-\w+|error(file|loc)\w*|ssl-\S+|(ca|crt)-base'
+  - 'server (ssl\S*|verify\w*|ca-file|crt|sni|send-proxy\S*)|option (\w*tcpka|contstats)'
+  # Directives that rewrite or filter requests, unless they depend on a counter.
+  - 'acl(?!.*_(rate|cur|cnt))|redirect|compression|option (forwardfor|forwarded|originalto)'
+  - 'http-re(quest|sponse) ((set|add|del|replace)-(?!timeout|bandwidth)\S+|redirect|auth|capture|use-service)'
+  - '(http-request (allow|deny|return)|tcp-request)(?!.*(_rate|_cur|_cnt|track-))'
+  # Timeouts that only slow or idle clients reach.
+  - 'timeout (client\S*|http-request|http-keep-alive|tunnel|server-fin|tarpit)'

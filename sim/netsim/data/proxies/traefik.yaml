@@ -1,0 +1,79 @@
+# The format is described in docs/internals/software-files.md. The options of routers, services and
+# middlewares are matched in lowercase, without a prefix such as http.middlewares.NAME.
+language: Traefik configuration
+source: https://doc.traefik.io/traefik/reference/, and measurements of Traefik 3.7.1
+confidence: high
+time_unit: s
+file_argument: '(?i)--configfile[ =]([\w./-]+)'
+files: [/etc/traefik/traefik.toml, /etc/traefik/traefik.y*ml, traefik.toml, traefik.y*ml]
+mounts: '^/etc/traefik$|\.(toml|ya?ml)$|dynamic$'
+variable: '\{\{ *env +["`](?P<name>\w+)["`] *\}\}'
+environment: 'TRAEFIK_(PROVIDERS|ENTRYPOINTS|SERVERSTRANSPORT|EXPERIMENTAL)_'
+
+rules:
+  # Traefik connects to fixed names or to the VIP, instead of the tasks that it polls.
+  - match: servers
+    set:
+      discovery: ='once' if is_pool else none
+  - match: '(?:serverstransport\.)?(?:forwardingtimeouts\.)?dialtimeout (\S+)'
+    set: {connect_timeout: =time(value)}
+  - match: '(?:serverstransport\.)?forwardingtimeouts\.responseheadertimeout (\S+)'
+    set: {timeout: =time(value)}
+  - match: '(?:serverstransport\.)?forwardingtimeouts\.idleconntimeout (\S+)'
+    set: {connection.idle: =time(value)}
+  - match: '(?:serverstransport\.)?maxidleconnsperhost (\d+)'
+    set: {connection.max_idle: =number(value) or 2}
+  - match: '(?:serverstransport\.)?maxidleconnsperhost -1'
+    set: {connection: new}
+
+  - match: 'retry\.attempts (\d+)'
+    set: {retries.max: =number(value) - 1, retries.retry_on: no-connection}
+  - match: 'retry\.initialinterval (\S+)'
+    set: {retries.backoff: =time(value) or '0s'}
+
+  - match: 'loadbalancer\.healthcheck\.path .+'
+    set: {active_check.sequential: true, active_check.calls_service: true}
+    omits: reset of health checks when another service changes
+  - match: 'loadbalancer\.healthcheck\.interval (\S+)'
+    if: &is_probed "'loadbalancer.healthcheck.path' in given"
+    set: {active_check.interval: =time(value)}
+  - match: 'loadbalancer\.healthcheck\.timeout (\S+)'
+    if: *is_probed
+    set: {active_check.timeout: =time(value)}
+  - match: 'loadbalancer\.passivehealthcheck\b.*'
+    set:
+      passive_check.max_fails: =number(given.get('loadbalancer.passivehealthcheck.maxfailedattempts', 1))
+      passive_check.fail_timeout: =time(given.get('loadbalancer.passivehealthcheck.failurewindow', '10s'))
+      passive_check.recovery: full
+      passive_check.eject_single: true
+    omits: ejection after an error status
+
+  # A request waits for half the time between two tokens, and at most 500 ms. A limit by header is
+  # not applied, because the number of its values is unknown.
+  - match: 'ratelimit\.average ([1-9]\d*)'
+    if: "'ratelimit.sourcecriterion.ip' not in given | join and 'ratelimit.sourcecriterion.requestheader' not in given | join"
+    set:
+      rate_limit.rate: =(number(value) / seconds(given.get('ratelimit.period', '1s'))) | round(6) ~ '/s'
+      rate_limit.burst: =number(given.get('ratelimit.burst', 1)) or 1
+      rate_limit.max_delay: =time([0.5, seconds(given.get('ratelimit.period', '1s')) / number(value) / 2] | min) or '0s'
+      rate_limit.per: ='task' if given.get('ratelimit.sourcecriterion.requesthost') | lower == 'true' else 'source'
+  - match: 'inflightreq\.amount ([1-9]\d*)'
+    if: "'inflightreq.sourcecriterion.ip' not in given | join and 'inflightreq.sourcecriterion.requestheader' not in given | join"
+    set: {limit.concurrency: =number(value)}
+
+ignored:
+  # Read by the rules above or by the software preset, or equal to what is simulated.
+  - 'tasks|rule\w*|service|middlewares|priority|chain|providers\.(docker|swarm|file)|configfile'
+  - 'ratelimit\.(burst|period|average 0)|\w+\.sourcecriterion\.requesthost'
+  - 'loadbalancer\.(servers?\.(port|scheme|url|address)|serverstransport|passhostheader|strategy wrr)'
+  - 'loadbalancer\.healthcheck\.(port|scheme|hostname|method|headers|status|followredirects)'
+  - '\S+ [Ff]alse$'
+  # Logs and TLS, including the options of version 1.
+  - 'x-\S+|api|ping|global|core|log\w*|accesslog\w*|metrics|tracing|observability|pilot|tls|certificatesresolvers'
+  - '(serverstransport\.)?(insecureskipverify|rootcas|servername|certificates)'
+  - 'entrypoints(?!\S*\.(lifecycle|keepalivemax|writetimeout))|docker|acme|web|debug|defaultentrypoints'
+  # Middlewares that rewrite or filter requests. Their cost is part of the CPU time.
+  - 'redirect\w+|headers|(add|strip)prefix\w*|replacepath\w*|ip(allow|white)list|(basic|digest)auth'
+  - 'contenttype|loadbalancer\.(responseforwarding|proxyprotocol)'
+  # A middleware from elsewhere, unless its name suggests that it shapes traffic.
+  - 'missing middleware(?!.*(limit|throttl|retry|breaker|inflight|buffer|cache))'

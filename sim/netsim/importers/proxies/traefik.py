@@ -1,0 +1,169 @@
+"""Reads Traefik's routers, services and middlewares from labels and from its file provider."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from netsim.importers.proxies.config import (
+    Directive,
+    ProxyConfig,
+    Server,
+    Upstream,
+    select,
+)
+from netsim.importers.proxies.source import ProxySource
+from netsim.importers.proxies.traefik_options import read_file_provider, read_static_options
+
+_OBJECT_PATTERN = re.compile(r"(http|tcp|udp)\.(\w+)\.([^.]+)\.(.+)")
+#: The labels that ask for routing, including those of version 1.
+_ROUTING_LABEL_PATTERN = re.compile(
+    r"enable$|(?:http|tcp|udp)\.|backend|(?:\w+\.)?(?:frontend|port)"
+)
+
+
+def read_traefik(source: ProxySource, labels: Mapping[str, Sequence[Directive]]) -> ProxyConfig:
+    """Return an upstream for each router.
+
+    Args:
+        source: Traefik's container.
+        labels: The labels of each Swarm service, in lowercase and without `traefik.`.
+    """
+    static = read_static_options(source)
+    reader = _Reader(static, labels)
+    reader.define(read_file_provider(source, static))
+    for each in labels.values():
+        reader.define(each)
+    for (kind, _), router in reader.objects.items():
+        if kind.endswith("routers"):
+            reader.add_router(kind.partition(".")[0], router)
+    for owner, own in labels.items():
+        routing = [each for each in own if _ROUTING_LABEL_PATTERN.match(each.name)]
+        if routing and owner not in reader.routed:  # Traefik creates a default router.
+            first = min(routing, key=lambda each: "rule" not in each.name)
+            reader.add_router("http", [first.derive("rule")])
+    return reader.config
+
+
+def _list_values(directives: Iterable[Directive], *names: str) -> list[Directive]:
+    """Split lists of names, such as `a,b@file`, into one directive for each name."""
+    return [
+        each.derive(each.name, *item.strip().lower().split("@"))
+        for each in select(directives, *names)
+        for item in each.value.split(",")
+        if item.strip()
+    ]
+
+
+class _Reader:
+    """Follows the references between Traefik's objects."""
+
+    def __init__(
+        self, static: Sequence[Directive], labels: Mapping[str, Sequence[Directive]]
+    ) -> None:
+        self.static, self.labels = static, labels
+        self.config = ProxyConfig(directives=list(static))
+        #: The options of each object, by a kind such as "http.routers" and its name.
+        self.objects: dict[tuple[str, str], list[Directive]] = defaultdict(list)
+        #: The Swarm services that have a router.
+        self.routed: set[str] = set()
+
+    def define(self, options: Iterable[Directive]) -> None:
+        """Sort options into the objects that they belong to."""
+        for each in options:
+            if match := _OBJECT_PATTERN.fullmatch(each.name):
+                option = each._replace(name=match[4])
+                self.objects[f"{match[1]}.{match[2]}", match[3]].append(option)
+                self.config.directives.append(option)
+
+    def add_router(self, protocol: str, router: Sequence[Directive]) -> None:
+        """Add the upstream of a router."""
+        rule = [*select(router, "rule"), *router][0]
+        owners = list(dict.fromkeys(each.label[0] for each in router if each.label))
+        self.routed.update(owners)
+        middlewares = self._list_middlewares(protocol, router)
+        condition = min(re.findall(r"(?<!!)Path\w*\(.([^`\"]*)", rule.value), key=len, default="")
+        has_tls = any(each.name.startswith("tls") for each in router)
+        redirects = bool(select(middlewares, "redirectscheme.scheme")) and not has_tls
+        is_minor = protocol != "http" or redirects
+        for service in self._list_services(protocol, router, owners):
+            servers, own = self._list_servers(service, rule, owners)
+            directives = [*own, *service, *self._get_transport(protocol, service), *middlewares]
+            if servers:
+                self.config.upstreams.append(Upstream(servers, directives, condition, is_minor))
+
+    def _list_services(
+        self, protocol: str, router: Sequence[Directive], owners: Sequence[str]
+    ) -> list[list[Directive]]:
+        """Return the options of each load balancer that a router sends requests to."""
+        kind = f"{protocol}.services"
+        for name in _list_values(router, "service"):
+            if "internal" in name.args[1:]:
+                return []
+            if service := self.objects.get((kind, name.value)):
+                parts = ("weighted.services.name", "mirroring.service", "failover.service")
+                inner = _list_values(service, *parts)
+                return [self.objects.get((kind, each.value), []) for each in inner] or [service]
+        own = (
+            options
+            for key, options in self.objects.items()
+            if key[0] == kind and any(each.label and each.label[0] in owners for each in options)
+        )
+        return [next(own, [])]
+
+    def _list_servers(
+        self, service: Sequence[Directive], rule: Directive, owners: Sequence[str]
+    ) -> tuple[list[Server], list[Directive]]:
+        """Return the servers of a load balancer, and the directives that say how they are found."""
+        names = ("servers.url", "servers.address", "server.url")
+        if urls := select(service, *(f"loadbalancer.{name}" for name in names)):
+            servers = [Server.parse(each.value, each._replace(label=None)) for each in urls]
+            return servers, [urls[0].derive("servers")]
+        servers, directives = [], []
+        for owner in dict.fromkeys([each.label[0] for each in service if each.label] or owners):
+            if self._is_exposed(labels := self.labels[owner]):
+                ports = select([*service, *labels], "loadbalancer.server.port", "port")
+                port = Server.parse(f":{ports[0].value}", rule).port if ports else None
+                servers.append(Server(owner, port, rule._replace(label=(owner, "rule"))))
+                for each in select(labels, "docker.lbswarm", "swarm.lbswarm"):
+                    directives += [each.derive("servers")] if each.value.lower() == "true" else []
+        return servers, directives or [rule.derive("tasks")]
+
+    def _is_exposed(self, labels: Sequence[Directive]) -> bool:
+        defaults = [each for each in self.static if each.name.endswith(".exposedbydefault")]
+        switches = select(labels, "enable") or defaults
+        return not switches or any(each.value.lower() != "false" for each in switches)
+
+    def _get_transport(self, protocol: str, service: Sequence[Directive]) -> list[Directive]:
+        for name in _list_values(service, "loadbalancer.serverstransport"):
+            missing = [name.derive("missing serverstransport")]
+            return self.objects.get((f"{protocol}.serverstransports", name.value), missing)
+        return [each for each in self.static if each.name.startswith("serverstransport.")]
+
+    def _list_middlewares(self, protocol: str, router: Sequence[Directive]) -> list[Directive]:
+        """Return the options of a router's middlewares. Of each type, the last one counts."""
+        entries = {each.value for each in _list_values(router, "entrypoints")}
+        shared = [
+            each.derive("middlewares", each.value)
+            for each in self.static
+            if (match := re.fullmatch(rf"entrypoints\.(.+)\.{protocol}\.middlewares", each.name))
+            and (match[1] in entries or not entries)
+        ]
+        by_type: dict[str, list[Directive]] = {}
+        for name, options in self._follow_chains(protocol, [*shared, *router]):
+            kind = options[0].name.partition(".")[0]
+            by_type[kind if kind != "missing middleware" else name] = options
+        return [each for options in by_type.values() for each in options]
+
+    def _follow_chains(
+        self, protocol: str, lists: Sequence[Directive]
+    ) -> Iterator[tuple[str, list[Directive]]]:
+        pending, seen = _list_values(lists, "middlewares"), set()
+        for name in pending:
+            if name.value not in seen:
+                seen.add(name.value)
+                missing = [name.derive("missing middleware", name.value)]
+                options = self.objects.get((f"{protocol}.middlewares", name.value), missing)
+                pending += _list_values(options, "chain.middlewares")
+                yield name.value, options

@@ -1,0 +1,90 @@
+"""Reads Traefik's flags, variables, YAML and TOML as options with lowercase, dotted names."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from typing import Any
+
+from netsim.importers.proxies.config import Directive, select
+from netsim.importers.proxies.source import ProxySource
+from netsim.importers.repository.files import SourceFile
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.yaml_tree import parse_yaml
+
+
+def read_static_options(source: ProxySource) -> list[Directive]:
+    """Return the options of the first source that has any: a file, the flags or the variables."""
+    flags = []
+    for (word, location), (following, _) in pairwise([*source.arguments, ("-", ("", 0))]):
+        if word.startswith("--"):
+            name, equals, value = word[2:].partition("=")
+            value = value if equals else "true" if following.startswith("-") else following
+            flags.append(Directive(name.lower(), (value.strip("\"'"),), location))
+    variables = [
+        each._replace(name=name.removeprefix("TRAEFIK_").lower().replace("_", "."))
+        for name, each in source.environment.items()
+        if re.match(source.table["environment"], name)
+    ]
+    return _read_files(source, source.find_main_files()) or flags or variables
+
+
+def read_file_provider(source: ProxySource, static: Sequence[Directive]) -> list[Directive]:
+    """Return the options in the files that the static options name."""
+    paths = [each.value for each in select(static, "providers.file.filename")]
+    for each in select(static, "providers.file.directory"):
+        folder = source.files.resolve(each.value)
+        below = (path for path in source.files.list_paths() if path.startswith(f"{folder}/"))
+        found = dict.fromkeys([*source.files.glob(f"{folder}/*"), *below])
+        paths += [path for path in found if path.endswith((".yml", ".yaml", ".toml"))]
+    return _read_files(source, paths)
+
+
+def _read_files(source: ProxySource, paths: Sequence[str]) -> list[Directive]:
+    return [
+        option
+        for path in paths
+        for file in source.read([path])
+        if re.search(r"(?m)^[ \t]*+[^#\s]", file.text)
+        for option in (_read_toml if path.endswith(".toml") else _read_yaml)(source, file)
+    ]
+
+
+def _read_yaml(source: ProxySource, file: SourceFile) -> Iterator[Directive]:
+    try:
+        pending = [("", parse_yaml(file.text, file.path, []))]
+    except ScenarioError as error:
+        source.report_syntax((file.path, error.problems[0].line))
+        return
+    while pending:
+        name, node = pending.pop()
+        for key, child in reversed(children := node.get_children().items()):
+            pending.append((f"{name}.{key}" if isinstance(key, str) else name, child))
+        if name and not children:
+            value = "" if isinstance(node.value, dict | list | None) else str(node.value)
+            yield Directive(name[1:].lower(), (value,), (file.path, node.line))
+
+
+def _read_toml(source: ProxySource, file: SourceFile) -> Iterator[Directive]:
+    import tomllib
+
+    try:
+        pending: list[tuple[str, Any, int]] = [("", tomllib.loads(file.text), 0)]
+    except (ValueError, RecursionError) as error:
+        match = re.search(r"at line (\d+)", str(error))
+        source.report_syntax((file.path, int(match[1]) if match else len(file.text.splitlines())))
+        return
+    text = re.sub(r"#.*", "", file.text)
+    while pending:
+        name, value, offset = pending.pop()
+        if value and isinstance(value, dict):
+            for key, item in reversed(value.items()):
+                # tomllib has no positions, so each key is looked for after its parent.
+                match = re.compile(rf"{re.escape(key)}\"?[ \t]*[.=\]]").search(text, offset)
+                pending.append((f"{name}.{key}", item, match.end() if match else offset))
+        elif isinstance(value, list):
+            pending += [(name, item, offset) for item in reversed(value)]
+        else:
+            location = file.path, text.count("\n", 0, offset) + 1
+            yield Directive(name[1:].lower(), (str(value),), location)

@@ -1,0 +1,255 @@
+"""Connects the configuration of a stack's proxies to the services that they forward to."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from netsim.core.messages import message
+from netsim.importers.proxies.caddy import read_caddy
+from netsim.importers.proxies.config import Directive, ProxyConfig, Server, Upstream
+from netsim.importers.proxies.haproxy import read_haproxy
+from netsim.importers.proxies.nginx import read_nginx
+from netsim.importers.proxies.pgbouncer import read_pgbouncer
+from netsim.importers.proxies.rules import (
+    CallSetting,
+    matters_without_upstream,
+    translate_directives,
+)
+from netsim.importers.proxies.source import ProxySource
+from netsim.importers.proxies.traefik import read_traefik
+from netsim.importers.repository.files import Location
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import identify_service, read_config_files
+from netsim.importers.stack.routing_labels import get_routing_labels
+from netsim.importers.stack.scalars import format_scalar
+from netsim.importers.stack.service import StackService
+from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.programs import list_program_and_ancestors, parse_image_version
+from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
+
+#: Stands for a Traefik in another stack, which reads the labels that no proxy of this one does.
+OUTER_TRAEFIK = ""
+#: The most directives that are converted for all routes of a proxy. Further routes are listed.
+MAX_CONVERTED_DIRECTIVES = 30_000
+#: Routes that get few requests, however short their path is.
+_MINOR_ROUTE_PATTERN = re.compile(r"=|health|status|metrics|admin|login|socket|/(?:ws|ping|up)\b")
+_READERS = {
+    "nginx": read_nginx,
+    "caddy": read_caddy,
+    "haproxy": read_haproxy,
+    "pgbouncer": read_pgbouncer,
+}
+_LOCAL_HOSTS = ("localhost", "127.0.0.1", "0.0.0.0", "unix")
+#: In a damaged file, any word can be in the place of a directive's name, even a password.
+_SHOWN_NAME_PATTERN = re.compile(r"[a-z_. ()-]{1,80}(?:\d[a-z_]*)?")
+
+#: Returns the services that a host name can mean to a service, the most likely one first.
+HostResolver = Callable[[str, str], list[str]]
+
+
+class ProxyCall(NamedTuple):
+    """The call with which a proxy reaches one pool of services.
+
+    Attributes:
+        servers: The address by which the proxy knows each service.
+        by_tasks: The services whose address resolves to their tasks instead of a VIP.
+        settings: The keys of the call.
+    """
+
+    servers: dict[str, Server]
+    by_tasks: frozenset[str]
+    settings: Sequence[CallSetting]
+
+
+@dataclass(slots=True)
+class StackProxy:
+    """What was read about a proxy or connection pooler.
+
+    Attributes:
+        calls: Its calls. A service belongs to at most one of them.
+        findings: The settings that are not modeled.
+        is_complete: Whether its files show all its calls, so that none need to be inferred.
+    """
+
+    calls: list[ProxyCall] = field(default_factory=list)
+    findings: list[Finding] = field(default_factory=list)
+    is_complete: bool = False
+
+    def get_call(self, service: str) -> ProxyCall | None:
+        """Return the call that reaches a service, if there is one."""
+        return next((call for call in self.calls if service in call.servers), None)
+
+
+def read_proxies(stack: Stack, resolve: HostResolver) -> dict[str, StackProxy]:
+    """Read the configuration of each proxy in a stack, and the labels for `OUTER_TRAEFIK`."""
+    proxies = {}
+    labels = {name: list(_iter_labels(stack, each)) for name, each in stack.services.items()}
+    unread = {name: each for name, each in labels.items() if each}
+    for name, service in stack.services.items():
+        program = identify_service(service)
+        names = [*list_program_and_ancestors(program.name)] if program.name else []
+        kind = next((n for n in (*names, program.product) if n in (*_READERS, "traefik")), None)
+        if kind is None:
+            if program.role == "proxy" or "database-proxy" in names:
+                proxies[name] = StackProxy(findings=list(_report_unknown_format(stack, service)))
+            elif "nginx" in service.process.others or "nginx" in service.base_image:
+                # It serves files or a process next to it, so its limits apply to no call.
+                source = _open_source("nginx", service)
+                config = ProxyConfig(directives=read_nginx(source).directives)
+                proxies[name] = _Linker(stack, name, source, resolve).link(config)
+            continue
+        source = _open_source(kind, service)
+        config = read_traefik(source, labels) if kind == "traefik" else _READERS[kind](source)
+        proxies[name] = _Linker(stack, name, source, resolve).link(config)
+        proxies[name].findings += _report_missing_files(service, source)
+        if kind == "traefik":
+            proxies[name].is_complete = False  # It also has providers that netsim does not read.
+            unread = {n: e for n, e in unread.items() if not stack.list_shared_networks(name, n)}
+    if unread:
+        source = ProxySource("traefik")
+        linker = _Linker(stack, OUTER_TRAEFIK, source, resolve)
+        proxies[OUTER_TRAEFIK] = linker.link(read_traefik(source, unread))
+    return proxies
+
+
+def _iter_labels(stack: Stack, service: StackService) -> Iterator[Directive]:
+    for key, node in get_routing_labels(stack, service).items():
+        prefix, _, name = re.sub(r"\[\d+\]", "", key).lower().partition(".")
+        if prefix == "traefik":
+            value, location = format_scalar(node.value), (node.file, node.line)
+            yield Directive(name, (value,), location, label=(service.name, key))
+
+
+def _open_source(program: str, service: StackService) -> ProxySource:
+    process = service.process
+    default = process.location if process.location[0] else service.location
+    places = {format_scalar(node.value): (node.file, node.line) for node in service.arguments}
+    arguments = [(word, places.get(word, default)) for word in process.arguments or places]
+    places = {k: (n.file, n.line) for k, n in service.get_mapping_at_path("environment").items()}
+    environment = {
+        name: Directive(name, (value,), places.get(name, default))
+        for name, value in process.environment.items()
+    }
+    return ProxySource(program, service.files, arguments, environment)
+
+
+def _rank_route(upstream: Upstream) -> tuple[bool, int, int]:
+    """Sort the route first that is most likely to carry the traffic."""
+    is_minor = upstream.is_minor or bool(_MINOR_ROUTE_PATTERN.search(upstream.condition))
+    return is_minor, len(upstream.condition.strip("/")), -len(upstream.servers)
+
+
+class _Linker:
+    """Turns the upstreams of the proxy `name` into calls."""
+
+    def __init__(self, stack: Stack, name: str, source: ProxySource, resolve: HostResolver) -> None:
+        self.stack, self.name, self.source, self.resolve = stack, name, source, resolve
+        self.proxy = StackProxy(is_complete=source.has_read_file and source.is_complete)
+        self.omitted: list[Directive] = []
+
+    def link(self, config: ProxyConfig) -> StackProxy:
+        """Return one call for each pool, with the settings of its most general route."""
+        used, count = set(), 0
+        for upstream in sorted(config.upstreams, key=_rank_route):
+            count += len(upstream.directives)
+            if count > MAX_CONVERTED_DIRECTIVES:
+                self.proxy.is_complete = False
+                self.omitted += [each.directive for each in upstream.servers[:1]]
+            elif servers := self._resolve_servers(upstream):
+                used |= {(each.name, each.location) for each in upstream.directives}
+                self._add_call(self._build_call(upstream, servers))
+        self.omitted += [
+            each
+            for each in config.directives
+            if (each.name, each.location) not in used
+            and matters_without_upstream(self.source.program, each)
+        ]
+        self.proxy.findings += _report_directives(self.name, self.omitted)
+        has_missing_include = any(each.name == "include" for each in self.omitted)
+        self.proxy.is_complete &= bool(self.proxy.calls) and not has_missing_include
+        return self.proxy
+
+    def _resolve_servers(self, upstream: Upstream) -> dict[str, Server]:
+        servers: dict[str, Server] = {}
+        for each in upstream.servers:
+            if each.directive.label:
+                if not self.name or self.stack.list_shared_networks(self.name, each.host):
+                    servers.setdefault(each.host, each)
+            elif self.name and (found := self.resolve(self.name, each.host)):
+                servers.setdefault(found[0], each)
+            elif each.host not in _LOCAL_HOSTS:
+                self.proxy.is_complete = False
+                self.omitted.append(each.directive.derive("upstream outside the stack"))
+        servers.pop(self.name, None)
+        return servers
+
+    def _build_call(self, upstream: Upstream, servers: dict[str, Server]) -> ProxyCall:
+        services = self.stack.services
+        is_polled = servers.keys() if any(d.name == "tasks" for d in upstream.directives) else ()
+        by_tasks = frozenset(
+            name
+            for name, each in servers.items()
+            if name in is_polled
+            or each.host.startswith(TASKS_DNS_PREFIX)
+            or services[name].get_text_at_path("deploy", "endpoint_mode") == "dnsrr"
+        )
+        context = {
+            "has_tasks": bool(by_tasks),
+            "is_pool": len(servers) > 1,
+            "addresses": sum(services[n].task_count if n in by_tasks else 1 for n in servers),
+            "version": parse_image_version(services[self.name].base_image if self.name else ""),
+        }
+        settings, omitted = translate_directives(self.source.program, upstream.directives, context)
+        self.omitted += omitted
+        # Traefik's preset already sends a call to one service past the VIP.
+        return ProxyCall(servers, frozenset() if len(is_polled) == 1 else by_tasks, settings)
+
+    def _add_call(self, call: ProxyCall) -> None:
+        """Add a call, or report how it differs from an earlier one to the same services."""
+        first = next(filter(None, map(self.proxy.get_call, call.servers)), None)
+        if first is None:
+            self.proxy.calls.append(call)
+            return
+        known = [each[:2] for each in first.settings]
+        self.omitted += [each.directive for each in call.settings if each[:2] not in known]
+        self.omitted += [s.directive for n, s in call.servers.items() if not self.proxy.get_call(n)]
+
+
+def _report_directives(proxy: str, directives: Iterable[Directive]) -> list[Finding]:
+    """Return a note that names each directive as not modeled, without its arguments."""
+    findings: dict[object, Finding] = {}
+    for each in directives:
+        # Below the name of a Traefik feature, keys can be chosen freely.
+        name = ".".join(each.name.split(".")[: 4 if each.name.startswith("entrypoints") else 2])
+        name = name if _SHOWN_NAME_PATTERN.fullmatch(name) else ""
+        owner, code = (each.label[0], "proxy-label") if each.label else (proxy, "proxy-setting")
+        detail = message("not_modeled.proxy_setting", setting=name, service=owner)
+        findings.setdefault((owner, name, each.location), make_finding(code, each.location, detail))
+    return list(findings.values())
+
+
+def _report_unknown_format(stack: Stack, service: StackService) -> Iterator[Finding]:
+    """Report a proxy without a reader if it has configuration, which Envoy always needs."""
+    file = next(iter(read_config_files(stack, service)), None)
+    has_configs = service.get_yaml_node_at_path("configs") is not None
+    if file or has_configs or identify_service(service).product == "envoy":
+        yield _report_unread(service, (file[0], 1) if file else service.location, "")
+
+
+def _report_missing_files(service: StackService, source: ProxySource) -> Iterator[Finding]:
+    """Report configuration that is mounted from outside the repository, or is in JSON."""
+    repository = service.files.repository
+    for target, path, is_mount, *_ in service.files.layers:
+        is_known = path and (repository.is_file(path) or repository.is_folder(path))
+        is_unread = target.endswith(".json") or (is_mount and not is_known)
+        if is_unread and re.search(source.table["mounts"], target) and "/log/" not in target:
+            yield _report_unread(service, service.location, target)
+
+
+def _report_unread(service: StackService, location: Location, path: str) -> Finding:
+    product = identify_service(service).product
+    detail = message("not_modeled.proxy_file", service=service.name, product=product, path=path)
+    return make_finding("proxy-setting", location, detail)

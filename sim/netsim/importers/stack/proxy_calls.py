@@ -1,0 +1,119 @@
+"""Gives the calls in a scenario the settings of their proxy's configuration.
+
+This happens whenever the scenario is loaded, so that it follows changes to the configuration.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from netsim.core.grouping import group_by_key
+from netsim.importers.proxies.rules import CallSetting
+from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
+from netsim.importers.stack.proxies import OUTER_TRAEFIK, ProxyCall, StackProxy
+from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode
+
+#: A replica set decides by itself which member gets the requests.
+_KEYS_THAT_SELECT_BACKENDS = ("discovery", "active_check", "passive_check")
+
+
+class DraftUpstream(NamedTuple):
+    """The services that one call of a proxy reaches, with its `to` and its other keys."""
+
+    members: Sequence[str]
+    to: str | list[str]
+    settings: Sequence[CallSetting]
+
+
+def plan_upstreams(
+    proxy: StackProxy,
+    callees: Sequence[str],
+    names: Mapping[str, str],
+    routes: Mapping[str, tuple[str, ...]],
+) -> dict[str, DraftUpstream]:
+    """Return the calls to write for a proxy, by the scenario name of their first service.
+
+    Args:
+        proxy: The proxy.
+        callees: The services that it can reach.
+        names: The name in the scenario of each service in the stack.
+        routes: The routes of the services that have any. Those of a pool must be equal.
+    """
+    upstreams = {}
+    for call in proxy.calls:
+        reached = ((routes.get(name), name) for name in call.servers if name in callees)
+        for pool in group_by_key(reached).values():
+            to = [
+                (TASKS_DNS_PREFIX if name in call.by_tasks else "") + names[name] for name in pool
+            ]
+            members = [names[name] for name in pool]
+            upstreams[members[0]] = DraftUpstream(members, to if to[1:] else to[0], call.settings)
+    return upstreams
+
+
+def apply_proxy_settings(
+    tree: YamlNode, proxies: Mapping[str, StackProxy], names: Mapping[str, str]
+) -> None:
+    """Add the keys that the calls of proxies omit, each with the file and line of its directive.
+
+    Args:
+        tree: The scenario. It is modified in place.
+        proxies: The proxies of its stack.
+        names: The name in the scenario of each service in the stack.
+    """
+    by_name = {names[name]: proxy for name, proxy in proxies.items() if name in names}
+    for name, entry in get_mapping_entries(tree.get_child("services")).items():
+        service = entry.value
+        program = service.get_value("software") or service.get_value("image", "name")
+        is_traefik = "traefik" in str(program or service.get_value("image"))
+        proxy = by_name.get(name) or (proxies.get(OUTER_TRAEFIK) if is_traefik else None)
+        by_host = {
+            host: call
+            for call in (proxy.calls if proxy else ())
+            for member, server in call.servers.items()
+            for host in (_get_name(server.host), names[member])
+        }
+        for path, members in tree.find_all("replica_sets", "*", "members"):
+            for call in filter(None, (by_host.get(str(m.value)) for m in get_list_items(members))):
+                kept = [
+                    s for s in call.settings if not s.key.startswith(_KEYS_THAT_SELECT_BACKENDS)
+                ]
+                by_host[str(path[1])] = call._replace(settings=kept)
+        for node, to in _iter_calls(service) if by_host else ():
+            if found := by_host.get(_get_name(str([*get_list_items(to), to][0].value))):
+                _apply_to_call(node, to, found)
+
+
+def _get_name(target: str) -> str:
+    return target.partition("/")[0].partition(":")[0].removeprefix(TASKS_DNS_PREFIX)
+
+
+def _iter_calls(node: YamlNode) -> Iterator[tuple[YamlNode, YamlNode]]:
+    """Yield each call below a service, route or group, with its `to`."""
+    if to := node.get_child("to"):
+        yield node, to
+    routes = (route for _, route in node.find_all("routes", "*"))
+    for child in (*get_list_items(node.get_child("calls")), *routes):
+        yield from _iter_calls(child)
+
+
+def _apply_to_call(node: YamlNode, to: YamlNode, call: ProxyCall) -> None:
+    written = get_mapping_entries(node)
+    added: dict[str, YamlEntry] = {}
+    for key, value, directive in call.settings:
+        place = YamlNode(*directive.location, 1, None)
+        top, _, below = key.partition(".")
+        entry = added.setdefault(top, place.to_entry({} if below else value))
+        if isinstance(entry.value.value, dict):
+            entry.value.value[below] = place.to_entry(value)
+    if "client" in written:  # The library's preset describes its connections.
+        added.pop("connection", None)
+    node.value = added | written
+    is_discovered = "discovery" not in written and node.get_value("discovery")
+    if is_discovered and isinstance(to.value, str) and not to.value.startswith(TASKS_DNS_PREFIX):
+        if call.by_tasks:
+            node.value["to"] = to.to_entry(TASKS_DNS_PREFIX + to.value)
+        else:  # The scenario calls only one VIP of a pool.
+            node.value["discovery"] = to.to_entry(None)
