@@ -12,8 +12,8 @@ start with `schema.root.Scenario`, then follow `loader.parse_scenario` through i
 5. `programs` identifies what each service runs, `software_presets` fills in the defaults of known
    programs, `proxy_sizes` passes sizes through proxies, and `load_factor` scales the load.
 
-`call_graph`, `fan_out`, `open_load`, `time_scales`, `engine_versions`, `safety` and `replace` answer
-questions about a loaded scenario.
+`call_graph`, `fan_out`, `open_load`, `time_scales`, `engine_versions`, `safety` and `replace`
+answer questions about a loaded scenario.
 """
 
 from netsim.scenario.problems import Problem, ScenarioError
