@@ -48,6 +48,7 @@ nav:
       - howto/runtimes.md
       - howto/failures.md
       - howto/long-lived-connections.md
+      - howto/limits.md
       - howto/job-queues.md
       - howto/sessions.md
       - howto/replica-sets.md

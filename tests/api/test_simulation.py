@@ -120,6 +120,11 @@ SLOW_CASES = [
     ("faults", "switch_down: true, for: 2s", lambda sim: sim.switch_down(duration_s=2)),
     ("faults", "kill_task: web.2", lambda sim: sim.kill_task("web.2")),
     ("faults", "unhealthy: web.2", lambda sim: sim.unhealthy("web.2")),
+    (
+        "faults",
+        "degrade_task: web.2, errors: 50%, delay: 1s",
+        lambda sim: sim.degrade_task("web.2", errors=0.5, delay_s=1),
+    ),
     ("faults", "random: web, mtbf: 20s", lambda sim: sim.random("web", mtbf_s=20)),
     ("faults", "steal: ant, share: 90%", lambda sim: sim.steal("ant", share=0.9)),
     ("faults", "slow_disk: leader, factor: 50", lambda sim: sim.slow_disk("leader", factor=50)),

@@ -68,6 +68,7 @@ limits:
       ports: ["80:80"]
       calls:
         - to: [one, tasks.two]
+          discovery: once
           limit: {concurrency: 1, queue: 1, queue_timeout: 200ms, per: backend}
           rate_limit: {rate: 4/s, burst: 2, max_delay: 100ms, per: source}
     one: {work: {io_wait: 700ms}}

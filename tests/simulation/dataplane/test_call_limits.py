@@ -1,0 +1,250 @@
+"""Call limits against queueing theory, degraded tasks, and the checks of proxies."""
+
+from __future__ import annotations
+
+import json
+import math
+import random
+from typing import Any
+
+import numpy as np
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.network.demand import compute_demand
+from netsim.results.records.accounts import Place
+from netsim.results.records.run_record import RequestLog, RequestOutcome, RunRecord
+from netsim.scenario import Scenario
+from netsim.scenario.problems import ScenarioError
+from netsim.simulation.run import simulate
+from tools.consistency.leaks import find_leaks
+from tools.consistency.scenarios import generate_scenario
+
+Keys = dict[str, Any]
+EXPONENTIAL = {"work": {"io_wait": {"exponential": {"mean": "1s"}}}}
+TASKS = {"to": "tasks.app", "discovery": "once"}
+HOST_PORT = {"ports": [{"published": 80, "target": 80, "mode": "host"}]}
+PER_SOURCE = {"rate_limit": {"rate": "5/s", "burst": 2, "per": "source"}}
+
+
+def build(call: Keys, rate: Any = "20/s", **keys: Any) -> Scenario:
+    """Load a proxy in front of an app. `proxy`, `app` and `users` add keys to those."""
+    proxy = {"ports": ["80:80"], "calls": [{"to": "app", **call}], **keys.pop("proxy", {})}
+    users = {"from": "outside", "to": "proxy:80", "rate": rate, **keys.pop("users", {})}
+    services = {"proxy": proxy, "app": keys.pop("app", {}), **keys.pop("services", {})}
+    nodes = {"node": {"role": "manager", "count": keys.pop("nodes", 1)}}
+    document = {"netsim": 1, "duration": "20s", "warmup": "2s", "nodes": nodes, **keys}
+    return loads(json.dumps(document | {"services": services, "load": {"users": users}}))
+
+
+def run(scenario: Scenario) -> RunRecord:
+    return simulate(scenario, build_model(scenario), 1, 0, keep_requests=True, ideal_swarm=True)
+
+
+def run_log(call: Keys, rate: Any = "20/s", **keys: Any) -> RequestLog:
+    return run(build(call, rate, **keys)).workloads["users"].log
+
+
+def compute_mmck_loss(load: float, servers: int, queue: int) -> float:
+    """Return the loss probability of M/M/c/K, which is Erlang B without a queue."""
+    weights = np.cumprod([1, *(load / min(n + 1, servers) for n in range(servers + queue))])
+    return float(weights[-1] / weights.sum())
+
+
+@pytest.mark.parametrize(
+    ("call", "app", "expected"),
+    [
+        ({"limit": {"concurrency": 3}}, EXPONENTIAL, compute_mmck_loss(3, 3, 0)),
+        # Erlang B does not depend on the distribution.
+        ({"limit": {"concurrency": 3}}, {"work": {"io_wait": "1s"}}, compute_mmck_loss(3, 3, 0)),
+        ({"limit": {"concurrency": 3, "queue": 2}}, EXPONENTIAL, compute_mmck_loss(3, 3, 2)),
+        (
+            {**TASKS, "limit": {"concurrency": 1, "queue": 2, "per": "backend"}},
+            {**EXPONENTIAL, "replicas": 3},
+            compute_mmck_loss(3, 3, 2),
+        ),
+        # M/M/c+D at a load of c (Barrer, 1957): 1 / (1 / Erlang B + arrival rate * patience).
+        (
+            {"limit": {"concurrency": 3, "queue_timeout": "1s"}},
+            EXPONENTIAL,
+            1 / (1 / compute_mmck_loss(3, 3, 0) + 3),
+        ),
+        # A bucket of K tokens loses what M/D/1/K loses.
+        ({"rate_limit": {"rate": "6/s"}}, {}, 0.5 / 1.5),
+        ({"rate_limit": {"rate": "2/s", "burst": 2}}, {}, 1 - 1 / (math.exp(-1.5) + 1.5)),
+        ({"rate_limit": {"rate": "2/s", "max_delay": "0.5s"}}, {}, 1 - 1 / (math.exp(-1.5) + 1.5)),
+    ],
+)
+def test_rejections_match_theory(call: Keys, app: Keys, expected: float) -> None:
+    log = run_log(call, "3/s", app=app, duration="4000s")
+
+    outcome = RequestOutcome.CONCURRENCY_LIMIT if "limit" in call else RequestOutcome.RATE_LIMIT
+    # Three standard errors for 12,000 correlated requests. One more place changes 0.035 or more.
+    assert np.mean(log.outcome == outcome) == pytest.approx(expected, abs=0.02)
+
+
+@pytest.mark.parametrize(
+    ("keys", "allowed_rps"),
+    [
+        ({}, 15),  # The routing mesh shows three entry nodes.
+        ({"proxy": {"replicas": 2}}, 30),
+        ({"proxy": HOST_PORT, "outside": {"clients": 2}}, 10),
+        ({"proxy": HOST_PORT, "outside": {"clients": 20}}, 100),
+    ],
+)
+def test_limit_per_source_sees_the_address_after_snat(keys: Keys, allowed_rps: int) -> None:
+    scenario = build(PER_SOURCE, {"constant": "60/s"}, nodes=3, **keys)
+
+    served = np.sum(run(scenario).workloads["users"].log.outcome == 0)
+
+    assert served == pytest.approx(20 * min(60, allowed_rps), abs=6)  # One for each bucket.
+    assert 60 * compute_demand(build_model(scenario)).max_load_factor == pytest.approx(allowed_rps)
+
+
+@pytest.mark.parametrize(("zone", "allowed_rps"), [(None, 2), ("other", 4)])
+def test_routes_share_a_limit_unless_their_zones_differ(zone: str | None, allowed_rps: int) -> None:
+    limit = {"rate": "2/s", "burst": 3}
+    routes = {"/a": {}, "/b": {"calls": [{"to": "app", "rate_limit": {**limit, "zone": zone}}]}}
+
+    log = run_log({"rate_limit": limit}, proxy={"routes": routes})
+
+    assert np.sum(log.outcome == 0) == pytest.approx(20 * allowed_rps, abs=2)
+
+
+def test_queue_is_a_backlog_and_does_not_use_up_the_timeout() -> None:
+    call = {"timeout": "1s", "limit": {"concurrency": 2, "queue": 1000}}
+    record = run(build(call, {"constant": "6/s"}, app={"work": {"io_wait": "500ms"}}))
+
+    assert not record.workloads["users"].log.outcome.any()
+    waiting = record.accounts[Place("call", "app", "proxy")].waiting
+    assert waiting[-1] - waiting[0] == pytest.approx(20 * (6 - 4), abs=2)
+
+
+@pytest.mark.parametrize(("hold", "served"), [("connection", 2), ("request", 3)])
+def test_connection_keeps_its_place_between_requests(hold: str, served: int) -> None:
+    call = {"limit": {"concurrency": 2, "hold": hold}}
+
+    log = run_log(call, {"constant": "3/s"}, users={"connection": {"pool": 3}})
+
+    assert np.sum(log.outcome == 0) == pytest.approx(20 * served, abs=1)
+
+
+def test_overlapping_degradations_add_up_and_end() -> None:
+    effects: list[Keys] = [
+        {"at": "2s", "errors": "100%"},
+        {"at": "4s", "delay": "200ms"},
+        {"at": "10s", "refuse": True},
+        {"at": "16s", "errors": "30%"},
+    ]
+    log = run_log({}, "200/s", faults=[{"degrade_task": "app.1", "for": "4s"} | x for x in effects])
+
+    def observe(second: int) -> set[tuple[int, bool]]:
+        rows = abs(log.start_ps / PS_PER_S - second) < 0.5
+        is_slow = (log.finish_ps - log.start_ps)[rows] > PS_PER_S / 5
+        return set(zip(log.outcome[rows].tolist(), is_slow.tolist(), strict=True))
+
+    assert observe(1) == observe(9) == observe(15) == {(0, False)}
+    assert observe(3) == {(RequestOutcome.SERVER_ERROR, False)}
+    assert observe(5) == {(RequestOutcome.SERVER_ERROR, True)}
+    assert observe(7) == {(0, True)}
+    assert observe(12) == {(RequestOutcome.REFUSED, False)}
+    # Three standard errors for 800 requests.
+    assert np.mean(log.outcome[log.start_ps > 16 * PS_PER_S] > 0) == pytest.approx(0.3, abs=0.05)
+
+
+@pytest.mark.parametrize(
+    ("check", "effect", "low_s", "high_s"),
+    [
+        ({}, {"refuse": True}, 0, 1),
+        ({"failures": 3}, {"refuse": True}, 2, 3),
+        ({}, {"errors": 1}, 10, 10),
+        ({"calls_service": True}, {"errors": 1}, 0, 1),
+    ],
+)
+def test_active_check_ejects_one_of_several_services(
+    check: Keys, effect: Keys, low_s: int, high_s: int
+) -> None:
+    call = {"to": ["app", "tasks.other"], "active_check": {"interval": "1s", **check}}
+    fault = {"at": "2s", "for": "10s", "degrade_task": "app.1", **effect}
+
+    log = run_log(call, {"constant": "30/s"}, services={"other": {"replicas": 2}}, faults=[fault])
+
+    assert 10 * low_s - 1 <= np.sum(log.outcome > 0) <= 10 * high_s + 1
+
+
+def test_each_backend_is_tried_once() -> None:
+    call = {**TASKS, "timeout": "1s", "retries": {"try_all_backends": True}}
+    faults = [{"at": "1s", "degrade_task": f"app.{slot}", "delay": "2s"} for slot in (1, 2)]
+
+    assert not run_log(call, app={"replicas": 3}, faults=faults).outcome.any()
+
+
+@pytest.mark.parametrize(("eject_single", "outage_s"), [(False, 1), (True, 10)])
+def test_vip_is_ejected_only_on_request(*, eject_single: bool, outage_s: int) -> None:
+    call = {"passive_check": {"eject_single": eject_single, "recovery": "full"}}
+    fault = {"at": "2s", "for": "1s", "degrade_task": "app.1", "refuse": True}
+
+    log = run_log(call, {"constant": "10/s"}, faults=[fault])
+
+    assert np.sum(log.outcome > 0) == pytest.approx(10 * outage_s, abs=1)
+
+
+def test_invalid_list_and_fault_are_both_reported() -> None:
+    with pytest.raises(ScenarioError) as error:
+        build({"to": ["app", "ap"]}, faults=[{"at": "1s", "degrade_task": "app.1"}])
+
+    assert {problem.code for problem in error.value.problems} == {"UNKNOWN_SERVICE", "MISSING"}
+
+
+@pytest.mark.parametrize(("tag", "is_new"), [("1.18.0", False), ("v1.24.1-p0", True), ("1", True)])
+def test_pgbouncer_preset_depends_on_the_version(tag: str, *, is_new: bool) -> None:
+    scenario = build({}, proxy={"image": f"pgbouncer:{tag}"}, app={"endpoint_mode": "dnsrr"})
+
+    pooler = scenario.services["proxy"]
+    assert pooler.calls[0].dns.cache == bool(pooler.image.shutdown_time) == is_new
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("call", "code", "low_rps", "high_rps"),
+    [
+        # No run is long enough to empty this bucket.
+        ({"rate_limit": {"rate": "50/s", "burst": 10**6}}, "rate_limit", 45, 50),
+        # Erlang B with 10 places reaches the default limit of 1% at 44.6 req/s.
+        ({"limit": {"concurrency": 10}}, "concurrency_limit", 41, 48),
+        ({"limit": {"concurrency": 5, "queue": 10**6}}, "concurrency_limit", 40, 50),
+    ],
+)
+def test_limit_is_the_bottleneck(call: Keys, code: str, low_rps: int, high_rps: int) -> None:
+    scenario = build(call, app={"work": {"io_wait": "100ms"}})
+
+    capacity = netsim.run(scenario, advice="quick").summary.capacity
+
+    assert capacity is not None
+    assert capacity.cause is not None
+    assert (capacity.cause.code, capacity.cause.where) == (code, "proxy")
+    assert low_rps <= 20 * (capacity.factor.value or 0) <= high_rps
+
+
+def add_random_limits(scenario: Keys, seed: int) -> Keys:
+    """Put limits and checks on all calls of a generated scenario, and degrade one task."""
+    pick = random.Random(seed).choice
+    kinds = [{}, {"per": "backend"}, {"per": "source"}, {"hold": "connection"}]
+    for service in scenario["services"].values():
+        for call in service.get("calls", ()):
+            queue = {"queue": pick([0, 5, 500]), "queue_timeout": pick([None, "1s"])}
+            call["limit"] = {"concurrency": pick([1, 4]), **queue, **pick(kinds)}
+            call["rate_limit"] = pick([None, {"rate": "9/s", "max_delay": "1s", "per": "source"}])
+            call["active_check"] = pick([None, {"interval": "1s"}, {"calls_service": True}])
+    effects: list[Keys] = [{"refuse": True}, {"errors": 0.5}, {"delay": "1s"}]
+    fault = {"at": "3s", "for": "6s", "degrade_task": pick([*scenario["services"]])}
+    return scenario | {"faults": [*scenario.get("faults", ()), fault | pick(effects)]}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(20))
+def test_limits_leak_nothing(seed: int) -> None:
+    assert find_leaks(add_random_limits(generate_scenario(seed), seed), "checked") == []
