@@ -64,15 +64,18 @@ def test_blocked_user_counts_with_the_requests_that_it_did_not_send() -> None:
 def test_closed_loop_with_half_the_throughput_is_degraded() -> None:
     (crash,) = run_two_workers("users: 8, timeout: 1s").failovers
 
-    assert (crash.outcome, crash.cause.code) == ("degraded", "low_throughput")
-    assert crash.cause.message.params["fraction"] == pytest.approx(0.5, abs=0.1)
+    assert (crash.outcome, crash.outcome_cause.code) == ("degraded", "low_throughput")
+    assert crash.outcome_cause.message.params["fraction"] == pytest.approx(0.5, abs=0.1)
 
 
 @pytest.mark.parametrize(("rps", "code"), [(27, "backlog"), (10, None)])
 def test_queue_of_requests_that_does_not_drain_is_degraded(rps: int, code: str | None) -> None:
     (crash,) = run_two_workers(f"rate: {{constant: {rps}/s}}").failovers
 
-    assert (crash.outcome == "degraded", crash.cause and crash.cause.code) == (bool(code), code)
+    assert (crash.outcome == "degraded", crash.outcome_cause and crash.outcome_cause.code) == (
+        bool(code),
+        code,
+    )
 
 
 @pytest.mark.parametrize(("rps", "outcome"), [(40, "degraded"), (10, "recovered")])
@@ -88,4 +91,7 @@ def test_message_queue_that_does_not_drain_is_degraded(rps: int, outcome: str) -
     (crash,) = run_two_workers(f"rate: {rps}/s, timeout: 1s", **overrides).failovers
 
     assert crash.outcome == outcome
-    assert outcome == "recovered" or (crash.cause.code, crash.cause.where) == ("backlog", "jobs")
+    assert outcome == "recovered" or (crash.outcome_cause.code, crash.outcome_cause.where) == (
+        "backlog",
+        "jobs",
+    )

@@ -117,23 +117,27 @@ def test_threshold_passes_if_enough_runs_reach_the_milestone(
 def test_cause_shared_by_all_runs_is_reported_unchanged() -> None:
     (failover,) = make_crash_result([PINNED, PINNED]).failovers
 
-    assert (failover.outcome, failover.cause) == ("not_recovered", NO_NODE)
+    assert (failover.outcome, failover.outcome_cause) == ("not_recovered", NO_NODE)
 
 
 def test_recovery_without_failures_has_no_cause() -> None:
     (failover,) = make_crash_result([RECOVERED, RECOVERED]).failovers
 
-    assert (failover.outcome, failover.cause, failover.failed_requests) == ("recovered", None, 0)
+    assert (failover.outcome, failover.outcome_cause, failover.failed_requests) == (
+        "recovered",
+        None,
+        0,
+    )
 
 
 def test_most_frequent_cause_is_reported_with_the_counts_of_the_others() -> None:
     (failover,) = make_crash_result([LEADERLESS, PINNED, RECOVERED, PINNED]).failovers
 
     assert failover.outcome == "not_recovered"
-    assert (failover.cause.code, failover.cause.where) == ("no_suitable_node", "db")
-    params = failover.cause.message.params
+    assert (failover.outcome_cause.code, failover.outcome_cause.where) == ("no_suitable_node", "db")
+    params = failover.outcome_cause.message.params
     assert (params["count"], params["runs"], params["others"]) == (2, 4, ((NO_QUORUM.message, 1),))
-    assert "quorum" in render(failover.cause.message)
+    assert "quorum" in render(failover.outcome_cause.message)
 
 
 @pytest.mark.parametrize(("outage", "expected"), [(range(400, 600), 0.9 * 200), (range(0), 0)])

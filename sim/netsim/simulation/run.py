@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any
 
 from simpy.events import URGENT
@@ -34,6 +34,7 @@ from netsim.simulation.controlplane.simulate import (
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
 from netsim.simulation.coupling.connect import connect_data_plane
+from netsim.simulation.coupling.failure_causes import CauseRefiner
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import (
     MAX_REQUEST_DRAIN_TIME_PS,
@@ -114,6 +115,7 @@ class SimulationRun:
         self._links: LinkMonitor | None = None
         self._cpus: CpuMonitor | None = None
         self._warnings: list[Message] = []
+        self._refiner = CauseRefiner(model, None)
         self._is_catching_up = False
         if scenario.workloads or not scenario.has_task_changes:
             topology = Topology(scenario, model, seed, replication, keep_requests=keep_requests)
@@ -270,6 +272,7 @@ class SimulationRun:
         """
         if "_control_plane" not in vars(self):
             return {}
+        self._refiner = CauseRefiner(self.model, self.swarm)
         warnings = [*(self._links.list_warnings() if self._links else ()), *self._warnings]
         return collect_control_plane_results(self.swarm) | {"warnings": warnings}
 
@@ -291,6 +294,12 @@ class SimulationRun:
             )
         else:
             record = self.data_plane.collect_run_statistics(complete=complete)
+            memory = self.data_plane.memory
+            record.failures = memory.failures.collect(
+                memory.run,
+                partial(self._refiner.refine, memory.failures.history),
+                [event["at_s"] for event in swarm_results.get("failovers", ())],
+            )
             if swarm_results:
                 # The worker pools of new tasks are left out, because they differ from run to run.
                 pools = {f"{task.name}/workers" for task in self.swarm.channel.runtime_tasks}

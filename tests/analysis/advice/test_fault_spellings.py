@@ -36,5 +36,5 @@ def test_each_name_of_a_node_gives_the_same_cause(target: str) -> None:
 
     (event,) = result.failovers
     assert (event.kind, event.nodes, event.services) == ("crash", ("data-1",), ("db",))
-    causes = [each for each in result.summary.causes if each.message.code.startswith("impact.")]
-    assert [(each.code, each.where) for each in causes] == [("single_replica", "db")]
+    assert (event.cause.code, event.cause.where) == ("single_replica", "db")
+    assert "web" not in {each.where for each in event.causes}

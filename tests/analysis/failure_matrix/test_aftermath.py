@@ -23,7 +23,10 @@ def test_row_is_degraded_if_the_remaining_node_is_too_slow() -> None:
     """One core at 84% has a p99 of at least 20 ms x ln(100) / 0.16 = 576 ms."""
     rows = simulate_rows("matrix-latency")
 
-    assert (rows["worker-1"].outcome, rows["worker-1"].cause.code) == ("degraded", "threshold")
+    assert (rows["worker-1"].outcome, rows["worker-1"].outcome_cause.code) == (
+        "degraded",
+        "threshold",
+    )
     assert rows["worker-1"].thresholds[0].value > 0.5
     assert rows["manager-1"].outcome == "recovered"
 

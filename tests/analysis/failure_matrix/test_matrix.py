@@ -9,11 +9,8 @@ from itertools import count
 import pytest
 
 import netsim
-from netsim.analysis.advice.outage_causes import explain_stale_dns
 from netsim.analysis.failure_matrix import build
 from netsim.analysis.loading import loads
-from netsim.core.cause import Cause
-from netsim.core.messages import message
 from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact
@@ -310,26 +307,6 @@ def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.Monkey
 
     assert row.outcome == explicit.outcome == "recovered"
     assert row.failed_requests.low < explicit.failed_requests < row.failed_requests.high
-
-
-@pytest.mark.parametrize(
-    ("endpoint_mode", "caches", "code"),
-    [
-        ("dnsrr", True, "impact.stale_dns"),
-        ("dnsrr", False, "recovery.unserved"),
-        ("vip", True, "recovery.unserved"),
-    ],
-)
-def test_lasting_errors_are_attributed_to_cached_task_addresses(
-    endpoint_mode: str, code: str, *, caches: bool
-) -> None:
-    overrides = {"services.api.endpoint_mode": endpoint_mode, "load.keeps.dns.cache": caches}
-    scenario = netsim.load(REPO_ROOT / "scenarios" / "dnsrr-crash.yaml", overrides)
-    errors = Cause(
-        code="unserved", where="api", message=message("recovery.unserved", success_rate=0)
-    )
-
-    assert explain_stale_dns(scenario, ["api"], errors).message.code == code
 
 
 @pytest.mark.slow

@@ -233,14 +233,7 @@ def make_overloaded(**sections: Any) -> ResultData:
 def make_with_faults() -> ResultData:
     """Return a result with one crash that the swarm recovers from and one that it does not."""
     quorum = Cause(code="no_majority", where="managers", message=fixed_text("there is no quorum"))
-    undetected = message(
-        "impact.undetected_node",
-        has_late_errors=False,
-        node="worker-3",
-        gossip_s=6.3,
-        is_behind_balancer=True,
-        healthcheck_s=6,
-    )
+    undetected = message("impact.undetected_node", node="worker-3")
     managers = {
         "goal": "fault",
         "title": message("change.managers", old=2, new=3),
@@ -254,12 +247,16 @@ def make_with_faults() -> ResultData:
     summary = {
         "load_status": "ok",
         "capacity": make_capacity(3.4),
-        "causes": [Cause(code="undetected_node", where="worker-3", message=undetected), quorum],
+        "causes": [
+            Cause(code="undetected_node", where="worker-3", share=1, message=undetected),
+            quorum,
+        ],
         "recommendations": [managers],
     }
     crash_of_manager = {
         "at_s": 15,
         "cause": quorum,
+        "outcome_cause": quorum,
         "failed_requests": 2400,
         "outage_s": sampled(10),
     }

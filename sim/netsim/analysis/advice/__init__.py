@@ -13,7 +13,6 @@ Start with `advise`, which calls the other modules in this order:
    `slowdowns` explains the delays and the imbalance that no utilization shows.
 4. `recommendations` simulates each `change` that the bottleneck suggests, and `assumption_ranges`
    varies the inputs that a stack file does not give.
-5. `fault_impact` tries `remedies` for the scenario's faults and operations. `outage_causes`
-   explains long outages.
+5. `fault_impact` tries `remedies` for the scenario's faults and operations.
 6. `retry_storm` checks whether retries prolong an overload.
 """

@@ -39,6 +39,7 @@ from netsim.analysis.advice.recommendations import (
     SimulatedChange,
     propose_changes_to_relieve_bottlenecks,
 )
+from netsim.analysis.advice.remedies import REMEDY_ALIASES
 from netsim.analysis.advice.retry_storm import find_retry_storm
 from netsim.analysis.advice.root_cause import (
     RootCause,
@@ -63,6 +64,7 @@ from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
+from netsim.results.metrics.causes import measure_causes
 from netsim.results.metrics.health_checks import (
     explain_health_check_timeouts,
     is_health_check_cause,
@@ -219,7 +221,11 @@ class _SummaryBuilder:
         remedies: dict[Cause, Recommendation | None] = {}
         if is_advising and (storm := find_retry_storm(experiment)):
             remedies = dict([storm])
-            events = {cause: at for cause, at in events.items() if cause.code != "unserved"}
+            events = {
+                cause: at
+                for cause, at in events.items()
+                if REMEDY_ALIASES.get(cause.code, cause.code) not in ("unserved", "overload")
+            }
         for cause, index in events.items():
             tries = self.effort.max_remedies_tried if has_budget else 1
             remedies[cause] = experiment.find_remedy(cause, index, tries)
@@ -234,9 +240,12 @@ class _SummaryBuilder:
             self._build_recommendation(*each, findings.main_workload)
             for each in findings.helpful_changes_with_load_rps
         ]
+        causes = {(each.code, each.where): each for each in measure_causes(run.records)}
+        for each in (*findings.causes, *remedies):
+            causes.setdefault((each.code, each.where), each.model_copy(update={"share": None}))
         return self._summarize_steady_state(findings).model_copy(
             update={
-                "causes": (*findings.causes, *remedies),
+                "causes": tuple(causes.values()),
                 "recommendations": (*filter(None, remedies.values()), *changes),
                 "curve": tuple(self._build_load_curve(findings)),
                 "trials": runner.runs,

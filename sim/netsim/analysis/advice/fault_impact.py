@@ -2,33 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.outage_causes import (
-    explain_long_outage_after_crash,
-    explain_overload,
-    explain_slow_reconnection,
-)
 from netsim.analysis.advice.remedies import (
     REMEDY_PROPOSERS_BY_CAUSE,
-    find_services_discovered_by_polling,
-    get_unready_traffic_period_ps,
+    choose_cause_to_fix,
+    get_remedy_proposer,
     propose_call_timeouts,
 )
-from netsim.analysis.advice.replica_sets import explain_errors_by_primary_election
 from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
 from netsim.analysis.experiment.steady_state import count_requests
-from netsim.core.cause import Cause, CauseCode
-from netsim.core.messages import message
+from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.metrics.health_checks import is_health_check_cause, list_unhealthy_services
+from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.summary import Performance, Recommendation
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -69,118 +60,13 @@ def find_harmful_faults_and_operations(
     """
     events: dict[Cause, int] = {}
     for index, event in enumerate(compute_failover_metrics(records)):
-        cause = event.cause if event.outcome in ("not_recovered", "degraded") else None
-        if cause and cause.code == "member_lost" and event.failed_requests:
-            cause = explain_failed_requests(scenario, event, records) or cause
-        if cause and cause.code == "backlog":
-            # Requests also pile up while a proxy still sends them to tasks that have stopped.
-            cause = next(
-                (each for _, each in _explain_stale_task_list(scenario, cause.where)), cause
-            )
-        if (
-            not cause
-            and event.failed_requests
-            > MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(records[0])
-        ):
-            cause = explain_failed_requests(scenario, event, records)
+        limit = MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(records[0])
+        is_harmful = event.outcome in ("not_recovered", "degraded") or event.failed_requests > limit
+        cause = choose_cause_to_fix(event) if is_harmful else None
         for each in filter(None, (cause, *event.other_causes)):
-            if each is cause or all((each.code, each.where) != (c.code, c.where) for c in events):
+            if all((each.code, each.where) != (c.code, c.where) for c in events):
                 events.setdefault(each, index)
     return events
-
-
-def explain_failed_requests(
-    scenario: Scenario, event: FailoverMetrics, records: Sequence[RunRecord]
-) -> Cause | None:
-    """Return why requests failed before the swarm recovered from a fault or operation.
-
-    If several mechanisms apply, the one that lasts longest is named. Return None if none is known.
-    """
-    if is_health_check_cause(event.cause) or (event.cause and event.cause.code == "blocked"):
-        return event.cause
-    cause = explain_errors_by_primary_election(scenario, event, records)
-    cause = cause or explain_long_outage_after_crash(scenario, event)
-    if cause is None or cause.code == "single_replica":
-        cause = explain_slow_reconnection(event, records, waits_for_task=bool(cause)) or cause
-    if cause := cause or explain_overload(scenario, event, records):
-        return cause
-    service = None if event.nodes else next(iter(event.services), None)
-    causes = [
-        *_explain_stale_task_list(scenario, service),
-        *(_explain_task_replacement(scenario, service, event) if service else ()),
-    ]
-    if causes:
-        return max(causes, key=lambda pair: pair[0])[1]
-    return _explain_undetected_node(scenario, event)
-
-
-def _explain_stale_task_list(
-    scenario: Scenario, target: str | None
-) -> Iterator[tuple[float, Cause]]:
-    """Yield a proxy's outdated task list as a possible cause of failed requests.
-
-    A proxy that polls for the tasks of the service `target` keeps using stopped ones until its next
-    poll. The cause is paired with that mean delay in picoseconds.
-    """
-    polled = find_services_discovered_by_polling(scenario)
-    if (service := target or next(iter(polled), None)) in polled:
-        caller, interval_ps = polled[service]
-        stale = message(
-            "impact.stale_task_list",
-            caller=caller,
-            service=service,
-            interval_s=interval_ps / PS_PER_S,
-        )
-        yield interval_ps / 2, Cause(code=CauseCode.STALE_BACKENDS, where=service, message=stale)
-
-
-def _explain_task_replacement(
-    scenario: Scenario, service: str, event: FailoverMetrics
-) -> Iterator[tuple[float, Cause]]:
-    """Yield the reasons why requests fail while the tasks of a service are being replaced.
-
-    Each reason is paired with roughly how long it lasts, in picoseconds.
-    """
-    spec = scenario.services[service]
-    is_rollout = event.kind in ("update", "rollback")
-    is_alone = spec.replicas == 1 and not spec.is_global and event.kind != "scale"
-    startup_ps = get_unready_traffic_period_ps(scenario, service)
-    if startup_ps and (is_rollout or not is_alone):
-        text = message("impact.not_ready", service=service, startup_s=startup_ps / PS_PER_S)
-        yield startup_ps, Cause(code=CauseCode.NOT_READY, where=service, message=text)
-    elif is_alone and (not is_rollout or spec.update_config.order == "stop-first"):
-        text = message("impact.only_task_stopped", service=service, is_rollout=is_rollout)
-        gap_ps = spec.image.startup_time + (0 if is_rollout else spec.restart_policy.delay)
-        yield gap_ps, Cause(code=CauseCode.SINGLE_REPLICA, where=service, message=text)
-    text = message("impact.task_stopped", service=service)
-    yield 0, Cause(code=CauseCode.TASK_STOPPED, where=service, message=text)
-
-
-def _explain_undetected_node(scenario: Scenario, event: FailoverMetrics) -> Cause | None:
-    if event.gossip_removed_s.value is None:
-        return None
-    node, balancer = event.target or event.kind, scenario.outside.load_balancer
-    is_behind_balancer = (
-        balancer.vrrp is None
-        and any(balancer.nodes == "all" or each in balancer.nodes for each in event.nodes)
-        and any(load.from_ == OUTSIDE_ENDPOINT for load in scenario.workloads.values())
-    )
-    healthcheck_ps = balancer.healthcheck.mean_detection_time_ps if balancer.healthcheck else 0
-    detection_s = max(event.gossip_removed_s.value, healthcheck_ps / PS_PER_S)
-    # Each idle connection of a pool fails when it is next used, which can be long after detection.
-    has_late_errors = (event.outage_s.value or 0) > 2 * detection_s and any(
-        load.connection.kind != "new" for load in scenario.workloads.values()
-    )
-    undetected = message(
-        "impact.undetected_node",
-        node=node,
-        # Rounded, so that events which differ only by noise share one cause.
-        gossip_s=float(f"{event.gossip_removed_s.value:.3g}"),
-        is_behind_balancer=is_behind_balancer,
-        healthcheck_s=healthcheck_ps / PS_PER_S,
-        has_late_errors=has_late_errors,
-    )
-    return Cause(code=CauseCode.UNDETECTED_NODE, where=node, message=undetected)
 
 
 @dataclass(frozen=True, slots=True)
@@ -206,7 +92,7 @@ class FaultRemedyExperiment:
         `event_index` is the position of the fault among the scenario's faults and operations, in
         time order. Return None if no fix helps.
         """
-        propose = REMEDY_PROPOSERS_BY_CAUSE.get(cause.code)
+        propose = get_remedy_proposer(cause)
         proposed = propose(self.scenario, cause.where) if propose else ()
         changes = [change for change in proposed if change.is_allowed(self.scenario)][:max_tries]
         tries = (self._try_remedy(change, cause, event_index) for change in changes)

@@ -18,7 +18,10 @@ from netsim.analysis.advice.change import (
     change_replicas,
     round_up_to_odd,
 )
-from netsim.analysis.advice.client_settings import propose_dead_connection_detection
+from netsim.analysis.advice.client_settings import (
+    list_callers_of,
+    propose_dead_connection_detection,
+)
 from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
 from netsim.analysis.advice.jobs import propose_safer_job_delivery
 from netsim.analysis.advice.replica_sets import propose_faster_failover
@@ -27,8 +30,12 @@ from netsim.analysis.advice.sessions import (
     propose_reconnect_jitter,
     propose_unlimited_reconnects,
 )
-from netsim.core.messages import message
+from netsim.core.cause import Cause
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.network.limits.max_connections import find_connection_cap
+from netsim.results.schema.causes import ExplainedEvent
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.problems import PathTuple, format_key_path
@@ -43,11 +50,13 @@ from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import Healthcheck, ServiceSpec
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 
 # Far longer than a normal call, and far shorter than TCP's retransmission timeout.
 PROPOSED_CALL_TIMEOUT_S = 1
 MIN_GRACE_PERIOD_S = 60
 PROPOSED_CLIENT_RETRIES = 2
+PROPOSED_DNS_VALIDITY_S = 5
 PROPOSED_HEALTHCHECK_INTERVAL_S = 5
 # Long enough for gossip to remove a stopping task everywhere, and for its requests to finish.
 PROPOSED_DRAIN_TIME_S = 10
@@ -162,19 +171,6 @@ def _get_longest_startup_time_ps(scenario: Scenario, service: str) -> int:
 def _list_rolling_update_specs(scenario: Scenario, service: str) -> list[ServiceSpec]:
     updates = ((step.update or {}).get(service) for step in scenario.operations)
     return [parse_service_update(update) for update in updates if update]
-
-
-def get_unready_traffic_period_ps(scenario: Scenario, service: str) -> int:
-    """Return how long a new task of a service receives requests before it can serve them.
-
-    This is its longest startup time. It is 0 if the service has a health check, because Swarm then
-    sends no traffic to a task until it is healthy.
-    """
-    updates = _list_rolling_update_specs(scenario, service)
-    changed = [spec.healthcheck for spec in updates if "healthcheck" in spec.model_fields_set]
-    checks = changed or [scenario.services[service].healthcheck]
-    is_guarded = all(check is not None and not check.disable for check in checks)
-    return 0 if is_guarded else _get_longest_startup_time_ps(scenario, service)
 
 
 def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -331,6 +327,7 @@ def propose_fixes_for_stale_proxy_backends(
     """
     polled = find_services_discovered_by_polling(scenario)
     if where not in polled:
+        yield from _propose_resolving_again(scenario, where)
         return
     caller, interval_ps = polled[where]
     if scenario.operations:
@@ -342,16 +339,45 @@ def propose_fixes_for_stale_proxy_backends(
         if call.discovery and call.discovery > PS_PER_S
     }
     if targets:
-        change = ScenarioChange.from_keys_and_value(
-            [(*path, "discovery") for path in targets],
-            PS_PER_S,
-            message("change.poll_faster", caller=caller),
-            "1s",
-            message("change.traefik_refresh"),
-        )
-        # A call that comes from a preset can only be overridden together with its target.
-        overrides = {format_key_path((*path, "to")): target for path, target in targets.items()}
-        yield change._replace(cli_overrides={**overrides, **change.cli_overrides})
+        step = message("change.poll_faster", caller=caller)
+        yield _change_discovery(targets, 1, step, message("change.traefik_refresh"))
+
+
+def _propose_resolving_again(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+    """Propose that proxies which resolve a service's name only at startup do so regularly."""
+    callers = list_callers_of(scenario, service)
+    once = {
+        path: str(x.to)
+        for path, x in callers
+        if getattr(x, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
+    }
+    if once:
+        step = message("change.resolve_again", service=service, interval_s=PROPOSED_DNS_VALIDITY_S)
+        yield _change_discovery(once, PROPOSED_DNS_VALIDITY_S, step, None)
+
+
+def _change_discovery(
+    targets: dict[PathTuple, str], interval_s: int, step: Message, note: Message | None
+) -> ScenarioChange:
+    paths = [(*path, "discovery") for path in targets]
+    change = ScenarioChange.from_keys_and_value(
+        paths, interval_s * PS_PER_S, step, f"{interval_s}s", note
+    )
+    # A call that comes from a preset can only be overridden together with its target.
+    overrides = {format_key_path((*path, "to")): target for path, target in targets.items()}
+    return change._replace(cli_overrides={**overrides, **change.cli_overrides})
+
+
+def propose_more_connections(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose twice the connection limit, which fits the pools of old and new tasks together."""
+    model = build_model(scenario)
+    for task in model.services.get(where, [])[:1]:
+        if cap := find_connection_cap(model, task):
+            new = 2 * cap.connections
+            step = message("change.connections", service=where, old=cap.connections, new=new)
+            yield ScenarioChange.from_keys_and_value(
+                [("services", where, "work", "connections")], new, step
+            )
 
 
 def _propose_serving_after_sigterm(
@@ -489,8 +515,7 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "grace_period": propose_longer_stop_grace_period,
     "undetected_node": propose_client_retries,
     "unserved": propose_timeouts_or_another_node,
-    "backlog": propose_timeouts_or_another_node,
-    "low_throughput": propose_timeouts_or_another_node,
+    "connections": propose_more_connections,
     "overload": propose_spare_capacity,
     "dead_connection": propose_fixes_for_dead_connections,
     "failover": propose_faster_failover,
@@ -504,3 +529,19 @@ REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[Scenario
     "reconnect_storm": propose_reconnect_jitter,
     "stale_backends": propose_fixes_for_stale_proxy_backends,
 }
+#: Causes that share the remedies of another one.
+REMEDY_ALIASES = dict.fromkeys(
+    ("backlog", "low_throughput", "cpu", "cpu_limit", "threads", "workers", "client_pool"),
+    "unserved",
+) | dict.fromkeys(("link_down", "partition"), "undetected_node")
+
+
+def get_remedy_proposer(cause: Cause) -> Callable[[Scenario, str], Iterator[ScenarioChange]] | None:
+    """Return the function that proposes remedies for a cause, if there is one."""
+    return REMEDY_PROPOSERS_BY_CAUSE.get(REMEDY_ALIASES.get(cause.code, cause.code))
+
+
+def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
+    """Return what kept the swarm from recovering if that has remedies, or else the first cause."""
+    lasting = event.outcome_cause
+    return lasting if lasting and get_remedy_proposer(lasting) else event.cause

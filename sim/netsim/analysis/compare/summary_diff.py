@@ -201,7 +201,7 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
                 is_node=case == "node",
                 target=after.target,
                 is_ongoing=after.is_ongoing,
-                cause=after.cause.message if after.cause else None,
+                cause=cause.message if (cause := after.outcome_cause or after.cause) else None,
             )
     # A result leaves out most of the implicit thresholds that pass.
     before_by_text = {each.text: each.status for each in a.thresholds}
@@ -215,7 +215,7 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
 
 
 def _rank_lasting_harm(row: FailureImpact) -> tuple[bool, bool]:
-    if row.cause and row.cause.code == "threshold":  # A close miss can be noise.
+    if row.outcome_cause and row.outcome_cause.code == "threshold":  # A close miss can be noise.
         return False, any(each.status == "fail" for each in row.thresholds)
     return row.is_ongoing, row.outcome in ("degraded", "not_recovered")
 

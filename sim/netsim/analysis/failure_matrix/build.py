@@ -17,7 +17,7 @@ from netsim.analysis.advice.fault_impact import (
     FaultRemedyExperiment,
 )
 from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
-from netsim.analysis.advice.remedies import REMEDY_PROPOSERS_BY_CAUSE
+from netsim.analysis.advice.remedies import choose_cause_to_fix, get_remedy_proposer
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.experiment.steady_state import to_steady_state
@@ -498,11 +498,14 @@ class _FailureMatrixBuilder:
         """
         observer, tried = self.observer, set[tuple[str, str]]()
         for index, (_, series) in enumerate(rows):
-            row, cause = series.row, series.row.cause  # Fixes address the outage itself.
+            row, cause = (
+                series.row,
+                choose_cause_to_fix(series.row),
+            )  # Fixes address the outage itself.
             lost_s = (row.failed_requests.value or 0) / observer.load_rps
             if (
                 cause is None
-                or cause.code not in REMEDY_PROPOSERS_BY_CAUSE
+                or not get_remedy_proposer(cause)
                 or cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
                 or (cause.code, cause.where) in tried
                 or row.simulated_fraction < 1
@@ -526,7 +529,7 @@ class _FailureMatrixBuilder:
         tried = set[tuple[str, str]]()
         for index, (row, series) in enumerate(rows):
             for cause in (each.cause for each in (row.jobs, row.sessions) if each):
-                if cause and row.outcome == "not_recovered" and cause != row.cause:
+                if cause and row.outcome == "not_recovered" and cause != row.outcome_cause:
                     continue  # No client setting helps while the service itself is down.
                 if (
                     cause

@@ -9,8 +9,6 @@ from statistics import fmean
 
 import numpy as np
 
-from netsim.analysis.advice.fault_impact import explain_failed_requests
-from netsim.analysis.advice.outage_causes import explain_overload, explain_stale_dns
 from netsim.analysis.experiment.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
@@ -19,10 +17,10 @@ from netsim.core.messages import message
 from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, ServedRequestHistory
 from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.causes import EventCauses
 from netsim.results.schema.failure_matrix import (
     MIN_RUNS_FOR_T_INTERVAL,
     FailureImpact,
@@ -44,23 +42,10 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     event = compute_failover_metrics(records)[0]
     failed, fraction = [run.impact.failed_requests for run in runs], runs[0].simulated_fraction
     outcome: MatrixOutcome = event.outcome or "degraded"
-    cause = event.cause if outcome != "recovered" else None
+    explained = {name: getattr(event, name) for name in EventCauses.model_fields}
     if outcome == "recovered" and fmean(failed) < 0.5:
-        cause = next(iter(event.other_causes), None)
+        explained = dict(EventCauses.without_failures(next(iter(event.other_causes), None), None))
         outcome = "recovered" if event.jobs or event.sessions else "unaffected"
-    elif outcome == "recovered":
-        cause = explain_failed_requests(runs[0].scenario, event, records) or event.cause
-    elif cause and cause.code == "member_lost" and fmean(failed) >= 0.5:
-        # The missing member explains the outcome, but not the failed requests.
-        if impact := explain_failed_requests(runs[0].scenario, event, records):
-            both = message("cause.several", causes=[impact.message, cause.message])
-            cause = impact.model_copy(update={"message": both})
-    elif event.outcome is None and not is_health_check_cause(cause):
-        # New tasks start very slowly on a node without spare CPU time.
-        cause = explain_overload(runs[0].scenario, event, records) or cause
-    if cause and cause.code == "unserved":
-        lost = (case.description.target, *case.description.services)
-        cause = explain_stale_dns(runs[0].scenario, lost, cause)
     outages_s = [each or 0.0 for each in event.outage_s.samples]
     problems = [run.impact.problem for run in runs]
     # One failure makes a whole window an outage.
@@ -82,7 +67,7 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
         sessions=event.sessions,
         is_ongoing=any(problem and problem.code == "unserved" for problem in problems),
         observed_s=round(max(run.observed_s for run in runs), 1),
-        cause=cause,
+        **explained,
         error_rates=_compute_error_rates(runs),
     )
 
@@ -114,15 +99,16 @@ def add_thresholds(row: FailureImpact, checks: Sequence[ThresholdResult]) -> Fai
             thresholds=[each.text for each in missed],
             reason=missed[0].reason,
         )
-        if row.cause:
-            text = message("cause.several", causes=[row.cause.message, text])
-        cause = row.cause
+        if cause := row.outcome_cause:
+            text = message("cause.several", causes=[cause.message, text])
         if row.outcome in ("recovered", "unaffected"):
             update["outcome"] = "degraded"
             # A past outage does not explain a missed threshold, but continuing kills do.
             cause = cause if cause and cause.code == CauseCode.HEALTH_CHECK else None
         code, where = (cause.code, cause.where) if cause else (CauseCode.THRESHOLD, row.target)
-        update["cause"] = Cause(code=code, where=where, message=text)
+        update["outcome_cause"] = cause = Cause(code=code, where=where, message=text)
+        if not row.errors_by_cause:
+            update |= dict(EventCauses.without_failures(cause, cause))
     return row.model_copy(update=update)
 
 

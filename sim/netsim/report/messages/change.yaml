@@ -70,6 +70,9 @@ tolerant_check: >-
 start_period: set the health check start_period of {{ service }} to {{ period_s | duration }}
 grace_period: set the stop_grace_period of {{ service }} to {{ period_s | duration }}
 serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }} after SIGTERM
+resolve_again: >-
+  resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
+  and a variable in proxy_pass)
 poll_faster: let {{ caller }} refresh its task list every second
 
 # Notes on recommendations: complete sentences.

@@ -1,34 +1,81 @@
-# Why requests failed during a fault or operation that the swarm recovered from.
+# Why requests failed. Each entry is a clause without a final period.
+both: "{{ first }}, and {{ second }}"
+tied_up: "{{ cause }}, which tied up {{ queue }}"
+workers_of: the workers of {{ service }}
+pool_of: the connection pool of {{ caller }}
+unexplained: netsim recorded no reason
+
+# Tasks and nodes that are missing.
+no_task: "{{ service }} had no running task"
+no_backend: "{{ caller }} found no task of {{ service }} in its load balancer or DNS"
+not_ready: >-
+  the new {{ service }} tasks got requests while they were still starting (for
+  {{ startup_s | duration }}), because no health check held the traffic back
+task_stopped: >-
+  {{ service }} tasks {{ "stopped without finishing their requests" if is_established
+  else "still got new connections after they had stopped" }}
+caller_exited: the task that sent the requests of {{ caller }} stopped
+undetected_node: Swarm kept routing to the tasks on {{ node }} until it detected the failure
+external_balancer: >-
+  the external load balancer kept sending to {{ node }}
+  {%- if healthcheck_s %} until its health check failed (about {{ healthcheck_s | number(2) }} s)
+  {%- else %}, because it has no health check{% endif %}
+kept_alive: >-
+  keep-alive connections through the external load balancer still led to {{ node }} after its health check
+  had failed
+floating_address: clients kept sending to {{ node }} until they reached the new holder of its floating address
+node_on_path: traffic had to pass {{ node }}, which was down
+failover: replica set "{{ replica_set }}" had no primary until it promoted another member
+degraded_task: the degraded task {{ task }} kept getting requests
+
+# Callers that lag behind.
 stale_task_list: >-
   {{ caller }} kept calling stopped tasks of {{ service }}, because it refreshes its task list only every
   {{ interval_s | duration }}
-undetected_node: >-
-  traffic was still routed to {{ "the leader" if node == "leader" else node }} until the failure was detected.
-  Swarm needed {{ gossip_s | number(2) }} s to detect it
-  {%- if is_behind_balancer and healthcheck_s %}, and the external load balancer needed about {{ healthcheck_s | number(2) }} s
-  {%- elif is_behind_balancer %}. The external load balancer never did, because it has no health check{% endif %}
-  {%- if has_late_errors %}. Keep-alive connections to the lost node caused errors for longer{% endif %}
-hanging_calls: >-
-  calls from {{ caller }} to the lost {{ service }} task hung, because they have no timeout
-dead_connection: >-
-  clients kept waiting on their open connections to the lost {{ service }} task, because they
-  could not detect that it was gone
 stale_dns: >-
-  {{ errors }}: "{{ caller }}" caches DNS answers, so it keeps calling the old tasks of {{ service }}
-single_replica: >-
-  {{ services | listed }} had no running task for {{ replaced_s | duration }}
-not_ready: >-
-  the new {{ service }} tasks got requests while they were still starting (for
-  {{ startup_s | duration }}), because they have no health check
-only_task_stopped: >-
-  the only {{ service }} task stopped before the new one was ready{{ " (update order stop-first)" if is_rollout }}
-task_stopped: the old {{ service }} tasks stopped without finishing their requests
+  {{ caller }} kept calling an old address of {{ service }}, because it
+  {{ "resolves the name only once, at startup" if is_once else "caches DNS answers" }}
+dead_connection: >-
+  {{ caller }} kept waiting on open connections to the lost {{ service }} task{{ " without a timeout" if not has_timeout }}
+old_primary: >-
+  replica set "{{ replica_set }}" had a new primary, but {{ caller }} kept waiting on connections to the old one
+reconnect_backoff: "{{ caller }} was still waiting to reconnect when {{ service }} was available again"
+
+# Capacity and limits.
+overload: the remaining {{ service }} tasks could not handle the load ({{ shortage }})
 retry_storm: >-
   the retries of {{ clients | listed }} keep the swarm overloaded after the trigger is gone (a retry
   storm), and {{ error_rate | percent }} of the requests still fail at the end
-overload: the remaining tasks could not handle the load, so requests queued up and timed out
-failover: >-
-  replica set "{{ replica_set }}" had no primary for {{ promoted_s | duration }}, until it promoted another member
-old_primary: >-
-  replica set "{{ replica_set }}" had a new primary after {{ promoted_s | duration }}, but {{ caller }} kept waiting
-  on connections to the old one
+cpu: the CPUs of {{ node }} were all busy
+cpu_limit: "{{ service }} was throttled by its CPU limit"
+threads: all threads of {{ service }} were busy
+workers: all workers of {{ service }} were busy{% if callee %} waiting for {{ callee }}{% endif %}
+backlog: the listen backlog of {{ service }} was full
+pool: the pool of {{ size | plural("connection") }} from {{ caller }} to {{ service }} was exhausted
+connection_limit: >-
+  {{ service }} refused connections from {{ caller }} at its limit of {{ limit | plural("connection") }}
+  {{- " (ulimit nofile)" if kind == "open_files" }}
+rate_limit: "{{ caller }} reached its rate limit for {{ service }}"
+concurrency_limit: "{{ caller }} reached its limit of concurrent requests to {{ service }}"
+queue_full: the message queue at {{ service }} was full
+socket_buffer: the UDP receive buffer of {{ service }} was full
+slow_server: "{{ service }} took too long to respond"
+
+# The network.
+slow_network: the round trips between {{ caller }} and {{ service }} took too long
+link_down: the link of {{ node }} was down
+packet_loss: packets were lost on the link of {{ node }}
+link_full: the {{ link | resource }} was saturated
+link_delay: the link of {{ node }} delayed packets
+ring_full: the receive queue of {{ node }} overflowed
+conntrack: the conntrack table of {{ node }} was full
+invalid_packet: conntrack on {{ node }} marked late packets as invalid, which reset their connections
+partition: a network partition cut off {{ nodes | listed(limit=3) }}
+blocked: traffic to {{ service }} was blocked
+mtu: full-size packets of network {{ network }} exceeded the MTU on the way to {{ node }}
+ports: '{{ caller }} ran out of {{ "NAT" if is_nat else "ephemeral" }} ports for connections to {{ service }}'
+port_reuse: IPVS dropped the SYNs to {{ service }} that reused a port (conn_reuse_mode=1)
+dns: the DNS lookups of {{ caller }} for {{ service }} failed or took too long
+disconnected: "{{ caller }} had no network path to {{ service }}"
+reset: the connections from {{ caller }} to {{ service }} were reset
+ipvs_expired: IPVS had forgotten the idle connections from {{ caller }} to {{ service }}

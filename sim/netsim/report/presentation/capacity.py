@@ -16,6 +16,7 @@ from netsim.core.formatting import (
 from netsim.core.messages import Message
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
+from netsim.report.presentation.causes import describe_failures_without_event
 from netsim.report.presentation.phrases import (
     format_max_load,
     format_rps_range,
@@ -180,6 +181,8 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     # Without faults, the tables of thresholds and workloads already show these two reasons.
     if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
         yield f"At the current load, {render(reason)}."
+    if failures := describe_failures_without_event(result):
+        yield failures
     if capacity is not None:
         if capacity.cause and capacity.cause.message.code == "bottleneck.together":
             yield "The bottlenecks appear at about the same load, so you need to fix each of them."
@@ -196,7 +199,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
                 )
                 yield f"{lead} the {render(cause.message)}."
     for cause in summary.causes:
-        is_unexplained = all(event.cause != cause for event in result.failovers)
+        is_unexplained = all(event.outcome_cause != cause for event in result.failovers)
         if is_unexplained and cause.message.code in ("impact.retry_storm", "cause.health_check"):
             yield to_sentence(render(cause.message))
     if summary.failing_workloads:

@@ -10,6 +10,8 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.report.messages import render
+from netsim.report.presentation.causes import describe_causes
+from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.view import EventRow, EventsView, Tone
 from netsim.results.docker_releases import list_bugs_fixed_in_later_releases
@@ -147,13 +149,6 @@ def describe_events(result: ResultData) -> EventsView | None:
         ),
     )
     notes = [
-        f"Requests failed because {render(cause.message)}."
-        for cause in result.summary.causes
-        if cause.message.code.startswith("impact.")
-        and cause.code != "retry_storm"
-        and all(not event.cause or event.cause.message != cause.message for event in events)
-    ]
-    notes += [
         f"After {refer_to_event(result, event)}, {effects}."
         for event in events
         if (effects := describe_job_and_session_effects(event))
@@ -188,7 +183,10 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         text,
         _format_outage(event.outage_s.value, result.setup.duration_s - event.at_s),
         f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING_VALUE_TEXT,
-        f"After {refer_to_event(result, event)}, {render(event.cause.message)}."
+        add_longest_phase(
+            f"After {refer_to_event(result, event)}, {describe_causes(event)}.",
+            None if event.outcome == "not_recovered" else event.longest_phase,
+        )
         if event.cause
         else "",
         TEXT_AND_TONE_BY_RECOVERY_STATE[event.outcome][1],

@@ -10,6 +10,7 @@ from netsim.core.formatting import (
 )
 from netsim.core.messages import Message, Param
 from netsim.report.messages import render
+from netsim.report.presentation.causes import describe_causes
 from netsim.report.presentation.events import describe_job_and_session_effects
 from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds, to_sentence
@@ -273,9 +274,10 @@ def _describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
         return ("no impact", "good") if row.outcome == "unaffected" else ("recovers", "neutral")
     if is_final and row.kind == "update":
         return "update gets stuck", "bad"
-    if row.cause and row.cause.code in _LASTING_EFFECT_BY_CAUSE_CODE:
-        return _LASTING_EFFECT_BY_CAUSE_CODE[row.cause.code], "warning"
-    if is_final or (row.cause and _mentions(row.cause.message, "cause.member_lost")):
+    cause = row.outcome_cause
+    if cause and cause.code in _LASTING_EFFECT_BY_CAUSE_CODE:
+        return _LASTING_EFFECT_BY_CAUSE_CODE[cause.code], "warning"
+    if is_final or (cause and _mentions(cause.message, "cause.member_lost")):
         return "recovers with fewer replicas", "warning"
     return "stays degraded", "warning"
 
@@ -297,8 +299,8 @@ def _identify_cause(row: FailureImpact) -> tuple[str | None, ...]:
 def _describe_cause(row: FailureImpact) -> str:
     if row.cause is None:
         return ""
-    text = render(row.cause.message)
-    if row.kind == "update" and row.outcome == "not_recovered" and not row.is_ongoing:
+    text = describe_causes(row)
+    if row.kind == "update" and row.outcome == "not_recovered" and not row.errors_by_cause:
         needs_room = row.cause.code == "no_suitable_node"
         reason = " With start-first, a new task must start before an old one stops." * needs_room
         return to_sentence(text) + reason  # The text already names the update.

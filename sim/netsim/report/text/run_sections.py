@@ -523,7 +523,7 @@ def _list_recommendations(
         if not any(row.is_prominent and row.fix for row in view.findings):
             yield "Specify your load (--load) to get recommendations on capacity."
     elif not shown and summary.capacity is not None:
-        is_needed = summary.load_status != "ok"
+        is_needed = summary.load_status != "ok" or (summary.result == "fail" and summary.causes)
         yield (
             "No simulated change helped."
             if is_needed

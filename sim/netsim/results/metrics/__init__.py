@@ -8,6 +8,7 @@ Start with `run_metrics`, which gathers everything that thresholds and the capac
    is the compact form in which a result keeps them.
 3. `failovers` times the recovery from each fault, and `recovery` classifies its outcome.
    `phases` splits its outages.
+   `causes` divides the failed requests among their recorded causes.
 4. `backlog` measures whether work piles up in the `periods` before and after those faults.
 
 Each of the other modules fills one section of the result.

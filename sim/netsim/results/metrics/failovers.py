@@ -9,12 +9,15 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
+from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.causes import rank_causes
 from netsim.results.metrics.outage import ServedRequestHistory
 from netsim.results.metrics.phases import find_longest_phase, find_typical_run, measure_phases
 from netsim.results.metrics.queues import summarize_fault_impact_on_jobs
 from netsim.results.metrics.recovery import (
     ClientImpact,
+    WorkloadRecovery,
     get_fault_and_next_fault_times_ps,
     measure_client_impact,
     merge_recovery_outcomes,
@@ -27,10 +30,12 @@ from netsim.results.records.run_record import (
     get_milestone_s,
 )
 from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.causes import ErrorsByCause, EventCauses
 from netsim.results.schema.failovers import FailoverMetrics
 
 #: The maximum number of nodes in `FailoverMetrics.removed_by_node_s`.
 MAX_NODES_WITH_LISTED_REMOVAL_TIME = 100
+MAX_STEPS_OF_ERRORS_BY_CAUSE = 100
 
 
 def compute_failover_metrics(records: Sequence[RunRecord]) -> list[FailoverMetrics]:
@@ -86,7 +91,9 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         **milestones,
         outcome=outcome,
         # A cause that cost neither the recovery nor a request is not worth reporting.
-        cause=None if outcome == "recovered" and not failed_requests else cause,
+        **dict(
+            _explain(runs, index, None if outcome == "recovered" and not failed_requests else cause)
+        ),
         failed_requests=failed_requests,
         jobs=summarize_fault_impact_on_jobs([impact.job_interruptions for impact in impacts]),
         sessions=summarize_fault_impact_on_sessions([impact.session_losses for impact in impacts]),
@@ -97,6 +104,45 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         removed_by_node_s=_downsample_per_node_removal_times(views[index])
         if index < len(views)
         else {},
+    )
+
+
+def _explain(runs: Sequence[RunRecord], index: int, outcome_cause: Cause | None) -> EventCauses:
+    """Return the causes of the requests that failed because of the event at `index`."""
+    ranked = rank_causes(
+        loss
+        for run in runs
+        for name in run.workloads
+        for loss in WorkloadRecovery(run, name).list_losses(
+            *get_fault_and_next_fault_times_ps(run, index)
+        )
+    )
+    if not ranked:
+        return EventCauses.without_failures(outcome_cause, outcome_cause)
+    at_ps, next_ps = get_fault_and_next_fault_times_ps(runs[0], index)
+    end_ps = next_ps or max(run.duration_ps for run in runs)
+    bucket_ps = max(each.bucket_ps for losses in ranked.values() for each in losses)
+    step_ps = bucket_ps * (1 + (end_ps - at_ps) // (bucket_ps * MAX_STEPS_OF_ERRORS_BY_CAUSE))
+    series = np.zeros((len(ranked), max(1, -((at_ps - end_ps) // step_ps))))
+    for row, losses in zip(series, ranked.values(), strict=True):
+        for each in losses:
+            starts_ps = each.bucket_ps * np.arange(len(each.by_bucket))
+            steps = np.clip((starts_ps - at_ps) // step_ps, 0, len(row) - 1)
+            row += np.bincount(steps, each.by_bucket, len(row)) * PS_PER_S / step_ps / len(runs)
+    cause = next(iter(ranked))
+    samples = (x for each in ranked[cause] for x in each.failure.samples)
+    middle_s = (at_ps + end_ps) / 2 / PS_PER_S
+    return EventCauses(
+        cause=cause,
+        causes=tuple(ranked),
+        outcome_cause=outcome_cause,
+        errors_by_cause=ErrorsByCause(step_s=step_ps / PS_PER_S, failed_per_s=series.tolist()),
+        # The first one that started in the period, or else the nearest.
+        sample_request=min(
+            samples,
+            key=lambda x: max(abs(x.at_s - middle_s), middle_s - at_ps / PS_PER_S),
+            default=None,
+        ),
     )
 
 

@@ -16,7 +16,6 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import (
     STALLED_REQUEST_AGE_PS,
     RequestOutcome,
-    RunRecord,
     WorkloadRecord,
 )
 
@@ -27,8 +26,6 @@ OUTAGE_ERROR_THRESHOLD_PERCENT = 1
 MIN_STALL_TO_LATENCY_RATIO = 10
 #: A count differs significantly from its expected value by this many standard deviations.
 MIN_SIGNIFICANT_Z_SCORE = 3.0
-#: Requests were queueing if even the successful ones took this many times as long as usual.
-MIN_LATENCY_RATIO_FOR_OVERLOAD = 3
 
 
 class ServedRequestHistory(NamedTuple):
@@ -130,15 +127,3 @@ def _list_error_rate_window_edges(demand: list[float]) -> list[int]:
             ends.append(bucket + 1)
             requests = 0.0
     return [0, *ends[:-1], len(demand)]
-
-
-def has_high_latency_period(record: RunRecord) -> bool:
-    """Return whether successful requests were much slower in one part of a run than in another.
-
-    That is so if a workload's highest mean latency in a time slice is at least
-    `MIN_LATENCY_RATIO_FOR_OVERLOAD` times its lowest.
-    """
-    latencies = map(list_mean_latency_per_interval_ps, record.workloads.values())
-    return any(
-        each and max(each) >= MIN_LATENCY_RATIO_FOR_OVERLOAD * min(each) for each in latencies
-    )

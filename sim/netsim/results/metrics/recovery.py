@@ -18,14 +18,13 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.dead_connections import find_dead_connection_used_after
+from netsim.results.metrics.causes import Loss, list_losses, rank_causes
 from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import (
     MIN_SIGNIFICANT_Z_SCORE,
     MIN_STALL_TO_LATENCY_RATIO,
     OUTAGE_ERROR_THRESHOLD_PERCENT,
     ServedRequestHistory,
-    has_high_latency_period,
 )
 from netsim.results.metrics.queues import explain_job_interruptions
 from netsim.results.metrics.sessions import (
@@ -198,16 +197,21 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     if problem and (serves_clients or is_blocked):
         is_lasting = until_ps - swarm_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
         is_unserved = problem.code == CauseCode.UNSERVED
-        dead = None
-        if is_unserved and not has_high_latency_period(record):
-            dead = find_dead_connection_used_after(record, (swarm_ps + until_ps) // 2)
+        final_ps = max((swarm_ps + until_ps) // 2, until_ps - MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS)
+        final = (x for each in clients if is_unserved for x in each.list_losses(final_ps, next_ps))
+        measured = next((x for x in rank_causes(final) if x.code != CauseCode.UNEXPLAINED), None)
+        dead = measured and measured.code == CauseCode.DEAD_CONNECTION
         is_severe = (worst and worst.error_rate > 0.5) or (
             is_unserved and (dead or any(each.has_stuck_users(swarm_ps) for each in clients))
         )
         state: RecoveryState = "not_recovered" if is_lasting and is_severe else "degraded"
         # A firewall or killed tasks explain the clients' problem, which is only the symptom.
         is_explained = is_blocked or is_health_check_cause(outcome.cause)
-        cause = outcome.cause if is_explained else dead or problem
+        cause = (
+            outcome.cause
+            if is_explained
+            else (measured or problem).model_copy(update={"share": None})
+        )
         outcome = replace(outcome, state=state, cause=cause)
     losses = [
         measure_session_disconnections(record, name, start_ps, next_ps) for name in record.sessions
@@ -260,7 +264,7 @@ class WorkloadRecovery:
 
     def __init__(self, record: RunRecord, name: str) -> None:
         """Measure the usual service of the workload `name` in a run."""
-        self.workload = record.workloads[name]
+        self.record, self.workload = record, record.workloads[name]
         self.history = history = ServedRequestHistory.from_record(self.workload)
         first_ps = record.duration_ps
         if record.failovers:
@@ -268,7 +272,8 @@ class WorkloadRecovery:
         self.slow_request_ps = round(MIN_STALL_TO_LATENCY_RATIO * (history.usual_latency_ps or 0))
         # An event also hits the requests that started shortly before it.
         self.lead_ps = min(self.slow_request_ps, first_ps // 2)
-        before, unharmed = self._measure(0, first_ps), self._measure(0, first_ps - self.lead_ps)
+        self.usual_ps = first_ps - self.lead_ps
+        before, unharmed = self._measure(0, first_ps), self._measure(0, self.usual_ps)
         self.usual = before._replace(unserved=unharmed.error_rate * before.demand)
 
     def list_outages_ps(self, since_ps: int, until_ps: int) -> list[tuple[int, int]]:
@@ -281,6 +286,16 @@ class WorkloadRecovery:
             since_ps - self.lead_ps, None if until_ps is None else until_ps - self.lead_ps
         )
         return max(0.0, unserved - self.usual.error_rate * demand)
+
+    def list_losses(self, since_ps: int, until_ps: int | None) -> list[Loss]:
+        """Return the requests that `count_failed_requests` counts, by their cause."""
+        period_ps = since_ps - self.lead_ps, None if until_ps is None else until_ps - self.lead_ps
+        is_harmed = self.count_failed_requests(since_ps, until_ps) > 0
+        return (
+            list_losses(self.record, self.workload.name, *period_ps, self.usual_ps)
+            if is_harmed
+            else []
+        )
 
     def has_stuck_users(self, before_ps: int) -> bool:
         """Return whether a closed-loop user sent a request before this time that never ended."""

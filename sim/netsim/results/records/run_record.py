@@ -21,6 +21,7 @@ from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import PlacedService
 from netsim.results.records.accounts import Account, ConnectionUsage, Place
+from netsim.results.records.failures import FailedRequests
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.recovery_steps import Repair
 from netsim.results.schema.failovers import RecoveryState
@@ -333,8 +334,6 @@ class TaskRecord(NamedTuple):
         accepted_connections: The new connections that it accepted.
         fallbacks: Its optional calls that failed.
         wakeup_cpu_ps: The part of `cpu_ps` that is due to `work.wakeup_cpu`.
-        dead_connection_used_at_ps: The last time at which a request waited on a connection to it
-            that got no replies. 0 if that never happened.
         health_checks: Its checks since it became healthy, including those in the warm-up.
         timed_out_checks: Those of them that timed out.
         unhealthy_count: How often enough checks in a row timed out to make it unhealthy.
@@ -350,7 +349,6 @@ class TaskRecord(NamedTuple):
     accepted_connections: int = 0
     fallbacks: int = 0
     wakeup_cpu_ps: int = 0
-    dead_connection_used_at_ps: int = 0
     health_checks: int = 0
     timed_out_checks: int = 0
     unhealthy_count: int = 0
@@ -473,6 +471,7 @@ class RunRecord:
         warnings: Problems that the engine noticed.
         endpoints: The record of each service and standalone container that had a task, by name.
         accounts: The work that has started, ended or is in progress at each place, over time.
+        failures: The failed and stalled requests, by workload, cause and time.
         final_services: The services after the last fault or operation. Empty if there was none, or
             if the swarm may still change.
     """
@@ -502,6 +501,7 @@ class RunRecord:
     mesh_bytes: dict[tuple[str, str], int] = field(default_factory=dict)
     endpoints: dict[str, EndpointRecord] = field(default_factory=dict)
     accounts: dict[Place, Account] = field(default_factory=dict)
+    failures: list[FailedRequests] = field(default_factory=list)
     final_services: dict[str, PlacedService] = field(default_factory=dict)
 
     def with_events(self, indexes: Sequence[int]) -> RunRecord:

@@ -49,7 +49,7 @@ class ErrorsByCause(ResultModel):
     """A series for each entry of `causes`, as a mean over the runs."""
 
 
-class ExplainedEvent(ResultModel):
+class EventCauses(ResultModel):
     """The causes of the harm that a fault or operation did."""
 
     cause: Cause | None = None
@@ -63,6 +63,19 @@ class ExplainedEvent(ResultModel):
     """Null if no request failed."""
     sample_request: SampleRequest | None = None
     """A request that failed for the first cause. Null if no request failed."""
+
+    @staticmethod
+    def without_failures(cause: Cause | None, outcome_cause: Cause | None) -> EventCauses:
+        """Return the explanation of an event that failed no request, but may have done harm."""
+        cause = cause and cause.model_copy(update={"share": 1.0})
+        return EventCauses(
+            cause=cause, causes=(cause,) if cause else (), outcome_cause=outcome_cause
+        )
+
+
+class ExplainedEvent(EventCauses):
+    """The causes and the phases of the outage after a fault or operation."""
+
     phases: tuple[Phase, ...] = ()
     """What clients waited for during the outages of a typical run, in time order."""
     longest_phase: LongestPhase | None = None

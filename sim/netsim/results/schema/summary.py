@@ -166,7 +166,8 @@ class Summary(ResultModel):
     """What delays requests or wastes capacity at the current load: SYN retransmissions, uneven
     balancing, CPU throttling and the traffic that the routing mesh adds."""
     causes: tuple[Cause, ...] = ()
-    """Causes of problems at the current load and after faults or operations."""
+    """Why requests failed in all runs, with shares that add up to 1. Other problems at the current
+    load and after faults or operations follow, without a share."""
     recommendations: tuple[Recommendation, ...] = ()
     """Changes that helped: against faults, for capacity, and for the failure matrix."""
     curve: tuple[CurvePoint, ...] = ()

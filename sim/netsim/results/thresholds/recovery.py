@@ -42,7 +42,8 @@ def judge_recovery(
     if worst:
         unresolved = [each for each in events if each.outcome != "recovered"]
         if unresolved and all(
-            e.cause and e.cause.code == CauseCode.PERMANENT_FAULT for e in unresolved
+            e.outcome_cause and e.outcome_cause.code == CauseCode.PERMANENT_FAULT
+            for e in unresolved
         ):
             return None
         lasting = [each for each in unresolved if each.outcome]

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 import numpy as np
 
+from netsim.core.cause import Cause
 from netsim.network.build import TaskAddedDuringRun
 from netsim.scenario.call_graph import has_calls_using_service_discovery
 from netsim.scenario.schema.root import Scenario
@@ -40,6 +41,8 @@ class CommandChannel:
         self._initial_commands: list[DataPlaneCommand] = []
         self.runtime_tasks: list[TaskAddedDuringRun] = []
         self.task_names: dict[StoredTask, str] = {}
+        #: Why a task or container was killed, by its name in the data plane.
+        self.exit_causes: dict[str, Cause] = {}
         self.tasks_by_node: dict[int, list[StoredTask]] = {}
         self.on_task_start: list[Callable[[StoredTask, TaskAddedDuringRun], object]] = []
         self._last_vip_holder = ""

@@ -30,12 +30,7 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
     """
     is_settled, outcomes = _has_no_upcoming_swarm_changes(swarm), []
     for record in swarm.failovers.records:
-        incomplete = [
-            name
-            for name in record.affected_services
-            if "replaced_s" not in record.milestone_times_s
-            and _is_service_missing_replicas(swarm, record, name)
-        ]
+        incomplete = _list_incomplete_services(swarm, record)
         is_leaderless = record.took_down_leader and swarm.raft.leader_with_quorum is None
         due = {
             "exit_detected_s": record.ended_tasks and not record.failed_nodes,
@@ -58,6 +53,27 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             RecoveryOutcome(state, cause, frozenset(missed), is_permanent, record.is_rolled_back)
         )
     return outcomes
+
+
+def find_blocked_services(swarm: SwarmCluster, record: FailoverRecord) -> dict[str, Cause]:
+    """Return what keeps each service from its replicas, and each replica set from a primary."""
+    return _find_blockers(swarm, record, _list_incomplete_services(swarm, record)) | {
+        each.name: cause
+        for each in _list_replica_sets_without_primary(swarm, record)
+        if (cause := each.explain_missing_primary())
+    }
+
+
+def _list_incomplete_services(swarm: SwarmCluster, record: FailoverRecord) -> list[str]:
+    names = () if "replaced_s" in record.milestone_times_s else record.affected_services
+    return [name for name in names if _is_service_missing_replicas(swarm, record, name)]
+
+
+def _find_blockers(
+    swarm: SwarmCluster, record: FailoverRecord, services: Sequence[str]
+) -> dict[str, Cause]:
+    explain, last_id = swarm.blockers.explain_missing_tasks, record.max_task_id_before_fault
+    return {name: cause for name in services if (cause := explain(name, record.at_ps, last_id))}
 
 
 def collect_final_services(
@@ -191,15 +207,7 @@ def _explain_missing_replicas(
     If there are several causes, the one that affects the most services is named first. Returns None
     if nothing blocks any of the services.
     """
-    causes = {
-        name: cause
-        for name in incomplete
-        if (
-            cause := swarm.blockers.explain_missing_tasks(
-                name, record.at_ps, record.max_task_id_before_fault
-            )
-        )
-    }
+    causes = _find_blockers(swarm, record, incomplete)
     services_by_reason = group_by_key((cause.message, name) for name, cause in causes.items())
     groups = sorted(services_by_reason.values(), key=len, reverse=True)
     explained = [

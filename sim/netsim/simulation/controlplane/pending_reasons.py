@@ -100,6 +100,11 @@ class MissingTaskCauseTracker(SwarmComponent):
         """
         cause = Cause(code=code, where=task.service, message=reason)
         self.last_failures[task.service] = TaskFailure(self.env.now_ps, task.id, cause, is_final)
+        self._record_exit_cause(task, cause)
+
+    def _record_exit_cause(self, task: StoredTask, cause: Cause) -> None:
+        if name := self.channel.task_names.get(task):
+            self.channel.exit_causes.setdefault(name, cause)
 
     def report_address_failure(self, task: StoredTask) -> None:
         """Record that a task failed because its container or its node got no IP address."""
@@ -114,6 +119,7 @@ class MissingTaskCauseTracker(SwarmComponent):
             shutdown_s=(task.spec.image.shutdown_time or 0) / PS_PER_S,
         )
         cause = Cause(code=CauseCode.GRACE_PERIOD, where=task.service, message=reason)
+        self._record_exit_cause(task, cause)
         self.last_forced_kills[task.service] = TaskFailure(self.env.now_ps, task.id, cause)
 
     def update_quorum_loss_time(self) -> None:

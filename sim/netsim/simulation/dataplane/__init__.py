@@ -17,6 +17,7 @@ A request passes through these modules of `handlers`:
 5. `skb` and `packets` move the packets from hop to hop: links are in `nic_tx`, softirq in `nic_rx`.
 6. `server` gives the request to a worker, which uses a core (`cpu`), calls others and responds.
 7. `requests` records the outcome, with every picosecond attributed by `latency_breakdown`.
+8. If it failed, `failure_reasons` finds out why, and the package `failures` names the cause.
 
 When a node removes a backend from IPVS, new connections go to other backends, and the next request
 on a pooled connection to it gets an RST. A request in flight continues unless its task exits or one

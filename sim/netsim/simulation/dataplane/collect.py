@@ -18,6 +18,7 @@ from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRe
 from netsim.scenario.call_graph import list_workload_url_routes
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.collect_services import collect_endpoint_records
+from netsim.simulation.dataplane.handlers.failure_reasons import record_unfinished_request
 from netsim.simulation.dataplane.handlers.meters import update_utilization_counters_to_now
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.proxies import collect_limit_records
@@ -219,7 +220,13 @@ def _record_unfinished_requests(memory: DataPlaneMemory) -> dict[int, Int64Array
     for _ in range(requests.left):
         used[free] = False
         free = next_free_ids[free]
-    open_rows = table[used & (table["parent_attempt_id"] < 0) & (table["is_measured"] == 1)]
+    is_open = used & (table["parent_attempt_id"] < 0) & (table["is_measured"] == 1)
+    for request_id in np.flatnonzero(is_open).tolist():
+        memory.call(record_unfinished_request, request_id)
+        if memory.run.failed_request_count == memory.max_finished:
+            memory.flush_failed_requests()
+    memory.flush_failed_requests()
+    open_rows = table[is_open]
     routes = memory.view_table("workloads", tables.WorkloadRow)["first_url_route_stats_row_id"][
         open_rows["workload_id"]
     ]

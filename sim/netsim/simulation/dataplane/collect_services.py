@@ -9,9 +9,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import EndpointRecord, TaskRecord
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.memory import DataPlaneMemory
-from netsim.simulation.dataplane.tables.ids import ConnectionId
 
 _THROTTLING_COUNTERS = ("active_period_count", "throttled_period_count", "throttled_ps")
 _HEALTH_CHECK_COUNTERS = ("finished_count", "timeout_count", "unhealthy_count")
@@ -32,7 +30,6 @@ def collect_endpoint_records(
     accepted = servers["accepted_connection_count"].tolist()
     wakeup_ps = servers["total_wakeup_cpu_ps"].tolist()
     fallbacks = servers["failed_optional_call_count"].tolist()
-    dead_use_ps = _find_last_uses_of_dead_connections_ps(memory)
     counters = memory.view_table("resources", tables.ResourceCounters)
     requests = counters["wait_count"][servers["resource_counters_id"]].tolist()
     pool_utilization = _measure_max_connection_pool_utilization(memory, len(servers)).tolist()
@@ -52,38 +49,10 @@ def collect_endpoint_records(
             accepted[row],
             fallbacks[row],
             wakeup_ps[row],
-            dead_use_ps[row],
             *checks_by_task.get(name, (0, 0, 0)),
             *(() if quota_ids[row] == NULL_ROW_INDEX else quotas[quota_ids[row]]),
         )
     return records
-
-
-def _find_last_uses_of_dead_connections_ps(memory: DataPlaneMemory) -> list[int]:
-    """Return when a request last waited on a dead connection to each server, by server ID.
-
-    A connection is dead if its packets get no reply. The time is 0 if no request has waited. It is
-    the current time if such a request is still waiting and can block others, because it shares its
-    connection or belongs to a user who sends one request at a time.
-    """
-    times_ps = memory.view_table("servers", tables.ServerRow)["dead_connection_used_at_ps"].copy()
-    conns = memory.view_table("connections", tables.ConnectionRow)
-    is_open = (conns["reference_count"] > 0) & (conns["is_closed"] == 0) & (conns["server_id"] >= 0)
-    is_dead = (conns["server_socket_state"] == ServerSocketState.SILENT) | (
-        (conns["retransmit_at_ps"] >= memory.run.now_ps) & (conns["exceeded_mtu"] == 0)
-    )
-    run = memory.run
-    for conn in (
-        run.connections[ConnectionId(row)] for row in np.flatnonzero(is_open & is_dead).tolist()
-    ):
-        attempt = None if conn.attempt_id == NULL_ROW_INDEX else run.attempts[conn.attempt_id]
-        if conn.stream_count or (
-            attempt is not None
-            and not attempt.is_finished
-            and run.requests[attempt.request_id].user_index >= 0
-        ):
-            times_ps[conn.server_id] = run.now_ps
-    return list(times_ps.tolist())
 
 
 def _measure_max_connection_pool_utilization(

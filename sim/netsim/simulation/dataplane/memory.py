@@ -31,6 +31,7 @@ from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.scenario.fan_out import compute_call_depth_limit
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
+from netsim.simulation.dataplane.failures.log import FailureLog
 from netsim.simulation.dataplane.handlers import (
     changes,
     lazy_units,
@@ -66,10 +67,10 @@ FREE_LIST_LINK_OFFSET_BY_TABLE = {
     "queue_entries": tables.QueueEntry.PLACES["next_id"],
     "events": tables.QueuedEvent.PLACES["next_id"],
 }
-#: Each table of latency breakdowns, and the table whose row IDs it shares.
-PARENT_TABLE_BY_LATENCY_TABLE = {
+#: Each table of latency breakdowns or failures, and the table whose row IDs it shares.
+PARENT_TABLE_BY_SIDE_TABLE = {
     f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")
-}
+} | {"request_failures": "requests"}
 FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: Queue messages that are delivered between two checks for free rows.
 MESSAGE_DELIVERY_BATCH_SIZE = 16
@@ -128,6 +129,7 @@ class DataPlaneMemory:
         self.topology = topology
         self.interpreter = interpreter
         self.builder = builder = TableBuilder(topology)
+        self.failures = FailureLog(builder)
         self.reserve_rows = builder.count_max_rows_per_event()
         first = max(1024, 4 * self.reserve_rows)
         self.row_capacity_by_table = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
@@ -311,7 +313,7 @@ class DataPlaneMemory:
             **self.row_capacity_by_table,
             **{
                 name: self.row_capacity_by_table[owner]
-                for name, owner in PARENT_TABLE_BY_LATENCY_TABLE.items()
+                for name, owner in PARENT_TABLE_BY_SIDE_TABLE.items()
             },
             "busy_ps_by_time_slice": len(self.builder.resources.rows)
             * self.run.timeline.slice_count,
@@ -324,6 +326,7 @@ class DataPlaneMemory:
             "prefetch_queue": tables.PREFETCH_QUEUE_SIZE,
             "pending_histogram_cells": tables.MAX_PENDING_HISTOGRAM_CELLS,
             "finished_requests": self.max_finished,
+            "failed_requests": self.max_finished + 1,  # The search for a reason needs a row.
             "operation_stack": 16 * self.reserve_rows,
             "route_cache": self.route_cache_size,
         }
@@ -670,6 +673,14 @@ class DataPlaneMemory:
             )
         )
         self.run.finished_request_count = 0
+        self.flush_failed_requests()
+
+    def flush_failed_requests(self) -> None:
+        """Count the buffered failed requests by cause, and empty the buffer."""
+        if count := self.run.failed_request_count:
+            rows = view_table_rows_as_numpy(self.cells, self.run.failed_requests, 0, count)
+            self.failures.add(self.run, rows)
+            self.run.failed_request_count = 0
 
     def _run_event_batch(self, until_ps: int) -> int:
         """Call the event loop once, in view of the watchdog, and return its `LoopStatus`."""

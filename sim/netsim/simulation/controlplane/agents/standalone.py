@@ -11,6 +11,7 @@ from typing import Protocol
 
 import simpy
 
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message
 from netsim.network.model.entities import DEFAULT_BRIDGE_NAME
 from netsim.results.records.recovery_steps import RecoveryStep, Repair
@@ -183,6 +184,7 @@ class StandaloneContainers(SwarmComponent):
 
     def _on_oom_kill(self, name: str, reason: Message) -> None:
         self.log("oom_kill", name, reason)
+        self.channel.exit_causes[name] = Cause(code=CauseCode.MEMORY, where=name, message=reason)
         self.kill(name)
 
     def _release_resources(self, container: StandaloneContainer) -> None:

@@ -111,11 +111,14 @@ def create_attempt(
         slot_id=NULL_ROW_INDEX,
         connection_id=NULL_ROW_INDEX,
         worker_id=NULL_ROW_INDEX,
+        first_call_id=NULL_ROW_INDEX,
         abandoned_pool_slot_id=NULL_ROW_INDEX,
         reference_count=1,  # The waiting client holds the first reference.
         deferred_outcome=UNSET,
     )
     if request_id != NULL_ROW_INDEX:
+        run.requests[request_id].attempt_id = attempt_id
+        run.requests[request_id].attempt_started_ps = run.now_ps
         caller = run.clients[run.requests[request_id].client_id]
         attempt.request_bytes, attempt.response_bytes = (
             caller.call.request_bytes,

@@ -137,12 +137,11 @@ def select_backend(run: RunState, request_id: RequestId) -> ClientId:
     for _ in range(count):
         client.proxy.round_robin_counter += 1
         client_id = find_backend(run, pool_id, client.proxy.round_robin_counter % count)
-        if not (
-            is_ejected(run, client_id, count)
-            or has_tried(run, request, client_id)
-            or is_full(run, request, client_id)
-        ):
+        if is_ejected(run, client_id, count):
+            request.ejected_backend_id = run.clients[client_id].proxy.backend_id
+        elif not (has_tried(run, request, client_id) or is_full(run, request, client_id)):
             set_backend(run, request, client_id)
+            client.pool.last_backend_id, request.ejected_backend_id = client_id, NULL_ROW_INDEX
             backend_id = run.clients[client_id].proxy.backend_id
             if backend_id != NULL_ROW_INDEX:
                 use_as_probe_if_due(run, request, run.backends[backend_id].passive)

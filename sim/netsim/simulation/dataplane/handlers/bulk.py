@@ -17,6 +17,9 @@ from netsim.simulation.dataplane.handlers.connection_pool import (
     create_non_worker_thread,
 )
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    mark_attempt_finished,
+)
 from netsim.simulation.dataplane.handlers.latency_breakdown import merge_into_attempt_latency
 from netsim.simulation.dataplane.handlers.messages import (
     create_and_start_message_transfer,
@@ -236,7 +239,9 @@ def finish_bulk_flow(run: RunState, attempt_id: AttemptId, outcome: int) -> None
     attempt = run.attempts[attempt_id]
     if attempt.is_finished:
         return
-    attempt.is_finished = 1
+    if outcome != RequestOutcome.COMPLETED:
+        primitives.call_unit(run, Event.explain_attempt(attempt_id, outcome))
+    mark_attempt_finished(run, attempt)
     request_id, workload = attempt.request_id, run.workloads[attempt.workload_id]
     if outcome == RequestOutcome.COMPLETED and primitives.is_in_measured_period(run):
         workload.completed_count += 1

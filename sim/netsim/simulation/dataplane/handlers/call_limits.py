@@ -21,6 +21,7 @@ from netsim.simulation.dataplane.tables import (
     RequestRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     BucketId,
@@ -102,6 +103,7 @@ def end_wait(run: RunState, request_id: RequestId) -> None:
 def fail_call(run: RunState, request_id: RequestId, outcome: int) -> None:
     """Fail a call that has not passed its limits."""
     end_wait(run, request_id)
+    primitives.call_unit(run, Event.explain_request_without_attempt(request_id))
     finish_request(run, request_id, outcome)
 
 
@@ -124,6 +126,8 @@ def enter_rate_limit(run: RunState, attempt_id: AttemptId, request_id: RequestId
         bucket = run.limit_buckets[find_bucket(run, proxy.rate_limit_id, request, source_key)]
         full_at_ps = max(bucket.in_use_until_ps, run.now_ps)
         wait_ps = full_at_ps - limit.burst_ps - run.now_ps
+        if wait_ps > 0:
+            request.limit_reason = Reason.RATE_LIMIT
         if wait_ps > limit.max_wait_ps:
             reject(run, request_id, limit, RequestOutcome.RATE_LIMIT)
             return
@@ -155,11 +159,13 @@ def enter_concurrency_limit(run: RunState, request_id: RequestId, source_key: in
     if try_to_take_place(run, request, bucket_id, is_next=bucket.waiting_count == 0):
         start_call(run, request_id)
     elif bucket.waiting_count < limit.max_waiting:
+        request.limit_reason = Reason.CONCURRENCY_LIMIT
         limit.delayed_count += primitives.is_in_measured_period(run)
         bucket.waiting_count += 1
         deadline_ps = run.now_ps + limit.max_wait_ps if limit.max_wait_ps < MAX_WAIT_PS else NEVER
         primitives.append_queue_entry(run, bucket.waiting_calls, request_id, deadline_ps)
     else:
+        request.limit_reason = Reason.CONCURRENCY_LIMIT
         reject(run, request_id, limit, RequestOutcome.CONCURRENCY_LIMIT)
     wake_queue(run, bucket_id, run.now_ps + 1)  # It sets the timer, and notices new backends.
 

@@ -18,6 +18,9 @@ from netsim.simulation.dataplane.handlers.connection_pool import (
     create_non_worker_thread,
 )
 from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    mark_attempt_finished,
+)
 from netsim.simulation.dataplane.handlers.link_faults import is_skb_inside_node
 from netsim.simulation.dataplane.handlers.loop import are_tables_nearly_full
 from netsim.simulation.dataplane.handlers.messages import (
@@ -162,7 +165,8 @@ def fail_attempt_without_retry(run: RunState, attempt_id: AttemptId) -> None:
     """Fail a request with a reset and no retry, because its sender or receiver has exited."""
     attempt = run.attempts[attempt_id]
     client = run.clients[attempt.client_id]
-    attempt.is_finished = 1
+    primitives.call_unit(run, Event.explain_attempt(attempt_id, RequestOutcome.RESET))
+    mark_attempt_finished(run, attempt)
     if attempt.has_deadline:
         cancel_timeout(run, client.retry.timeout_queue_id, attempt_id)
     if attempt.slot_id != NULL_ROW_INDEX:
@@ -374,7 +378,7 @@ def power_off_node(run: RunState, node_id: NodeId) -> None:
             Event.handle_rx_ring_arrival.opcode,
             Event.deliver_skb.opcode,
         ) and is_skb_inside_node(run, event.subject_id, node_id):
-            event.opcode = Event.lose_skb.opcode
+            event.opcode, event.first_operand = Event.lose_skb.opcode, node_id
     node = run.nodes[node_id]
     node.is_down = 1
     for ring_id in RingId.range(node.first_ring_id, node.first_ring_id + node.ring_count):

@@ -15,6 +15,10 @@ from netsim.simulation.dataplane.handlers.dns import (
     pick_dns_address,
     start_dns_lookup,
 )
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    add_pool_holder,
+    note_connection_drop,
+)
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_cpu_wait_to_latency,
     add_elapsed_time_to_latency,
@@ -51,6 +55,7 @@ from netsim.simulation.dataplane.tables import (
     ClientRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     ConnectionId,
@@ -149,6 +154,9 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: AttemptId, slot_id: 
     """
     attempt, now_ps = run.attempts[attempt_id], run.now_ps
     client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
+    is_new_holder = attempt.slot_id == NULL_ROW_INDEX and not attempt.is_finished
+    if is_new_holder and attempt.kind == AttemptKind.REQUEST:
+        add_pool_holder(run, attempt)
     attempt.slot_id, slot.taken_at_ps = slot_id, now_ps
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     if (
@@ -198,6 +206,7 @@ def try_forward_on_open_connection(run: RunState, attempt_id: AttemptId) -> bool
         conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
     ):
         return True
+    note_connection_drop(run, conn, Reason.IPVS_EXPIRED)
     schedule_event(
         run,
         run.now_ps + max(1, conn.handshake_rtt_ps),
@@ -228,8 +237,12 @@ def handle_dns_answer(run: RunState, attempt_id: AttemptId) -> None:
         attempt.is_dns_query_refused
         or disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK
         or draw_lost_dns_queries(run, attempt_id) == run.settings.max_dns_attempts
-        or not pick_dns_address(run, attempt_id)
     ):
+        if disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:
+            attempt.failure_reason = Reason.DISCONNECTED
+        end_attempt(run, attempt_id, RequestOutcome.DNS)
+    elif not pick_dns_address(run, attempt_id):
+        attempt.failure_reason = Reason.NO_BACKEND
         end_attempt(run, attempt_id, RequestOutcome.DNS)
     else:
         open_connection(run, attempt_id)

@@ -19,7 +19,6 @@ from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_connection,
     close_gracefully,
-    is_waiting_for_tcp_retransmit,
 )
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
@@ -149,22 +148,13 @@ def return_attempt_slot_to_pool(
 def record_connection_error(run: RunState, attempt: RequestAttempt) -> None:
     """Record that a request attempt has ended without a response.
 
-    A pool with `on_error: discard_all` then stops reusing its existing connections. If the
-    attempt's connection was silently losing packets, the time is saved for the server's statistics.
+    A pool with `on_error: discard_all` then stops reusing its existing connections.
     """
     manager_id = run.clients[attempt.client_id].connection_manager_id
     if manager_id != NULL_ROW_INDEX and not attempt.is_connecting:
         pool = run.connection_managers[manager_id]
         if pool.discards_all_connections_on_error:
             pool.connections_discarded_at_ps = run.now_ps
-    if attempt.connection_id == NULL_ROW_INDEX:
-        return
-    conn = run.connections[attempt.connection_id]
-    if conn.server_id != NULL_ROW_INDEX and (
-        conn.server_socket_state == ServerSocketState.SILENT
-        or (is_waiting_for_tcp_retransmit(run, conn) and not conn.exceeded_mtu)
-    ):
-        run.servers[conn.server_id].dead_connection_used_at_ps = run.now_ps
 
 
 def close_and_retire_pool_slot(run: RunState, attempt: RequestAttempt) -> None:

@@ -73,6 +73,7 @@ def record_throttling(run: RunState, quota: CpuQuota, core_index: int) -> None:
 
     As in the kernel's `cpu.stat`, the time counts once for each core, however many threads wait.
     """
+    quota.last_throttled_ps = run.now_ps
     core_bit = 1 << (core_index % THROTTLED_CORE_MASK_BITS)
     if primitives.is_in_measured_period(run) and quota.throttled_core_mask & core_bit == 0:
         quota.throttled_period_count += quota.throttled_core_mask == 0

@@ -23,6 +23,7 @@ def select_lazy_handlers_needed_at_start(scenario: Scenario) -> list[str]:
     loads = scenario.load.values()
     calls = [call for _, _, call in iter_endpoint_calls(scenario)]
     is_needed = {
+        "failures": True,  # It is a unit to keep its code out of the event loop.
         "bulk": any(load.bulk is not None for load in loads),
         "udp": any(load.datagram is not None for load in loads),
         "route_choice": has_conditional_calls(scenario),

@@ -5,6 +5,10 @@ from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_fl
 from netsim.network.stage import StageExecutionContext
 from netsim.network.traffic import TrafficKind
 from netsim.results.records.run_record import RequestOutcome
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    note_connection_drop,
+    note_drop,
+)
 from netsim.simulation.dataplane.handlers.mesh_mtu import SKB_FITS_PATH_MTU, discover_path_mtu
 from netsim.simulation.dataplane.handlers.nic_tx import (
     dequeue_transmitted_skbs,
@@ -28,6 +32,7 @@ from netsim.simulation.dataplane.keys import (
 )
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
 from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, VIP_UNASSIGNED, RunState
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import HopId, LinkId, NodeId, SkbId
 
 REORDER_RANDOM_KEY = hash_name("late")
@@ -117,18 +122,24 @@ def reset_or_drop_skb_after_vip_move(run: RunState, skb_id: SkbId) -> int:
     return DropCause.NONE
 
 
-def can_cross_link(run: RunState, skb_id: SkbId) -> bool:
-    """Return whether an skb's next link is up, and no partition or drop rule stops the skb."""
-    link = run.links[get_next_link_id(run, skb_id)]
+def find_link_obstacle(run: RunState, skb_id: SkbId) -> tuple[int, int]:
+    """Return the `Reason` why an skb cannot cross its next link and the place, or `Reason.NONE`."""
+    link_id = get_next_link_id(run, skb_id)
+    link = run.links[link_id]
+    if link.is_down:
+        if link.node_id != NULL_ROW_INDEX and run.nodes[link.node_id].is_down:
+            return Reason.NODE_DOWN, link.node_id
+        return Reason.LINK_DOWN, link_id
     origin = find_origin_node(run, skb_id) if link.has_partition_or_drop_rules else NULL_ROW_INDEX
-    if link.is_down or origin < 0:
-        return not link.is_down
+    if origin < 0:
+        return Reason.NONE, 0
     traffic_kind = get_next_hop(run, run.skbs[skb_id]).traffic_kind
     if is_traffic_blocked(run, origin, link.node_id, traffic_kind):
-        return False
+        return Reason.BLOCKED, link.node_id
     own_side = run.nodes[link.node_id].partition_index
     origin_side = run.nodes[origin].partition_index
-    return own_side < 0 or origin_side < 0 or own_side == origin_side
+    is_connected = own_side < 0 or origin_side < 0 or own_side == origin_side
+    return (Reason.NONE if is_connected else Reason.PARTITION), link.node_id
 
 
 @event(unit="link_faults")
@@ -141,9 +152,12 @@ def transmit_with_faults(run: RunState, skb_id: SkbId, hop_id: HopId) -> int:
         run.external_lb.floating_vip_node_id != NO_FLOATING_VIP
         and is_entering_node_without_floating_vip(run, skb_id)
     ):
+        note_drop(run, skb_id, Reason.VIP_MOVED, run.links[get_next_link_id(run, skb_id)].node_id)
         return reset_or_drop_skb_after_vip_move(run, skb_id)
     link_id = get_next_link_id(run, skb_id)
-    if not can_cross_link(run, skb_id):
+    reason, place_id = find_link_obstacle(run, skb_id)
+    if reason:
+        note_drop(run, skb_id, reason, place_id)
         run.handled_resource_event_count += 1
         count_arrival_at_resource(run, run.links[link_id].resource_counters_id)
         dequeue_transmitted_skbs(run, link_id)
@@ -160,7 +174,10 @@ def transmit_with_faults(run: RunState, skb_id: SkbId, hop_id: HopId) -> int:
     ):
         maybe_reset_on_late_duplicate_packet(run, skb_id, run.links[link_id].node_id)
         loss_probability = max(loss_probability, run.outside.loss_probability)
-    return transmit_skb_over_link(run, skb_id, hop_id, loss_probability)
+    cause = transmit_skb_over_link(run, skb_id, hop_id, loss_probability)
+    if cause == DropCause.SILENT:
+        note_drop(run, skb_id, Reason.PACKET_LOSS, link_id)
+    return cause
 
 
 def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: NodeId) -> None:
@@ -196,6 +213,7 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: 
     for packet in range(skb.packet_count):
         if uniform(key, packet) * PROBABILITY_FIXED_POINT_SCALE < run.outside.reorder_probability:
             time_ps = run.now_ps + conn.handshake_rtt_ps + 1
+            note_connection_drop(run, conn, Reason.INVALID_PACKET, node_id)
             reset_key = derive_key(transfer.entity_key, RandomKeyPurpose.RESET, skb.transmission_id)
             schedule_event(
                 run,

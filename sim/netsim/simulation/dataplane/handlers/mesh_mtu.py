@@ -7,12 +7,16 @@ smaller MSS, so the segments are held at the entry node for that round trip inst
 
 from netsim.core.jit.records import view_as_int64_array
 from netsim.network.traffic import TrafficKind
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    note_connection_drop,
+)
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import is_traffic_blocked, schedule_event
 from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
 from netsim.simulation.dataplane.random_streams import uniform
 from netsim.simulation.dataplane.tables import TCP, RunState
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import HopId, NodeId, SkbId
 
 #: The result of `discover_path_mtu` for an skb that can be sent now. It is not a `DropCause`.
@@ -38,6 +42,7 @@ def discover_path_mtu(run: RunState, skb_id: SkbId, hop_id: HopId, node_id: Node
         return SKB_FITS_PATH_MTU
     if is_traffic_blocked(run, node_id, node_id, TrafficKind.ICMP):
         conn.exceeded_mtu = 1
+        note_connection_drop(run, conn, Reason.BLOCKED, node_id)
         return DropCause.SILENT
     # Each connection comes from a random client. A cache entry has a client and node, and
     # the time at which resent data arrives.

@@ -21,6 +21,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     ClientId,
@@ -42,10 +43,12 @@ def publish_message(run: RunState, attempt_id: AttemptId, queue_id: QueueId) -> 
     queue = run.message_queues[queue_id]
     if queue.depth >= queue.max_depth:
         if queue.overflow_policy == OVERFLOW_BLOCK:
+            run.attempts[attempt_id].failure_reason = Reason.QUEUE_FULL
             run.attempts[attempt_id].reference_count += 1
             primitives.append_queue_entry(run, queue.blocked_publishers, attempt_id)
             return False
         if queue.overflow_policy == OVERFLOW_REJECT:
+            run.attempts[attempt_id].failure_reason = Reason.QUEUE_FULL
             queue.rejected_count += primitives.is_in_measured_period(run)
             run.attempts[attempt_id].downstream_calls_outcome = RequestOutcome.REJECTED
             return True

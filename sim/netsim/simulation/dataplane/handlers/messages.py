@@ -168,6 +168,7 @@ def finish_response_write(run: RunState, attempt_id: AttemptId, size_bytes: int)
 
 def push_release_worker_operation(run: RunState, attempt_id: AttemptId) -> None:
     """Free the server's worker thread that handles a request, once the current handler returns."""
+    run.workers[run.attempts[attempt_id].worker_id].attempt_id = NULL_ROW_INDEX
     push_operation(
         run,
         Event.release_worker(get_server_id(run, attempt_id), run.attempts[attempt_id].worker_id),

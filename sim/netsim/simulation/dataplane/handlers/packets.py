@@ -4,8 +4,11 @@ from netsim.network.linux.conntrack.layout import RESULT_ACCEPTED, RESULT_NO_DES
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers import messages
 from netsim.simulation.dataplane.handlers.bulk import is_bulk_flow_data_skb
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    note_drop,
+)
 from netsim.simulation.dataplane.handlers.nic_rx import receive_skb
-from netsim.simulation.dataplane.handlers.nic_tx import transmit_skb_over_link
+from netsim.simulation.dataplane.handlers.nic_tx import select_link_id, transmit_skb_over_link
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import call_unit
 from netsim.simulation.dataplane.handlers.registry import Event, event
@@ -15,7 +18,8 @@ from netsim.simulation.dataplane.handlers.tcp_handshake import (
     choose_backend_and_reroute_syn,
 )
 from netsim.simulation.dataplane.tables import RunState
-from netsim.simulation.dataplane.tables.ids import HopId, SkbId
+from netsim.simulation.dataplane.tables.failures import Reason
+from netsim.simulation.dataplane.tables.ids import HopId, NodeId, SkbId
 
 
 @event()
@@ -26,6 +30,8 @@ def handle_link_arrival(run: RunState, skb_id: SkbId, hop_id: HopId) -> None:
     else:
         cause = transmit_skb_over_link(run, skb_id, hop_id, 0)
     if cause != DropCause.NONE:
+        if cause == DropCause.RESOURCE:
+            note_drop(run, skb_id, Reason.LINK_FULL, select_link_id(run, skb_id, run.hops[hop_id]))
         messages.handle_dropped_skb(run, skb_id, cause)
 
 
@@ -34,7 +40,7 @@ def handle_rx_ring_arrival(run: RunState, skb_id: SkbId, hop_id: HopId) -> None:
     """Receive an skb on a node. If it opens a connection, IPVS may pick its backend here."""
     skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], RESULT_ACCEPTED
     if run.nodes[hop.link_or_node_id].is_down:
-        messages.handle_dropped_skb(run, skb_id, DropCause.SILENT)
+        lose_skb(run, skb_id, hop.link_or_node_id)
         return
     if hop.selects_backend and skb.kind in (PacketKind.SYN, PacketKind.UDP):
         if skb.kind == PacketKind.SYN:
@@ -46,6 +52,7 @@ def handle_rx_ring_arrival(run: RunState, skb_id: SkbId, hop_id: HopId) -> None:
         hop = get_next_hop(run, skb)
     run.handled_resource_event_count += 1
     if verdict < 0:
+        call_unit(run, Event.note_conntrack_drop(run.attempts[skb.owner_id].connection_id, verdict))
         cause = (
             DropCause.NO_BACKEND
             if verdict == RESULT_NO_DESTINATION
@@ -53,6 +60,8 @@ def handle_rx_ring_arrival(run: RunState, skb_id: SkbId, hop_id: HopId) -> None:
         )
         messages.handle_dropped_skb(run, skb_id, cause)
     elif not receive_skb(run, skb_id, hop):
+        reason = Reason.MTU if skb.payload_bytes > hop.max_payload_bytes else Reason.RING_FULL
+        note_drop(run, skb_id, reason, hop.link_or_node_id)
         messages.handle_dropped_skb(run, skb_id, DropCause.RESOURCE)
 
 
@@ -69,6 +78,7 @@ def deliver_skb(run: RunState, skb_id: SkbId) -> None:
 
 
 @event()
-def lose_skb(run: RunState, skb_id: SkbId) -> None:
-    """Drop an skb that was inside a node when the node lost power."""
+def lose_skb(run: RunState, skb_id: SkbId, node_id: NodeId) -> None:
+    """Drop an skb that is inside a node without power."""
+    note_drop(run, skb_id, Reason.NODE_DOWN, node_id)
     messages.handle_dropped_skb(run, skb_id, DropCause.SILENT)

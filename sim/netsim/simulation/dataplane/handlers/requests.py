@@ -5,7 +5,7 @@ import numpy as np
 from netsim.core.jit.compiled import call_at, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at, init_row
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
-from netsim.results.records.run_record import RequestOutcome
+from netsim.results.records.run_record import STALLED_REQUEST_AGE_PS, RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
     compute_backoff_ps,
@@ -22,6 +22,11 @@ from netsim.simulation.dataplane.handlers.cancellation import cancel_if_client_l
 from netsim.simulation.dataplane.handlers.connection_pool import (
     acquire_connection_pool_slot,
     return_attempt_slot_to_pool,
+)
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    add_open_call,
+    mark_attempt_finished,
+    remove_open_call,
 )
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_cpu_wait_to_latency,
@@ -108,6 +113,9 @@ def create_request(
         user_index=user_index,
         sequence_number=index,
         parent_attempt_id=NULL_ROW_INDEX,
+        attempt_id=NULL_ROW_INDEX,
+        next_holder_id=NULL_ROW_INDEX,
+        ejected_backend_id=NULL_ROW_INDEX,
         last_tried_backend_client_id=NULL_ROW_INDEX,
         tried_backends=NULL_ROW_INDEX,
         held_bucket_id=NULL_ROW_INDEX,
@@ -188,6 +196,7 @@ def start_downstream_call(
     )
     if waits_for_response:
         request.parent_attempt_id = attempt_id
+        add_open_call(run, attempt_id, request_id)
         attempt.reference_count += 1
 
 
@@ -330,6 +339,14 @@ def cancel_timeout(run: RunState, queue_id: TimeoutQueueId, attempt_id: AttemptI
         timeouts.last_attempt_id = previous_id
 
 
+def needs_reason(run: RunState, request: RequestRow, outcome: int) -> bool:
+    """Return whether a request has failed, or has taken so long that it blocked its user."""
+    return (
+        outcome != RequestOutcome.COMPLETED
+        or run.now_ps - request.start_ps >= STALLED_REQUEST_AGE_PS
+    )
+
+
 def end_attempt(
     run: RunState, attempt_id: AttemptId, outcome: int, *, has_response: bool = False
 ) -> None:
@@ -348,9 +365,11 @@ def end_attempt(
     if caller_thread_id != NULL_ROW_INDEX and run.threads[caller_thread_id].remaining_ps > 0:
         attempt.deferred_outcome = outcome  # The thread notices only after its current work.
         return
+    if needs_reason(run, run.requests[attempt.request_id], outcome):
+        primitives.call_unit(run, Event.explain_attempt(attempt_id, outcome))
     if run.units.sessions and has_response:
         primitives.call_unit(run, Event.move_connection_to_session(attempt_id, outcome))
-    attempt.is_finished = 1
+    mark_attempt_finished(run, attempt)
     primitives.push_operation(run, Event.finish_or_retry_request(attempt_id, outcome))
     if attempt.slot_id != NULL_ROW_INDEX:
         return_attempt_slot_to_pool(run, attempt_id, has_response=has_response)
@@ -456,6 +475,7 @@ def finish_request(run: RunState, request_id: RequestId, outcome: int) -> None:
     """Report a request's final outcome to its caller, workload or message queue, and free it."""
     request = run.requests[request_id]
     if request.parent_attempt_id != NULL_ROW_INDEX:
+        remove_open_call(run, request)
         resume_caller_after_downstream_call(run, request_id, outcome)
         primitives.release_attempt(run, request.parent_attempt_id)
     elif request.workload_id != NULL_ROW_INDEX:
@@ -519,6 +539,8 @@ def record_finished_request(
     request, row = run.requests[request_id], run.finished_requests[run.finished_request_count]
     run.finished_request_count += 1
     run.spare_rows -= 1
+    if needs_reason(run, request, outcome) and workload_id == request.workload_id:
+        primitives.call_unit(run, Event.record_failed_request(request_id, outcome))
     row[COLUMN_WORKLOAD_ID] = workload_id
     row[COLUMN_REQUEST_INDEX] = request.request_index_after_warmup
     row[COLUMN_START_PS] = request.start_ps
@@ -549,6 +571,8 @@ def resume_caller_after_downstream_call(run: RunState, request_id: RequestId, ou
             client.server_id
         ].failed_optional_call_count += primitives.is_in_measured_period(run)
         has_failed = False
+    if request.has_failure:
+        primitives.call_unit(run, Event.pass_reason_to_caller(request_id, has_failed))
     if has_failed:
         attempt.downstream_calls_outcome = outcome
     if client.call.is_parallel_call:

@@ -56,6 +56,7 @@ from netsim.simulation.dataplane.tables import (
     UrlRouteHandlerRow,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.failures import Reason, ServingPhase
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     HealthCheckId,
@@ -82,12 +83,14 @@ def acquire_worker(run: RunState, attempt_id: AttemptId, op: int) -> None:
         assign_worker(run, worker_id, run.now_ps, attempt_id, op)
     else:
         run.attempts[attempt_id].reference_count += 1
+        run.attempts[attempt_id].serving_phase = ServingPhase.QUEUED
         primitives.append_queue_entry(run, server.waiting_attempts, run.now_ps, attempt_id, op)
 
 
 @event()
 def receive_request(run: RunState, attempt_id: AttemptId) -> None:
     """Process a request that has reached its server, as soon as a worker is free."""
+    run.attempts[attempt_id].server_arrived_at_ps = run.now_ps
     acquire_worker(run, attempt_id, Event.start_request_processing.opcode)
 
 
@@ -130,6 +133,7 @@ def assign_worker(
     run.workers[worker_id].busy_since_ps = run.now_ps
     run.attempts[attempt_id].worker_wait_started_at_ps = worker_wait_started_at_ps
     run.attempts[attempt_id].worker_id = worker_id
+    run.workers[worker_id].attempt_id = attempt_id
     primitives.push_operation(run, (op, attempt_id, worker_id, 0))
 
 
@@ -142,6 +146,7 @@ def assign_worker_to_health_check(
     ended, the worker still does the work, but its result is ignored.
     """
     run.workers[worker_id].busy_since_ps = run.now_ps
+    run.workers[worker_id].attempt_id = NULL_ROW_INDEX
     if run.health_checks[check_id].timer_at_ps == deadline_ps:
         run.health_checks[check_id].worker_id = worker_id
     primitives.push_operation(run, Event.start_check_request(check_id, worker_id))
@@ -197,7 +202,7 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
     if server.error_probability:
         fail_at_random(run, attempt_id, server)
     work = get_url_route_handler(run, attempt_id)
-    attempt.server_arrived_at_ps = attempt.worker_wait_started_at_ps
+    attempt.serving_phase, attempt.work_started_ps = ServingPhase.COMPUTING, run.now_ps
     record_worker_wait(run, attempt_id)
     server.active_request_count += 1
     if server.active_request_count == server.request_count_alarm:
@@ -252,6 +257,7 @@ def fail_at_random(run: RunState, attempt_id: AttemptId, server: ServerRow) -> N
     if draw * PROBABILITY_FIXED_POINT_SCALE < server.error_probability:
         attempt.url_route_index = EMPTY_ROUTE
         attempt.downstream_calls_outcome = RequestOutcome.SERVER_ERROR
+        attempt.failure_reason = Reason.DEGRADED_TASK
 
 
 def charge_idle_wakeup_cpu_ps(run: RunState, server: ServerRow, work_ps: Ps) -> Ps:
@@ -291,6 +297,8 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: AttemptId) -> None:
         attempt.entity_key,
         server.wait_time_random_key,
     )
+    attempt.serving_phase, attempt.io_wait_ps = ServingPhase.WAITING, wait_ps
+    attempt.computing_ps = run.now_ps - attempt.work_started_ps
     if server.cancels_on_disconnect:
         wait_ps = shorten_wait_to_client_timeout_ps(run, attempt_id, wait_ps)
     primitives.schedule_after(
@@ -439,6 +447,9 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
             attempt.server_arrived_at_ps,
             run.now_ps - attempt.server_arrived_at_ps,
         )
+    attempt.serving_phase = ServingPhase.RESPONDED
+    if not attempt.is_finished:
+        run.requests[attempt.request_id].responded_at_ps = run.now_ps
     if attempt.kind == AttemptKind.DATAGRAM:
         push_release_worker_operation(run, attempt_id)
         finish_datagram(run, attempt_id, attempt.downstream_calls_outcome)

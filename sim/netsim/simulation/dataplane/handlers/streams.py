@@ -19,6 +19,7 @@ from netsim.simulation.dataplane.handlers.tcp_connection import (
     is_waiting_for_tcp_retransmit,
 )
 from netsim.simulation.dataplane.tables import ConnectionManager, ConnectionRow, RunState
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, ConnectionId, Ps
 
 #: The results of `pick_connection` other than a connection.
@@ -201,6 +202,8 @@ def fail_connection(run: RunState, conn_id: ConnectionId, outcome: int) -> None:
         fail_next_stream(run, conn, outcome)
         if conn.subchannel_id != NULL_ROW_INDEX:
             channel = get_connection_manager(run, conn.client_id)
+            channel.failure_reason = Reason.RESET
+            channel.failure_routes_id = conn.connection_routes_id
             subchannels.replace_connection(run, channel, conn.subchannel_id, has_failed=True)
         primitives.release_connection(run, conn_id)
 

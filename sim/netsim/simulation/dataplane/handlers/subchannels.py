@@ -46,6 +46,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     Subchannel,
 )
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import AttemptId, ConnectionId, Ps, SubchannelId
 
 CHANNEL_RANDOM_KEY = hash_name("channel")
@@ -100,6 +101,8 @@ def resolve_channel_addresses(run: RunState, channel: ConnectionManager) -> bool
     )
     if count == 0 or network_row.target.disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:
         channel.last_failure_outcome = RequestOutcome.DNS
+        channel.failure_reason = Reason.DISCONNECTED if count else Reason.NO_BACKEND
+        channel.failure_routes_id = NULL_ROW_INDEX
         return False
     client.resolver.client_row_id_for_current_network = (
         client.resolver.client_row_id_after_next_dns_lookup
@@ -345,6 +348,7 @@ def handle_connect_failure(run: RunState, attempt_id: AttemptId, outcome: int) -
     if subchannel_id == NULL_ROW_INDEX:
         return
     subchannel = run.subchannels[subchannel_id]
+    primitives.call_unit(run, Event.explain_connect_failure(attempt_id, outcome))
     abandon_connect_attempt(run, attempt_id)
     rounds = count_failed_connect_rounds(channel, subchannel)
     subchannel.failure_count += 1

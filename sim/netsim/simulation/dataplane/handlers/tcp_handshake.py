@@ -23,6 +23,9 @@ from netsim.simulation.dataplane.handlers.attempt import (
 )
 from netsim.simulation.dataplane.handlers.connect import reselect_ingress_node
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    note_connection_drop,
+)
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_elapsed_time_to_latency,
     compute_and_record_message_cpu_ps,
@@ -34,6 +37,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
     ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
+    call_unit,
     copy_ints,
     is_in_measured_period,
     push_operation,
@@ -66,6 +70,7 @@ from netsim.simulation.dataplane.tables import (
     ServerRow,
     Skb,
 )
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     ConnectionId,
@@ -183,6 +188,7 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: AttemptId, retry_count: i
             push_operation(run, Event.handle_attempt_end(attempt_id, RequestOutcome.NO_BACKEND))
             return
         if verdict < 0:
+            call_unit(run, Event.note_conntrack_drop(conn_id, verdict))
             schedule_syn_retry(run, attempt_id, retry_count)
             return
     thread_id = get_client_thread_id(run, attempt_id)
@@ -339,11 +345,14 @@ def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: S
     server_id = route_set.server_id
     key = derive_key(attempt.entity_key, RandomKeyPurpose.SYN_ACK, retry_count)
     if is_destination_unreachable(run, conn, server_id):
+        note_connection_drop(run, conn, Reason.TASK_GONE)
         schedule_syn_retry(run, attempt_id, retry_count)
         return
     if server_id != NULL_ROW_INDEX:
         server = run.servers[server_id]
         if is_port_closed(run, attempt_id, conn, server) or is_at_connection_limit(run, server):
+            if server.is_listening and is_at_connection_limit(run, server):
+                attempt.failure_reason = Reason.CONNECTION_LIMIT
             timers.refuse_connection(
                 conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
             )
@@ -361,6 +370,7 @@ def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: S
         # The queue holds one more than the backlog (`sk_acceptq_is_full` in net/sock.h).
         if server.accept_queue_length > server.listen_backlog:
             conn.found_listen_backlog_full = 1
+            note_connection_drop(run, conn, Reason.BACKLOG, server_id)
             schedule_syn_retry(run, attempt_id, retry_count)
             return
         server.accept_queue_length += 1

@@ -38,6 +38,9 @@ from netsim.simulation.dataplane.handlers.connection_pool import (
 )
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.dns import pick_dns_address
+from netsim.simulation.dataplane.handlers.failure_notes import (
+    note_connection_drop,
+)
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_cpu_wait_to_latency,
     add_elapsed_time_to_latency,
@@ -52,6 +55,7 @@ from netsim.simulation.dataplane.handlers.opcodes import (
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
+    call_unit,
     count_arrival_at_resource,
     count_drop_at_resource,
     pop_linked_queue_front,
@@ -84,6 +88,7 @@ from netsim.simulation.dataplane.tables import (
     UdpSocket,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     ConnectionId,
@@ -292,6 +297,7 @@ def start_datagram_send(run: RunState, attempt_id: AttemptId) -> None:
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return
         if verdict < 0:
+            call_unit(run, Event.note_conntrack_drop(conn_id, verdict))
             send_next_datagram(run, socket)
             end_attempt(run, attempt_id, get_connect_failure_outcome(conn))
             return
@@ -358,6 +364,7 @@ def receive_datagram(run: RunState, skb_id: SkbId) -> None:
     )
     server_id, server = route_set.server_id, run.servers[route_set.server_id]
     if is_destination_unreachable(run, conn, server_id):
+        note_connection_drop(run, conn, Reason.TASK_GONE)
         end_attempt(run, attempt_id, RequestOutcome.TIMEOUT)
         return
     if server_id == NULL_ROW_INDEX:

@@ -118,6 +118,8 @@ class ClientRowBuilder(TableRows):
             dns_valid_until_ps=-tables.NEVER,
             congestion_algorithm=TCP_CONGESTION_ALGORITHMS.index(policy.congestion),
             first_idle_pool_slot_id=NULL_ROW_INDEX,
+            holder_id=NULL_ROW_INDEX,
+            last_backend_id=NULL_ROW_INDEX,
             waiting_attempts=NULL_ROW_INDEX,
             rate_limit_id=NULL_ROW_INDEX,
             concurrency_limit_id=NULL_ROW_INDEX,

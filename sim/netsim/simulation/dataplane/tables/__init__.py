@@ -65,6 +65,7 @@ from netsim.simulation.dataplane.tables.clients import (
     TimeoutQueue,
 )
 from netsim.simulation.dataplane.tables.connection_managers import ConnectionManager, Subchannel
+from netsim.simulation.dataplane.tables.failures import FailureRow
 from netsim.simulation.dataplane.tables.hosts import (
     HAS_BURST_CREDIT,
     HAS_FAIR_QUEUEING,
@@ -283,6 +284,7 @@ class TrafficTables(Row, line=False):
     attempt_breakdowns: Table[AttemptId, Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
     requests: Table[RequestId, RequestRow]
     request_breakdowns: Table[RequestId, Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
+    request_failures: Table[RequestId, FailureRow]
     transfers: Table[TransferId, TcpTransfer]
     connections: Table[ConnectionId, ConnectionRow]
     pool_slots: Table[SlotId, ConnectionPoolSlot]
@@ -314,6 +316,7 @@ class StatisticsTables(Row, line=False):
     pending_histogram_cells: Table[int, Annotated[IntView, 1]]
     # Not yet added to the statistics.
     finished_requests: Table[int, Annotated[IntView, REQUEST_ROW_COLUMN_COUNT]]
+    failed_requests: Table[int, FailureRow]  # Those of them that failed or stalled.
 
 
 class RunState(EventTables, TrafficTables, ApplicationTables, NetworkTables, StatisticsTables):
@@ -331,6 +334,7 @@ class RunState(EventTables, TrafficTables, ApplicationTables, NetworkTables, Sta
     unfinished_request_count: int  # Measured requests that have not finished.
     started_request_count: int
     finished_request_count: int  # Used rows of `finished_requests`.
+    failed_request_count: int
     notifications: LinkedQueueHeadAndTail  # See `primitives.notify`.
     random_key: int  # Derived from the seed and the replication; salts all draws.
     # A request gets a latency breakdown only if these bits of its key are 0.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
     ClientId,
     NodeId,
     Ps,
@@ -84,8 +85,6 @@ class ServerRow(Row):
     waiting_threads: LinkedQueueHeadAndTail  # Linked by `CpuThread.next_waiting_thread_id`.
     thread_released_at_ps: Ps
     thread_counters_id: ResourceId
-    # The last time at which a request waited on a dead connection to it, or 0.
-    dead_connection_used_at_ps: Ps
 
 
 class HealthCheckStep:
@@ -177,6 +176,7 @@ class ServerWorker(Row, line=False):
 
     next_free_id: WorkerId
     busy_since_ps: Ps  # `NEVER` while it is idle.
+    attempt_id: AttemptId  # What it is busy with, unless that is a health check.
     thread_id: ThreadId
     previously_created_worker_id: WorkerId  # Links all workers of the server.
 

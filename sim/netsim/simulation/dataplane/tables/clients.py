@@ -15,6 +15,7 @@ from netsim.simulation.dataplane.tables.ids import (
     NodeId,
     Ps,
     QueueId,
+    RequestId,
     ServerId,
     SlotId,
     ThreadId,
@@ -62,6 +63,8 @@ class ClientPool(Row, line=False):
     connection_pool_size: int
     first_idle_pool_slot_id: SlotId
     last_idle_pool_slot_id: SlotId
+    holder_id: RequestId  # One in the ring of the requests that hold a slot.
+    last_backend_id: ClientId  # If it has a pool for each backend: the one used last.
     waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID.
     # How long a task's pooled connections were in use in the measured period.
     pooled_connections_busy_ps: Ps

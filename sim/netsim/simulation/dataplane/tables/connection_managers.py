@@ -7,6 +7,7 @@ from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     ClientId,
     ConnectionId,
+    ConnectionRoutesId,
     Ps,
     SubchannelId,
 )
@@ -46,6 +47,9 @@ class ConnectionManager(Row):
     draw_count: int  # Numbers its random draws and events.
     waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID.
     last_failure_outcome: int  # Why the last lookup or attempt to connect failed.
+    failure_reason: int  # Why it has no connection; see `FailureRow`.
+    failure_place_id: int
+    failure_routes_id: ConnectionRoutesId
     subchannel_count: int
     first_subchannel_id: SubchannelId
     next_subchannel_id: SubchannelId  # The next one in round-robin order.

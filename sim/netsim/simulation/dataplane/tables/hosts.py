@@ -195,6 +195,7 @@ class CpuQuota(Row, line=False):
     remaining_ps: Ps
     period_index: int
     throttled_core_mask: int  # The cores on which it is throttled in this period.
+    last_throttled_ps: Ps  # Or 0.
     throttled_threads: LinkedQueueHeadAndTail  # Linked by `CpuThread.next_waiting_thread_id`.
     throttled_thread_count: int
     # As nr_periods, nr_throttled and throttled_usec in cpu.stat, for the measured period.

@@ -8,6 +8,7 @@ from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
 from netsim.network.linux.congestion.window import CongestionState
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
+    BackendId,
     BucketId,
     ClientId,
     ConnectionId,
@@ -96,6 +97,15 @@ class RequestAttempt(Row):
     server_arrived_at_ps: Ps
     request_bytes: int  # Calls of different sizes can share the pool `client_id`.
     response_bytes: int
+    # For `handlers.failure_reasons`.
+    failure_reason: int  # A `Reason` why it cannot succeed, if a handler has met one.
+    serving_phase: int  # A `ServingPhase`.
+    work_started_ps: Ps
+    computing_ps: Ps  # Including the waits for a core.
+    io_wait_ps: Ps
+    first_call_id: RequestId  # The list of the calls that its server waits for.
+    slowest_call_ps: Ps  # Of its finished calls.
+    slowest_call_client_id: ClientId
     # A request on an open connection without a timeout reads only the fields above.
     deadline_ps: Ps
     timeout_tiebreak_key: int
@@ -144,6 +154,17 @@ class RequestRow(Row):
     client_process_epoch: int  # The client's `process_epoch` at the start.
     url_route_index: int
     call_depth: int
+    # For `handlers.failure_reasons`.
+    has_failure: int  # Whether its row in `RunState.request_failures` is filled in.
+    attempt_id: AttemptId  # The attempt in progress.
+    attempt_started_ps: Ps
+    responded_at_ps: Ps
+    previous_call_id: RequestId  # Its neighbors among the open calls of its parent.
+    next_call_id: RequestId
+    previous_holder_id: RequestId  # Its neighbors among the requests that hold its pool.
+    next_holder_id: RequestId
+    limit_reason: int  # The `Reason` of the last limit that held it back.
+    ejected_backend_id: BackendId  # The last one that it had to skip.
     # With API discovery: the client row of the last backend tried.
     last_tried_backend_client_id: ClientId
     tried_backends: LinkedQueueHeadAndTail  # Entries: client ID. Only with `try_all_backends`.
@@ -188,6 +209,9 @@ class ConnectionRow(Row):
     is_in_accept_queue: int
     held_bucket_id: BucketId  # The concurrency limit of its server in which it has a place.
     client_number: int  # See `call_limits.get_client_number`.
+    drop_reason: int  # The `Reason` why it last lost a packet.
+    drop_place_id: Any
+    dropped_at_ps: Ps
     retransmit_at_ps: Ps  # The client's next retransmission after a timeout.
     opened_at_ps: Ps  # For a client with a `ConnectionManager`, like the next field.
     expires_at_ps: Ps

@@ -3,7 +3,14 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
-from netsim.simulation.dataplane.tables.ids import BackendId, BucketId, ClientId, LimitId, Ps
+from netsim.simulation.dataplane.tables.ids import (
+    BackendId,
+    BucketId,
+    ClientId,
+    ConnectionRoutesId,
+    LimitId,
+    Ps,
+)
 
 #: Longer waits (13 days) are cut to this, so that a sum of several cannot overflow.
 MAX_WAIT_PS = 1 << 60
@@ -78,5 +85,8 @@ class BackendRow(Row, line=False):
     """What one task knows about one address that it calls. All its routes share the row."""
 
     active_count: int  # Calls in progress that have a limit per backend.
+    failure_reason: int  # Of its last failed call or probe; see `FailureRow`.
+    failure_place_id: int
+    failure_routes_id: ConnectionRoutesId
     passive: PassiveCheckState
     active: ActiveCheckState

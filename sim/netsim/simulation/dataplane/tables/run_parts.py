@@ -85,6 +85,7 @@ class UnitAddresses(Row, line=False):
 
     bulk: int
     link_faults: int
+    failures: int
     udp: int
     route_choice: int
     queues: int

@@ -1,0 +1,114 @@
+"""Divides the unserved requests of a period among the causes that were recorded for them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from netsim.core.arrays import Float64Array
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.grouping import group_by_key
+from netsim.core.messages import Message, message
+from netsim.results.metrics.outage import ServedRequestHistory
+from netsim.results.records.failures import FailedRequests
+from netsim.results.records.run_record import RunRecord
+
+#: The text of a cause mentions a second mechanism, or a queue, from this share of its requests.
+MIN_MENTIONED_SHARE = 0.25
+
+
+class Loss(NamedTuple):
+    """The requests that one recorded failure left unserved: in total, and by outage bucket."""
+
+    failure: FailedRequests
+    total: float
+    by_bucket: Float64Array
+    bucket_ps: int
+
+
+def list_losses(
+    record: RunRecord,
+    workload: str,
+    since_ps: int = 0,
+    until_ps: int | None = None,
+    usual_ps: int = 0,
+) -> list[Loss]:
+    """Return why the requests of a workload that started in a period were not served.
+
+    Each cause's error rate before `usual_ps` is subtracted. Requests that a blocked user did not
+    send count toward the cause that blocked the user.
+    """
+    stats = record.workloads[workload]
+    started, failed = stats.started_and_failed_by_outage_bucket.T
+    if not failed.any() and not stats.stalls_by_outage_bucket.any():
+        return []
+    bucket_ps, latency_ps, demand, unserved = ServedRequestHistory.from_record(stats)
+    if latency_ps is None and len(stats.unserved_ages_ps):  # All requests hang or fail.
+        unserved = unserved + stats.stalls_by_outage_bucket[:, 0]
+    period = slice(max(0, since_ps) // bucket_ps, until_ps and max(0, until_ps) // bucket_ps)
+    before, unsent = slice(usual_ps // bucket_ps), demand - started
+    hung_fraction = (unserved - failed - unsent) / np.maximum(
+        1, stats.stalls_by_outage_bucket[:, 0]
+    )
+    unsent_per_user = unsent / np.maximum(1, stats.stalls_by_outage_bucket.sum(axis=1).cumsum())
+    losses, rest = [], unserved.copy()
+    unknown = Cause(
+        code=CauseCode.UNEXPLAINED, where=workload, message=message("impact.unexplained")
+    )
+    recorded = (each for each in record.failures if each.workload == workload)
+    for failure in (*recorded, FailedRequests(workload, unknown, None, {}, ())):
+        lost = rest
+        if failure.counts:
+            counts = np.zeros((max(len(demand), max(failure.counts) + 1), 3))
+            counts[list(failure.counts)] = list(failure.counts.values())
+            errors, hung, stalls = counts[: len(demand)].T
+            lost = errors + hung * hung_fraction + (hung + stalls).cumsum() * unsent_per_user
+            rest -= lost
+        usual = lost[before].sum() / max(1.0, demand[before].sum()) * demand[period].sum()
+        if (total := round(float(lost[period].sum() - usual), 6)) > 0:
+            by_bucket = np.zeros(len(lost))
+            by_bucket[period] = lost[period].round(6) * total / (total + usual)
+            losses.append(Loss(failure, total, by_bucket, bucket_ps))
+    return losses
+
+
+def rank_causes(losses: Iterable[Loss]) -> dict[Cause, list[Loss]]:
+    """Group losses by code and location into causes with shares. The largest come first."""
+    ordered = sorted(losses, key=lambda each: -each.total)
+    groups = group_by_key(((x.failure.cause.code, x.failure.cause.where), x) for x in ordered)
+    total = _sum(ordered)
+    return {
+        Cause(code=code, where=where, share=_sum(group) / total, message=_describe(group)): group
+        for (code, where), group in sorted(groups.items(), key=lambda item: -_sum(item[1]))
+    }
+
+
+def measure_causes(records: Sequence[RunRecord]) -> list[Cause]:
+    """Return the causes of all unserved requests of some runs, largest share first."""
+    return list(
+        rank_causes(x for run in records for name in run.workloads for x in list_losses(run, name))
+    )
+
+
+def _sum(losses: Iterable[Loss]) -> float:
+    return sum(each.total for each in losses)
+
+
+def _describe(losses: Sequence[Loss]) -> Message:
+    limit = MIN_MENTIONED_SHARE * _sum(losses)
+    by_code = group_by_key((each.failure.cause.message.code, each) for each in losses)
+    first, *others = sorted(by_code.values(), key=_sum, reverse=True)
+    text = first[0].failure.cause.message
+    if others and _sum(others[0]) >= limit:
+        return message("impact.both", first=text, second=others[0][0].failure.cause.message)
+    queued = [each for each in losses if each.failure.queue]
+    # A shortage of CPU time always fills the workers, and a refined cause is long enough.
+    if _sum(queued) >= limit and losses[0].failure.cause.code in (
+        CauseCode.DEAD_CONNECTION,
+        CauseCode.TIMEOUT,
+        CauseCode.UNDETECTED_NODE,
+    ):
+        return message("impact.tied_up", cause=text, queue=queued[0].failure.queue)
+    return text

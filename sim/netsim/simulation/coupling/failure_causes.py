@@ -1,0 +1,84 @@
+"""Refines the causes that the data plane measured with what only the control plane knows.
+
+The data plane sees that a service had no task, or that a rule dropped packets. The control plane
+knows why that task exited, why it has no replacement, and whose rule it was. A fact is used only
+for the task, service or node at which requests were seen to fail.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.messages import message
+from netsim.network.model.entities import Model
+from netsim.network.path.blockages import list_traffic_blockages
+from netsim.simulation.controlplane.outcomes import find_blocked_services
+from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.dataplane.failures.causes import NamedFailure
+from netsim.simulation.dataplane.failures.history import TaskHistory
+from netsim.simulation.dataplane.tables import NEVER
+
+_NO_TASK_CODES = (CauseCode.SINGLE_REPLICA, CauseCode.NO_BACKEND)
+
+
+class CauseRefiner:
+    """The facts of a swarm at the end of the measured period, if anything disturbed it."""
+
+    def __init__(self, model: Model, swarm: SwarmCluster | None) -> None:
+        self._model = model
+        self._exit_causes = swarm.channel.exit_causes if swarm else {}
+        # By service or replica set: since when it has been incomplete, and why.
+        self._blocked: dict[str, tuple[int, Cause]] = {}
+        self._rules: list[tuple[Collection[str], Cause]] = []
+        if swarm is None:
+            return
+        for record in swarm.failovers.records:
+            for name, cause in find_blocked_services(swarm, record).items():
+                self._blocked.setdefault(name, (record.at_ps, cause))
+            if rule := record.blocked_traffic_cause:
+                nodes = rule.message.params.get("nodes")
+                self._rules.append(
+                    (list(map(str, nodes)) if isinstance(nodes, tuple) else [rule.where], rule)
+                )
+
+    def refine(self, history: TaskHistory, failure: NamedFailure) -> Cause:
+        """Return the cause of a failure, with the reason behind it if that is known."""
+        cause, life = failure.cause, history.lives[failure.task]
+        if cause.code == CauseCode.BLOCKED:
+            return self._find_rule(failure.nodes) or cause
+        if cause.code == CauseCode.NO_BACKEND:
+            if life.stopped_ps == NEVER:  # The task ran, but the news did not reach the caller.
+                rules = (
+                    rule
+                    for _, rule in self._rules
+                    if rule.message.params.get("traffic") == "gossip"
+                )
+                if rule := next(rules, None):
+                    return rule
+            elif history.count_serving(cause.where, life.stopped_ps) == 0:
+                text = message("impact.no_task", service=cause.where)
+                cause = Cause(code=CauseCode.SINGLE_REPLICA, where=cause.where, message=text)
+        fact = self._exit_causes.get(failure.task)
+        if cause.code != CauseCode.TASK_STOPPED and (
+            cause.code not in _NO_TASK_CODES or (fact and fact.code == CauseCode.GRACE_PERIOD)
+        ):
+            fact = None
+        since_ps, blocker = self._blocked.get(cause.where, (0, None))
+        if blocker and life.stopped_ps >= since_ps:
+            if cause.code == CauseCode.FAILOVER:
+                return blocker
+            if cause.code in _NO_TASK_CODES and not (fact and fact.code == CauseCode.MEMORY):
+                fact = blocker
+        if fact is None:
+            return cause
+        text = message("cause.because", consequence=cause.message, reason=fact.message)
+        return Cause(code=fact.code, where=fact.where, message=text)
+
+    def _find_rule(self, nodes: Collection[str]) -> Cause | None:
+        """Return the fault or the setting that drops traffic, preferably at one of these nodes."""
+        groups = {self._model.nodes[name].group for name in nodes if name in self._model.nodes}
+        blockages = sorted(list_traffic_blockages(self._model), key=lambda each: not each.is_in_use)
+        rules = [*self._rules, *(([each.cause.where], each.cause) for each in blockages)]
+        rules.sort(key=lambda rule: groups.union(nodes).isdisjoint(rule[0]))
+        return rules[0][1] if rules else None

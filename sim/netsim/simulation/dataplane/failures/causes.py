@@ -1,0 +1,398 @@
+"""Names the cause of one failure, from its recorded reason and the state of the tasks then."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.limits.max_connections import find_connection_cap
+from netsim.scenario.schema.targets import get_replica_set_name
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
+from netsim.simulation.dataplane.failures.history import TaskHistory, TaskLife
+from netsim.simulation.dataplane.failures.names import Call, RowNames
+from netsim.simulation.dataplane.tables import NEVER, RunState
+from netsim.simulation.dataplane.tables.failures import ConnectionPhase, Reason
+
+_NODE_REASONS = (
+    Reason.NODE_DOWN,
+    Reason.PARTITION,
+    Reason.BLOCKED,
+    Reason.VIP_MOVED,
+    Reason.MTU,
+    Reason.CONNTRACK_FULL,
+    Reason.RING_FULL,
+    Reason.CPU,
+    Reason.INVALID_PACKET,
+)
+_LINK_REASONS = (Reason.LINK_DOWN, Reason.PACKET_LOSS, Reason.LINK_FULL, Reason.LINK_DELAY)
+_TASK_CAPACITY_REASONS = (Reason.CPU_LIMIT, Reason.THREADS, Reason.WORKERS, Reason.BACKLOG)
+_MISSING_TASK_REASONS = (Reason.NODE_DOWN, Reason.TASK_GONE, Reason.NO_BACKEND, Reason.PORT_CLOSED)
+
+
+class RecordedReason(NamedTuple):
+    """The first fields of a `FailureRow`, which many failures share."""
+
+    reason: int
+    place_id: int
+    client_id: int
+    routes_id: int
+    connection_phase: int
+    queue_reason: int
+    queue_place_id: int
+    workload_id: int
+
+
+class NamedFailure(NamedTuple):
+    """A cause, and what the control plane needs to refine it.
+
+    Attributes:
+        workload: The workload whose request failed.
+        cause: What the data plane saw.
+        queue: The workers or the pool that the cause tied up, if the request waited for them.
+        task: The task whose absence is the cause, or "".
+        nodes: The nodes between which traffic was blocked, if that is the cause.
+    """
+
+    workload: str
+    cause: Cause
+    queue: Message | None = None
+    task: str = ""
+    nodes: tuple[str, ...] = ()
+
+
+def _cause(code: CauseCode, where: str, text: Message) -> Cause:
+    return Cause(code=code, where=where, message=text)
+
+
+class Failure:
+    """One recorded failure, with its IDs resolved.
+
+    Attributes:
+        time_ps: The time whose state explains it. That is never before its task stopped, because a
+            request can start earlier.
+        node: The node at which it happened, if the reason has one.
+        link: The link, likewise.
+    """
+
+    def __init__(
+        self,
+        run: RunState,
+        names: RowNames,
+        history: TaskHistory,
+        row: RecordedReason,
+        time_ps: int,
+    ) -> None:
+        self.run, self.names, self.history, self.row = run, names, history, row
+        self.topology = topology = names.topology
+        self.workload = topology.request_stats.names[row.workload_id]
+        self.call = call = names.get_call(run, self.workload, row.client_id, row.routes_id)
+        self.node = names.nodes.get(row.place_id, "") if row.reason in _NODE_REASONS else ""
+        self.link = names.links[row.place_id] if row.reason in _LINK_REASONS else ""
+        if self.link:
+            self.node = topology.resources.by_name[self.link].node or self.link
+        self.task = call.server.name if call.server else history.find_last_lost(call.callee)
+        self.life = life = history.lives[self.task] if self.task else TaskLife()
+        self.time_ps = max(time_ps, life.stopped_ps) if life.stopped_ps < NEVER else time_ps
+        self.was_in_flight = time_ps < self.time_ps
+
+    @property
+    def place(self) -> str:
+        """The queue, link, node or task at which the request itself failed."""
+        row, server = self.row, self.call.server
+        if row.queue_reason in (Reason.POOL, Reason.CONCURRENCY_LIMIT):
+            pool = self._get_call_of(row.queue_place_id)
+            return f"{pool.client.source}/pool"
+        if row.queue_reason:
+            return self.names.get_server(row.queue_place_id).worker_pool.name
+        return self.link or self.node or (server.name if server else self.call.callee)
+
+    def name(self) -> NamedFailure:
+        """Return the cause of the failure."""
+        row, call = self.row, self.call
+        queue = None if row.queue_reason in (Reason.NONE, row.reason) else self._describe_queue()
+        if self._is_task_missing():
+            return NamedFailure(self.workload, self._explain_missing_task(), queue, self.task)
+        cause = self._explain_shortage() or self._explain_network() or self._explain_call()
+        nodes: tuple[str, ...] = ()
+        if row.reason == Reason.BLOCKED:
+            ends = (
+                self.node,
+                call.entry_node or call.client.node,
+                call.server and call.server.node,
+            )
+            nodes = tuple(each for each in ends if each)
+        return NamedFailure(self.workload, cause, queue, nodes=nodes)
+
+    def _get_call_of(self, client_id: int) -> Call:
+        return self.names.get_call(self.run, self.workload, client_id, NULL_ROW_INDEX)
+
+    def _describe_queue(self) -> Message:
+        row = self.row
+        if row.queue_reason in (Reason.POOL, Reason.CONCURRENCY_LIMIT):
+            pool = self._get_call_of(row.queue_place_id)
+            return message("impact.pool_of", caller=pool.caller)
+        return message(
+            "impact.workers_of", service=self.names.get_server(row.queue_place_id).task.endpoint
+        )
+
+    def _is_task_missing(self) -> bool:
+        reason, call = self.row.reason, self.call
+        if reason in (Reason.RESET, Reason.IPVS_EXPIRED):
+            is_gone = min(self.life.stopped_ps, self.life.removed_ps) < NEVER
+            return is_gone or (
+                reason == Reason.RESET and bool(get_replica_set_name(call.client.spec.to))
+            )
+        if reason in (Reason.DNS, Reason.DISCONNECTED):  # A name is withdrawn with its last task.
+            return bool(self.task) and not self.history.count_serving(call.callee, self.time_ps)
+        return reason in _MISSING_TASK_REASONS
+
+    def _explain_missing_task(self) -> Cause:
+        """Explain a call that found no task, or one that had stopped or was not ready."""
+        call, life, history, service = self.call, self.life, self.history, self.call.callee
+        is_established = self.row.connection_phase == ConnectionPhase.ESTABLISHED
+        if name := get_replica_set_name(call.client.spec.to):
+            if is_established and life.lost_node and history.has_primary(name, self.time_ps):
+                text = message("impact.old_primary", caller=call.caller, replica_set=name)
+                return _cause(CauseCode.DEAD_CONNECTION, name, text)
+            return _cause(CauseCode.FAILOVER, name, message("impact.failover", replica_set=name))
+        if self.row.reason == Reason.PORT_CLOSED and call.server and life.stopped_ps == NEVER:
+            if life.listening_ps > -NEVER:
+                startup_s = call.server.task.spec.image.startup_time / PS_PER_S
+                text = message("impact.not_ready", service=service, startup_s=startup_s)
+                return _cause(CauseCode.NOT_READY, service, text)
+            return self._explain_call()
+        was_cut_off = is_established and self.was_in_flight and not life.lost_node
+        is_unlisted = self.row.reason == Reason.NO_BACKEND
+        # Swarm takes a task out of the load balancers a moment before it stops the task.
+        is_leaving = is_unlisted and life.removed_ps < NEVER and life.serves_at(self.time_ps)
+        if not was_cut_off and not is_leaving and not history.count_serving(service, self.time_ps):
+            text = message("impact.no_task", service=service)
+            return _cause(CauseCode.SINGLE_REPLICA, service, text)
+        if self.node and not (call.server and call.server.node == self.node != call.entry_node):
+            return self._explain_lost_entry_node()
+        return self._explain_outdated_caller() or self._explain_lost_task()
+
+    def _explain_lost_entry_node(self) -> Cause:
+        node, balancer = self.node, self.topology.model.outside.load_balancer
+        if node != self.call.entry_node:
+            text = message("impact.node_on_path", node=node)
+        elif self.history.out_of_rotation_ps.get(node, NEVER) <= self.time_ps:
+            text = message("impact.kept_alive", node=node)
+        elif balancer.vrrp:
+            text = message("impact.floating_address", node=node)
+        else:
+            check_ps = balancer.healthcheck.mean_detection_time_ps if balancer.healthcheck else 0
+            text = message("impact.external_balancer", node=node, healthcheck_s=check_ps / PS_PER_S)
+        return _cause(CauseCode.UNDETECTED_NODE, node, text)
+
+    def _explain_outdated_caller(self) -> Cause | None:
+        """Return what kept a caller from using the running tasks, although Swarm knew them."""
+        life, phase, (client, caller, service, server, _) = (
+            self.life,
+            self.row.connection_phase,
+            self.call,
+        )
+        is_removed = server is None or life.removed_ps <= self.time_ps
+        if phase == ConnectionPhase.ESTABLISHED:
+            if life.lost_node and is_removed and client.discovery_interval_ps is None:
+                text = message(
+                    "impact.dead_connection",
+                    caller=caller,
+                    service=service,
+                    has_timeout=client.spec.timeout is not None,
+                )
+                return _cause(CauseCode.DEAD_CONNECTION, service, text)
+            if not life.lost_node:
+                return None
+        if not client.get_reachability(client.networks[0]).balancer or client.discovery_interval_ps:
+            interval_ps, dns = client.discovery_interval_ps, client.spec.dns
+            is_unlisted = server is None or not life.lost_node or life.unlisted_ps <= self.time_ps
+            if interval_ps and is_unlisted and self.task:
+                text = message(
+                    "impact.stale_task_list",
+                    caller=caller,
+                    service=service,
+                    interval_s=interval_ps / PS_PER_S,
+                )
+                return _cause(CauseCode.STALE_BACKENDS, service, text)
+            is_once = interval_ps == DISCOVERY_ONLY_AT_STARTUP or dns.once
+            if not interval_ps and is_removed and self.task and (is_once or dns.cache):
+                text = message("impact.stale_dns", caller=caller, service=service, is_once=is_once)
+                return _cause(CauseCode.STALE_BACKENDS, service, text)
+        if phase == ConnectionPhase.BACKOFF and is_removed:
+            text = message("impact.reconnect_backoff", caller=caller, service=service)
+            return _cause(CauseCode.RECONNECT_BACKOFF, service, text)
+        return None
+
+    def _explain_lost_task(self) -> Cause:
+        _, caller, service, server, _ = self.call
+        if self.row.reason == Reason.NO_BACKEND or (server and self.life.stopped_ps == NEVER):
+            text = message("impact.no_backend", caller=caller, service=service)
+            return _cause(CauseCode.NO_BACKEND, service, text)
+        if self.life.lost_node:
+            node = self.topology.servers[self.task].node
+            text = message("impact.undetected_node", node=node)
+            return _cause(CauseCode.UNDETECTED_NODE, node, text)
+        is_open = self.row.connection_phase == ConnectionPhase.ESTABLISHED
+        text = message("impact.task_stopped", service=service, is_established=is_open)
+        return _cause(CauseCode.TASK_STOPPED, service, text)
+
+    def _explain_shortage(self) -> Cause | None:
+        """Explain a wait for CPU time or a worker, which is an overload if tasks are missing."""
+        row, call = self.row, self.call
+        if row.reason == Reason.CPU:
+            service = call.callee if call.server and call.server.node == self.node else call.caller
+            cause = _cause(CauseCode.CPU, self.node, message("impact.cpu", node=self.node))
+        elif row.reason in _TASK_CAPACITY_REASONS:
+            service = self.names.get_server(row.place_id).task.endpoint
+            callee = None if call.callee == service else call.callee
+            code, text = {
+                Reason.CPU_LIMIT: (
+                    CauseCode.CPU_LIMIT,
+                    message("impact.cpu_limit", service=service),
+                ),
+                Reason.THREADS: (CauseCode.THREADS, message("impact.threads", service=service)),
+                Reason.WORKERS: (
+                    CauseCode.WORKERS,
+                    message("impact.workers", service=service, callee=callee),
+                ),
+                Reason.BACKLOG: (CauseCode.BACKLOG, message("impact.backlog", service=service)),
+            }[row.reason]
+            cause = _cause(code, service, text)
+        else:
+            return None
+        if self.history.count_serving(service, self.time_ps) < self.history.count_serving(
+            service, -NEVER
+        ):
+            text = message("impact.overload", service=service, shortage=cause.message)
+            return _cause(CauseCode.OVERLOAD, service, text)
+        return cause
+
+    def _explain_network(self) -> Cause | None:
+        """Explain packets that a link or a node's kernel dropped or delayed."""
+        node, link, client = self.node, self.link, self.call.client
+        match self.row.reason:
+            case Reason.LINK_DOWN:
+                return _cause(CauseCode.LINK_DOWN, node, message("impact.link_down", node=node))
+            case Reason.PACKET_LOSS:
+                return _cause(CauseCode.PACKET_LOSS, node, message("impact.packet_loss", node=node))
+            case Reason.LINK_FULL:
+                return _cause(CauseCode.LINK, node, message("impact.link_full", link=link))
+            case Reason.LINK_DELAY:
+                return _cause(CauseCode.LINK, node, message("impact.link_delay", node=node))
+            case Reason.RING_FULL:
+                return _cause(CauseCode.RECEIVE_QUEUE, node, message("impact.ring_full", node=node))
+            case Reason.CONNTRACK_FULL:
+                return _cause(CauseCode.CONNTRACK, node, message("impact.conntrack", node=node))
+            case Reason.INVALID_PACKET:
+                return _cause(
+                    CauseCode.CONNECTION_RESET, node, message("impact.invalid_packet", node=node)
+                )
+            case Reason.VIP_MOVED:
+                return _cause(
+                    CauseCode.UNDETECTED_NODE, node, message("impact.floating_address", node=node)
+                )
+            case Reason.PARTITION:
+                side = min(self.history.partition, key=len)
+                return _cause(CauseCode.PARTITION, side[0], message("impact.partition", nodes=side))
+            case Reason.BLOCKED:
+                text = message("impact.blocked", service=self.call.callee)
+                return _cause(CauseCode.BLOCKED, node or client.node, text)
+            case Reason.MTU:
+                network = client.networks[-1]
+                return _cause(
+                    CauseCode.MTU, network, message("impact.mtu", network=network, node=node)
+                )
+        return None
+
+    def _explain_call(self) -> Cause:
+        """Explain a failure at one of the two ends of a call."""
+        is_at_caller = self.row.reason in (Reason.POOL, Reason.RATE_LIMIT, Reason.CONCURRENCY_LIMIT)
+        client, caller, service, server, _ = (
+            self._get_call_of(self.row.place_id) if is_at_caller else self.call
+        )
+        match self.row.reason:
+            case Reason.POOL:
+                text = message(
+                    "impact.pool", caller=caller, service=service, size=client.max_connections
+                )
+                return _cause(CauseCode.CLIENT_POOL, caller, text)
+            case Reason.CONNECTION_LIMIT if server and (
+                cap := find_connection_cap(self.topology.model, server.task)
+            ):
+                text = message(
+                    "impact.connection_limit",
+                    caller=caller,
+                    service=service,
+                    limit=cap.connections,
+                    kind=cap.cause_code,
+                )
+                return _cause(CauseCode(cap.cause_code), service, text)
+            case Reason.NO_PORT | Reason.NO_NAT_PORT:
+                text = message(
+                    "impact.ports",
+                    caller=caller,
+                    service=service,
+                    is_nat=self.row.reason == Reason.NO_NAT_PORT,
+                )
+                return _cause(CauseCode.PORTS, caller, text)
+            case Reason.RATE_LIMIT:
+                return _cause(
+                    CauseCode.RATE_LIMIT,
+                    caller,
+                    message("impact.rate_limit", caller=caller, service=service),
+                )
+            case Reason.CONCURRENCY_LIMIT:
+                return _cause(
+                    CauseCode.CONCURRENCY_LIMIT,
+                    caller,
+                    message("impact.concurrency_limit", caller=caller, service=service),
+                )
+            case Reason.CALLER_EXITED:
+                return _cause(
+                    CauseCode.TASK_STOPPED, caller, message("impact.caller_exited", caller=caller)
+                )
+            case Reason.DEGRADED_TASK:
+                code, text = (
+                    CauseCode.DEGRADED_TASK,
+                    message("impact.degraded_task", task=self.task),
+                )
+            case Reason.DNS:
+                code, text = CauseCode.DNS, message("impact.dns", caller=caller, service=service)
+            case Reason.PORT_REUSE:
+                code, text = CauseCode.PORT_REUSE, message("impact.port_reuse", service=service)
+            case Reason.SLOW_SERVER:
+                code, text = CauseCode.TIMEOUT, message("impact.slow_server", service=service)
+            case Reason.SLOW_NETWORK:
+                code, text = (
+                    CauseCode.TIMEOUT,
+                    message("impact.slow_network", caller=caller, service=service),
+                )
+            case Reason.DISCONNECTED | Reason.PORT_CLOSED:
+                code, text = (
+                    CauseCode.UNREACHABLE,
+                    message("impact.disconnected", caller=caller, service=service),
+                )
+            case Reason.RESET:
+                code, text = (
+                    CauseCode.CONNECTION_RESET,
+                    message("impact.reset", caller=caller, service=service),
+                )
+            case Reason.IPVS_EXPIRED:
+                code, text = (
+                    CauseCode.CONNECTION_RESET,
+                    message("impact.ipvs_expired", caller=caller, service=service),
+                )
+            case Reason.SOCKET_BUFFER_FULL:
+                code, text = (
+                    CauseCode.RECEIVE_QUEUE,
+                    message("impact.socket_buffer", service=service),
+                )
+            case Reason.QUEUE_FULL:
+                code, text = CauseCode.QUEUE_FULL, message("impact.queue_full", service=service)
+            case _:
+                return _cause(CauseCode.UNEXPLAINED, self.workload, message("impact.unexplained"))
+        return _cause(code, service, text)

@@ -1,0 +1,130 @@
+"""Records when each task could serve requests, from the commands that the data plane receives."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import NEVER
+
+
+@dataclass(slots=True)
+class TaskLife:
+    """The times at which a task's state changed. The defaults describe an initial task.
+
+    Attributes:
+        listening_ps: It began to accept connections.
+        listed_ps: The first load balancer learned of it.
+        stopped_ps: It stopped accepting connections.
+        removed_ps: The first node removed it from IPVS and DNS.
+        unlisted_ps: The Swarm API stopped listing it as running.
+        lost_node: Whether it stopped because its node lost power.
+    """
+
+    listening_ps: int = -NEVER
+    listed_ps: int = -NEVER
+    stopped_ps: int = NEVER
+    removed_ps: int = NEVER
+    unlisted_ps: int = NEVER
+    lost_node: bool = False
+
+    def serves_at(self, time_ps: int) -> bool:
+        """Return whether the task could be found and accepted connections at that time."""
+        if self.stopped_ps < self.listening_ps < NEVER:  # A container has been restarted.
+            return not self.stopped_ps <= time_ps < self.listening_ps
+        return max(self.listening_ps, self.listed_ps) <= time_ps < self.stopped_ps
+
+
+class TaskHistory:
+    """The lives of all tasks so far.
+
+    Attributes:
+        lives: By task name.
+        change_times_ps: When anything in this history changed, in ascending order.
+        out_of_rotation_ps: When the external load balancer stopped using a node.
+        partition: The sides of the latest network partition.
+    """
+
+    def __init__(self, topology: Topology) -> None:
+        self._topology = topology
+        self.lives: dict[str, TaskLife] = defaultdict(TaskLife)
+        self.change_times_ps: list[int] = []
+        self.out_of_rotation_ps: dict[str, int] = {}
+        self.partition: tuple[tuple[str, ...], ...] = ()
+        self._primaries = {name: [(int(-NEVER), task)] for name, task in topology.primaries.items()}
+        self._tasks_by_endpoint: dict[str, list[str]] = defaultdict(list)
+        self._indexed_count = 0
+
+    def observe(self, command: DataPlaneCommand, now_ps: int) -> None:
+        """Take note of a command that is about to be applied."""
+        name, lives = command.subject, self.lives
+        match command.kind:
+            case CommandKind.TASK_CREATED:
+                has_check = command.task and getattr(command.task.spec, "enabled_healthcheck", None)
+                lives[name] = TaskLife(NEVER, NEVER if has_check else now_ps)
+            case CommandKind.TASK_LISTENING if lives[name].stopped_ps == NEVER:
+                lives[name].listening_ps = now_ps
+            case CommandKind.TASK_RESTARTED:
+                lives[name].listening_ps = now_ps
+            case (
+                CommandKind.BACKEND_ADD
+                | CommandKind.HOST_PORT_ADD
+                | CommandKind.DISCOVERED_BACKEND_ADD
+            ):
+                lives[name].listed_ps = min(lives[name].listed_ps, now_ps)
+                if lives[name].stopped_ps == NEVER:
+                    lives[name].removed_ps = lives[name].unlisted_ps = NEVER
+            case CommandKind.BACKEND_REMOVE | CommandKind.BACKEND_WEIGHT if not command.value:
+                lives[name].removed_ps = min(lives[name].removed_ps, now_ps)
+            case CommandKind.DISCOVERED_BACKEND_REMOVE:
+                lives[name].unlisted_ps = now_ps
+            case CommandKind.TASK_STOPPING | CommandKind.TASK_EXITED | CommandKind.SANDBOX_REMOVED:
+                self._stop(name, now_ps, lost_node=False)
+            case CommandKind.NODE_DOWN:
+                for server in self._topology.servers.values():
+                    if server.node == name:
+                        self._stop(server.name, now_ps, lost_node=True)
+            case CommandKind.EXTERNAL_LB_REMOVE:
+                self.out_of_rotation_ps[name] = now_ps
+            case CommandKind.EXTERNAL_LB_ADD:
+                self.out_of_rotation_ps.pop(name, None)
+            case CommandKind.PARTITION if command.groups:
+                self.partition = command.groups
+            case CommandKind.PRIMARY_CHANGED:
+                self._primaries[command.groups[0][0]].append(
+                    (now_ps, name if command.value else None)
+                )
+            case _:
+                return
+        self.change_times_ps.append(now_ps)
+
+    def _stop(self, task: str, now_ps: int, *, lost_node: bool) -> None:
+        life = self.lives[task]
+        if life.stopped_ps == NEVER or life.serves_at(now_ps):
+            life.stopped_ps, life.lost_node = now_ps, lost_node
+
+    def list_tasks(self, endpoint: str) -> list[str]:
+        """Return all tasks that a service or container has had."""
+        servers = self._topology.servers
+        if self._indexed_count < len(servers):
+            for server in list(servers.values())[self._indexed_count :]:
+                self._tasks_by_endpoint[server.task.endpoint].append(server.name)
+            self._indexed_count = len(servers)
+        return self._tasks_by_endpoint[endpoint]
+
+    def count_serving(self, endpoint: str, time_ps: int) -> int:
+        """Return how many tasks of a service could serve at that time."""
+        return sum(self.lives[task].serves_at(time_ps) for task in self.list_tasks(endpoint))
+
+    def find_last_lost(self, endpoint: str) -> str:
+        """Return the task of a service that most recently stopped or was removed, or ""."""
+        lives = ((self.lives[task], task) for task in self.list_tasks(endpoint))
+        ends = ((min(life.stopped_ps, life.removed_ps), task) for life, task in lives)
+        return max((end for end in ends if end[0] < NEVER), default=(0, ""))[1]
+
+    def has_primary(self, replica_set: str, time_ps: int) -> bool:
+        """Return whether a replica set had a running primary at that time."""
+        task = [task for at_ps, task in self._primaries[replica_set] if at_ps <= time_ps][-1]
+        return task is not None and self.lives[task].serves_at(time_ps)

@@ -1,0 +1,150 @@
+"""Counts the failed requests of a run by cause and time, and keeps samples of them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import numpy as np
+
+from netsim.core.arrays import Int64Array
+from netsim.core.cause import Cause
+from netsim.core.grouping import group_by_key
+from netsim.core.time_units import PS_PER_S
+from netsim.results.records.failures import FailedRequests
+from netsim.results.records.run_record import REQUEST_OUTCOMES, STALLED_REQUEST_AGE_PS
+from netsim.results.schema.causes import SampleHop, SampleRequest
+from netsim.simulation.dataplane.failures.causes import Failure, NamedFailure, RecordedReason
+from netsim.simulation.dataplane.failures.history import TaskHistory
+from netsim.simulation.dataplane.failures.names import RowNames
+from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL
+from netsim.simulation.dataplane.setup.builder import TableBuilder
+from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.dataplane.tables.failures import CELLS_PER_HOP, FIRST_HOP_CELL, FailureRow
+
+_REASON_CELLS = len(RecordedReason._fields)
+#: Grouping rows by a 64-bit hash is many times as fast as sorting whole rows.
+_HASH_FACTORS = np.array([hash_name(name) | 1 for name in RecordedReason._fields], np.int64)
+_START, _FINISH, _OUTCOME, _HOP_COUNT = (
+    FailureRow.PLACES[name] for name in ("start_ps", "finish_ps", "outcome", "hop_count")
+)
+
+
+class FailureLog:
+    """The failures of one run. Its size depends on the causes, not on the number of requests."""
+
+    def __init__(self, builder: TableBuilder) -> None:
+        self.history = TaskHistory(builder.topology)
+        self._names, self._stats = RowNames(builder), builder.topology.request_stats
+        self._numbers: dict[NamedFailure, int] = {}
+        # Valid until the history changes.
+        self._number_by_hash: dict[int, int] = {}
+        self._change_count = 0
+        # By the number of a failure, and then by bucket or by the second in which it ended.
+        self._counts: dict[int, dict[int, list[int]]] = defaultdict(dict)
+        self._samples: dict[int, dict[int, Int64Array]] = defaultdict(dict)
+
+    def add(self, run: RunState, rows: Int64Array) -> None:
+        """Count `FailureRow`s, all of which must have ended since the history last changed."""
+        rows = rows[(rows[:, _START] >= 0) & (rows[:, _START] < self._stats.duration_ps)]
+        start_ps, finish_ps, outcome = rows[:, _START], rows[:, _FINISH], rows[:, _OUTCOME]
+        is_long, is_open = (
+            finish_ps - start_ps >= STALLED_REQUEST_AGE_PS,
+            outcome == IN_FLIGHT_SENTINEL,
+        )
+        # A request that hangs is explained by the state during most of its wait.
+        numbers = self._identify(
+            run, rows, np.where(is_long, (start_ps + finish_ps) // 2, start_ps)
+        )
+        is_stall = is_long & ~is_open
+        for column, sign, times_ps, selected in (
+            (0, 1, start_ps, outcome > 0),
+            (1, 1, start_ps, is_open),
+            (2, 1, start_ps, is_stall),
+            (2, -1, finish_ps, is_stall & (finish_ps < self._stats.duration_ps)),
+        ):
+            for number, bucket, _, count in _group(
+                numbers[selected], times_ps[selected] // self._stats.outage_ps
+            ):
+                self._counts[number].setdefault(bucket, [0, 0, 0])[column] += sign * count
+        for number, second, first, _ in _group(numbers, finish_ps // PS_PER_S):
+            self._samples[number].setdefault(second, rows[first].copy())
+
+    def _identify(self, run: RunState, rows: Int64Array, times_ps: Int64Array) -> Int64Array:
+        """Return the number of each row's cause. Equal rows between two changes are named once."""
+        changes_ps, known = self.history.change_times_ps, self._number_by_hash
+        if self._change_count != len(changes_ps):
+            self._change_count = len(changes_ps)
+            known.clear()
+        periods = np.searchsorted(np.array(changes_ps, np.int64), times_ps, "right")
+        hashes, firsts, inverse = np.unique(
+            rows[:, :_REASON_CELLS] @ _HASH_FACTORS + periods,
+            return_index=True,
+            return_inverse=True,
+        )
+        for first, key in sorted(zip(firsts.tolist(), hashes.tolist(), strict=True)):
+            if key not in known:
+                named = self._resolve(run, rows[first], int(times_ps[first])).name()
+                known[key] = self._numbers.setdefault(named, len(self._numbers))
+        return np.array([known[key] for key in hashes.tolist()], np.int64)[inverse]
+
+    def _resolve(self, run: RunState, row: Int64Array, time_ps: int) -> Failure:
+        reason = RecordedReason(*row[:_REASON_CELLS].tolist())
+        return Failure(run, self._names, self.history, reason, time_ps)
+
+    def collect(
+        self, run: RunState, refine: Callable[[NamedFailure], Cause], event_times_s: Sequence[float]
+    ) -> list[FailedRequests]:
+        """Return the failures with the causes that `refine` gives, and a sample for each event."""
+        records = []
+        for named, number in self._numbers.items():
+            rows = list(self._samples[number].values())
+            events = np.searchsorted(
+                event_times_s, [row[_FINISH] / PS_PER_S for row in rows], "right"
+            )
+            # The first failures after an event are not typical, because they were in flight.
+            by_event = group_by_key(zip(events.tolist(), rows, strict=True))
+            samples = tuple(
+                self._build_sample(run, each[len(each) // 2])
+                for event, each in by_event.items()
+                if event
+            )
+            counts = dict(sorted(self._counts[number].items()))
+            records.append(
+                FailedRequests(named.workload, refine(named), named.queue, counts, samples)
+            )
+        return records
+
+    def _build_sample(self, run: RunState, row: Int64Array) -> SampleRequest:
+        start_ps, hops = int(row[_START]), list[SampleHop]()
+        failure = self._resolve(run, row, start_ps)
+        cells = row[FIRST_HOP_CELL:][: CELLS_PER_HOP * row[_HOP_COUNT]].reshape(-1, CELLS_PER_HOP)
+        for client_id, routes_id, began_ps, ended_ps in cells.tolist():
+            call = self._names.get_call(run, failure.workload, client_id, routes_id)
+            node = call.server.node if call.server else None
+            is_last = len(hops) == len(cells) - 1
+            hops.append(
+                SampleHop(
+                    caller=call.caller,
+                    callee=call.callee,
+                    node=call.entry_node if is_last and call.entry_node == failure.node else node,
+                    start_s=(began_ps - start_ps) / PS_PER_S,
+                    end_s=(ended_ps - start_ps) / PS_PER_S,
+                    devices=self._names.list_devices(run, routes_id),
+                    failed_at=failure.place if is_last else None,
+                )
+            )
+        error = REQUEST_OUTCOMES[row[_OUTCOME]] if row[_OUTCOME] > 0 else "stalled"
+        return SampleRequest(
+            workload=failure.workload, at_s=start_ps / PS_PER_S, error=error, hops=tuple(hops)
+        )
+
+
+def _group(numbers: Int64Array, buckets: Int64Array) -> list[Any]:
+    """Return each distinct number and bucket, with its first index and its count."""
+    if not len(numbers):
+        return []
+    keys, firsts, counts = np.unique(numbers << 32 | buckets, return_index=True, return_counts=True)
+    return list(np.column_stack([*np.divmod(keys, 1 << 32), firsts, counts]).tolist())

@@ -1,0 +1,107 @@
+"""Resolves the row IDs in a recorded failure to the names of services, nodes and devices."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+from itertools import groupby
+from typing import NamedTuple
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.stage import StageExecutionContext
+from netsim.results.records.latency_components import LATENCY_COMPONENTS
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.simulation.dataplane.handlers.skb import get_hop
+from netsim.simulation.dataplane.setup.builder import TableBuilder
+from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.server import SimulatedServer
+from netsim.simulation.dataplane.tables import HopRow, RunState
+from netsim.simulation.dataplane.tables.ids import ConnectionRoutesId, StageId
+
+
+class Call(NamedTuple):
+    """The two ends of a call.
+
+    Attributes:
+        client: The caller's pool and settings.
+        caller: The service that makes the call, or else the workload.
+        callee: The service that is called.
+        server: The task that the call was sent to, if any.
+        entry_node: The node through which it enters the swarm, if it comes from outside.
+    """
+
+    client: SimulatedClient
+    caller: str
+    callee: str
+    server: SimulatedServer | None
+    entry_node: str | None
+
+
+class RowNames:
+    """Finds the object behind a row ID."""
+
+    def __init__(self, builder: TableBuilder) -> None:
+        self._builder, self.topology = builder, builder.topology
+        self._tasks: dict[int, str] = {}
+
+    @cached_property
+    def nodes(self) -> dict[int, str]:
+        """The names of the nodes."""
+        return {row: name for name, row in self._builder.node_ids.items()}
+
+    @cached_property
+    def links(self) -> dict[int, str]:
+        """The names of the links."""
+        return {row: name for name, row in self._builder.link_ids.items()}
+
+    def get_task_name(self, server_id: int) -> str:
+        """Return the name of a task, or "" for an external host or an unused address."""
+        if len(self._tasks) < len(self._builder.server_ids):
+            self._tasks = {row: name for name, row in self._builder.server_ids.items()}
+        return self._tasks.get(server_id, "")
+
+    def get_server(self, server_id: int) -> SimulatedServer:
+        """Return the task with this ID."""
+        return self.topology.servers[self.get_task_name(server_id)]
+
+    def get_call(self, run: RunState, workload: str, client_id: int, routes_id: int) -> Call:
+        """Return the call that a client made for `workload` over the given routes, if any."""
+        servers, server, entry_node = self.topology.servers, None, None
+        client, network = self._builder.client_and_network_by_row[client_id]
+        if routes_id != NULL_ROW_INDEX:
+            routes = run.connection_routes_table[ConnectionRoutesId(routes_id)]
+            server = servers.get(self.get_task_name(routes.server_id))
+            if client.node not in self.topology.model.nodes:
+                hops = _iter_hops(run, routes_id)
+                first = next((h for h in hops if h.context == StageExecutionContext.SOFTIRQ), None)
+                entry_node = None if first is None else self.nodes[first.link_or_node_id]
+        backend = server or servers.get(next(iter(client.get_backends(network).names), ""))
+        callee = backend.task.endpoint if backend else client.target.name
+        is_call = client.source in servers and not isinstance(client.spec, WorkloadSpec)
+        caller = servers[client.source].task.endpoint if is_call else workload
+        return Call(client, caller, callee, server, entry_node)
+
+    def list_devices(self, run: RunState, routes_id: int) -> tuple[str, ...]:
+        """Return the kernel stages and links that a request passes on the given routes."""
+        if routes_id == NULL_ROW_INDEX:
+            return ()
+
+        def name_stages(first: StageId, count: int) -> list[str]:
+            stages = (run.stages[each] for each in StageId.range(first, first + count))
+            return [LATENCY_COMPONENTS[stage.component] for stage in stages]
+
+        route = run.routes[
+            run.connection_routes_table[ConnectionRoutesId(routes_id)].request_route_id
+        ]
+        names = name_stages(route.first_send_stage_id, route.send_stage_count)
+        for hop in _iter_hops(run, routes_id):
+            if hop.context == StageExecutionContext.LINK:
+                names.append(self.links[hop.link_or_node_id])
+            elif hop.context == StageExecutionContext.SOFTIRQ:
+                names += name_stages(hop.first_stage_id, hop.stage_count)
+        return tuple(name for name, _ in groupby(names))
+
+
+def _iter_hops(run: RunState, routes_id: int) -> Iterator[HopRow]:
+    route = run.routes[run.connection_routes_table[ConnectionRoutesId(routes_id)].request_route_id]
+    return (get_hop(run, route, index) for index in range(route.hop_count))

@@ -1,0 +1,74 @@
+"""The row that says why, and at the end of which chain of calls, a request failed."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from netsim.core.jit.records import Row
+from netsim.simulation.dataplane.tables.ids import ClientId, ConnectionRoutesId, Ps, WorkloadId
+
+#: A longer chain of calls keeps its first calls and its last one.
+MAX_FAILURE_HOPS = 6
+#: A hop is a client ID, a connection routes ID, a start time and an end time.
+CELLS_PER_HOP = 4
+
+
+class Reason:
+    """What went wrong. The comments say which table `FailureRow.place_id` refers to."""
+
+    NONE = 0
+    # Drops that every retransmission meets again.
+    NODE_DOWN, PARTITION, BLOCKED, VIP_MOVED, MTU, CONNTRACK_FULL = range(1, 7)  # A node.
+    LINK_DOWN = 7  # A link.
+    TASK_GONE, DISCONNECTED, NO_NAT_PORT = range(8, 11)
+    LAST_LASTING_DROP = NO_NAT_PORT
+    # Drops and delays, which count only if they took most of the time.
+    PACKET_LOSS, LINK_FULL, LINK_DELAY = range(11, 14)  # A link.
+    RING_FULL, CPU = range(14, 16)  # A node.
+    CPU_LIMIT, THREADS = range(16, 18)  # A server.
+    PORT_REUSE, DNS, SLOW_SERVER, SLOW_NETWORK = range(18, 22)
+    # Queues. They are the reason only if nothing is wrong with the requests ahead.
+    WORKERS, BACKLOG = range(22, 24)  # A server.
+    POOL = 24  # A client.
+    # Errors.
+    NO_BACKEND, NO_PORT, PORT_CLOSED, CONNECTION_LIMIT, CALLER_EXITED = range(25, 30)
+    RESET, IPVS_EXPIRED, INVALID_PACKET, SOCKET_BUFFER_FULL, QUEUE_FULL = range(30, 35)
+    RATE_LIMIT, CONCURRENCY_LIMIT, DEGRADED_TASK = range(35, 38)  # A client, for the limits.
+    FAILED_CALL = 38  # The request's row in `RunState.request_failures` has the reason.
+
+
+class ConnectionPhase:
+    """Whether a failed call was connecting, had a connection, or was waiting to reconnect."""
+
+    CONNECTING, ESTABLISHED, BACKOFF = range(3)
+
+
+class ServingPhase:
+    """How far the server has got with an attempt."""
+
+    NOT_ARRIVED, QUEUED, COMPUTING, WAITING, RESPONDED = range(5)
+
+
+class FailureRow(Row, behind=MAX_FAILURE_HOPS * CELLS_PER_HOP):
+    """The deepest reason why a request failed, followed by the hops that led there."""
+
+    reason: int  # A `Reason`.
+    place_id: Any
+    client_id: ClientId  # The call that went wrong.
+    routes_id: ConnectionRoutesId  # Its path and server, if it had any.
+    connection_phase: int  # A `ConnectionPhase`.
+    queue_reason: int  # The last queue between the request and that call, or `Reason.NONE`.
+    queue_place_id: Any
+    # Set when the request has ended.
+    workload_id: WorkloadId
+    outcome: int
+    start_ps: Ps
+    finish_ps: Ps
+    # The state of the search for the reason.
+    waited_ps: Ps  # The time to explain.
+    longest_ps: Ps  # The part of it that `reason` explains.
+    is_chain_complete: int  # Whether the search has moved on to other requests.
+    hop_count: int
+
+
+FIRST_HOP_CELL = len(FailureRow.FIELDS)
