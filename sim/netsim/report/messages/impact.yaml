@@ -7,6 +7,7 @@ unexplained: netsim recorded no reason
 
 # Tasks and nodes that are missing.
 no_task: "{{ service }} had no running task"
+scaled_to_zero: it was scaled to 0 replicas
 no_backend: "{{ caller }} found no task of {{ service }} in its load balancer or DNS"
 not_ready: >-
   the new {{ service }} tasks got requests while they were still starting (for

@@ -36,6 +36,13 @@ class CauseRefiner:
         for record in swarm.failovers.records:
             for name, cause in find_blocked_services(swarm, record).items():
                 self._blocked.setdefault(name, (record.at_ps, cause))
+            for name in record.affected_services if record.verb == "scale" else ():
+                if swarm.store.services[name].replicas == 0:
+                    text = message("impact.scaled_to_zero")
+                    self._blocked[name] = (
+                        record.at_ps,
+                        Cause(code=CauseCode.NO_BACKEND, where=name, message=text),
+                    )
             if rule := record.blocked_traffic_cause:
                 nodes = rule.message.params.get("nodes")
                 self._rules.append(

@@ -1,0 +1,143 @@
+"""Failed requests are attributed to what they really met, however their clients saw it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.core.cause import Cause
+from tests.helpers import REPO_ROOT
+
+CASES = REPO_ROOT / "tests" / "data" / "causes"
+CHAIN = """netsim: 1
+duration: 8s
+warmup: 1s
+runs: 1
+nodes: {front: {role: manager}, back: {}}
+outside: {load_balancer: {nodes: [front-1]}}
+services:
+  web:
+    ports: ["80:80"]
+    placement: {constraints: [node.role == manager]}
+    work: {cpu: 100us, workers: 8}
+    calls: [{to: db, connection: {pool: 8}}]
+  db: {placement: {constraints: [node.role == worker]}, work: {cpu: 100us}}
+load:
+  users: {from: outside, to: "web:80", rate: 40/s, timeout: 1s, connection: new}
+"""
+CALL, DB = "services.web.calls[0]", "services.db"
+CRASH = {"faults": "[{at: 2s, crash: back-1}]"}
+LINK_DOWN = {"faults": "[{at: 2s, link_down: back-1}]", "duration": "4s"}
+
+
+def run_chain(overrides: dict[str, Any], **options: Any) -> netsim.Result:
+    return netsim.run(loads(CHAIN, overrides=overrides), advice="none", **options)
+
+
+def get_shares(causes: tuple[Cause, ...]) -> dict[str, float]:
+    shares = {f"{each.code} {each.where}": each.share for each in causes if each.share}
+    assert sum(shares.values()) == pytest.approx(1)
+    return shares
+
+
+@pytest.mark.parametrize(
+    ("overrides", "expected"),
+    [
+        ({"services.web.work.io_wait": "300ms"}, "workers web"),
+        ({f"{DB}.work.io_wait": "3s"}, "timeout db"),
+        ({f"{DB}.work.io_wait": "50ms", f"{DB}.work.workers": 1}, "workers db"),
+        ({f"{DB}.work.io_wait": "50ms", f"{CALL}.connection.pool": 1}, "client_pool web"),
+        ({f"{DB}.work.cpu": "10ms", f"{DB}.resources.limits.cpus": 0.2}, "cpu_limit db"),
+        (LINK_DOWN, "link_down back-1"),
+        (LINK_DOWN | {f"{CALL}.timeout": "300ms", f"{CALL}.retries": 5}, "link_down back-1"),
+        (LINK_DOWN | {f"{CALL}.limit": "{concurrency: 2}"}, "link_down back-1"),
+    ],
+)
+def test_full_queue_is_blamed_on_what_holds_it(overrides: dict[str, Any], expected: str) -> None:
+    assert get_shares(run_chain(overrides).summary.causes)[expected] > 0.95
+
+
+def test_requests_that_never_finish_have_a_cause() -> None:
+    result = run_chain(
+        {f"{DB}.work.io_wait": "10h", "load.users.timeout": "null", "duration": "1s"}
+    )
+
+    assert get_shares(result.summary.causes) == {"timeout db": 1}
+
+
+def test_pending_task_refines_the_cause_and_the_sample_shows_the_chain() -> None:
+    (event,) = run_chain(CRASH | {f"{CALL}.timeout": "100ms", "duration": "40s"}).failovers
+
+    assert get_shares(event.causes) == {"no_suitable_node db": 1}
+    assert event.cause == event.causes[0]
+    outer, inner = event.sample_request.hops
+    assert (outer.caller, outer.callee, inner.caller, inner.callee) == ("users", "web", "web", "db")
+    assert outer.start_s < inner.start_s < inner.end_s < outer.end_s
+    series = event.errors_by_cause
+    assert sum(series.failed_per_s[0]) * series.step_s == pytest.approx(event.failed_requests)
+
+
+def test_pending_task_that_no_request_needs_is_not_a_cause() -> None:
+    unused = {"services.web.calls": "[]", "outside.load_balancer.nodes": "all", "duration": "40s"}
+
+    (event,) = run_chain(CRASH | unused).failovers
+
+    assert get_shares(event.causes) == {"undetected_node back-1": 1}
+    assert event.cause.message.code == "impact.external_balancer"
+    assert (event.outcome_cause.code, event.outcome_cause.where) == ("no_suitable_node", "db")
+
+
+def test_errors_from_before_an_event_are_not_its_causes() -> None:
+    limited = {
+        f"{CALL}.rate_limit": "{rate: 20/s, burst: 2}",
+        "load.users.rate": "{constant: 40/s}",
+    }
+    fault = {"faults": "[{at: 4s, degrade_task: db.1, errors: 100%}]"}
+
+    result = run_chain(limited | fault)
+
+    assert get_shares(result.failovers[0].causes)["degraded_task db"] > 0.95
+    # The limit rejects half of the requests for 8 s, and the task fails the others for 4 s.
+    assert get_shares(result.summary.causes)["rate_limit web"] == pytest.approx(2 / 3, abs=0.02)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "rate", "expected", "key"),
+    [
+        ("rollout-connections", "50/s", "connections db", "services.db.work.connections"),
+        ("nginx-old-address", "10/s", "stale_backends api", "services.nginx.calls[0].discovery"),
+    ],
+)
+def test_reported_incident_gets_its_cause_and_a_fix(
+    name: str, rate: str, expected: str, key: str
+) -> None:
+    scenario = netsim.load(CASES / f"{name}.yaml", {"load.users.rate": rate})
+
+    result = netsim.run(scenario, runs=1, advice="quick", failure_matrix=False)
+
+    assert get_shares(result.failovers[0].causes)[expected] > 0.95
+    assert key in result.summary.recommendations[0].set
+
+
+@pytest.mark.slow
+def test_crash_of_a_proxy_node_does_not_blame_its_backends() -> None:
+    crash = {"faults": "[{at: 10s, crash: manager-1}]", "duration": "40s"}
+    scenario = netsim.load(CASES.parent / "slowdowns" / "market" / "swarm.yaml", crash)
+
+    (event,) = netsim.run(scenario, runs=1, advice="none").failovers
+
+    assert get_shares(event.causes) == {"undetected_node manager-1": 1}
+
+
+@pytest.mark.slow
+def test_cached_task_address_is_a_stale_backend() -> None:
+    scenario = netsim.load(REPO_ROOT / "scenarios" / "dnsrr-crash.yaml")
+
+    event = netsim.run(scenario, runs=2, advice="none").failovers[0]
+
+    (stale,) = (each for each in event.causes if each.code == "stale_backends")
+    assert (stale.where, stale.message.params["caller"]) == ("api", "keeps")
