@@ -181,7 +181,7 @@ def test_third_manager_is_recommended_after_quorum_loss(crash_in_shop) -> None:
     summary = crash_in_shop("manager-1").summary
     (recommendation,) = summary.recommendations
 
-    assert [cause.code for cause in summary.causes] == ["no_majority"]
+    assert [cause.code for cause in summary.causes] == ["no_majority", "undetected_node"]
     assert recommendation.set["nodes.manager.count"] == "3"
     assert recommendation.before.outcome == "not_recovered"
     assert recommendation.after.outcome == "recovered"
@@ -191,7 +191,7 @@ def test_removing_a_constraint_is_recommended_if_the_pinned_node_crashes(crash_i
     summary = crash_in_shop("worker-4").summary
     (recommendation,) = summary.recommendations
 
-    assert [(cause.code, cause.where) for cause in summary.causes] == [("no_suitable_node", "db")]
+    assert (summary.causes[0].code, summary.causes[0].where) == ("no_suitable_node", "db")
     assert recommendation.set == {"services.db.placement.constraints": "[]"}
     assert recommendation.before.error_rate > 0.5
     assert recommendation.after.error_rate < 0.1

@@ -544,4 +544,10 @@ def get_remedy_proposer(cause: Cause) -> Callable[[Scenario, str], Iterator[Scen
 def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
     """Return what kept the swarm from recovering if that has remedies, or else the first cause."""
     lasting = event.outcome_cause
+    if (
+        lasting
+        and event.cause
+        and (lasting.code, event.cause.code) == ("backlog", "stale_backends")
+    ):
+        return event.cause  # Requests to an unused address pile up until they time out.
     return lasting if lasting and get_remedy_proposer(lasting) else event.cause
