@@ -95,8 +95,8 @@ def read_proxies(stack: Stack, resolve: HostResolver) -> dict[str, StackProxy]:
         if kind is None:
             if program.role == "proxy" or "database-proxy" in names:
                 proxies[name] = StackProxy(findings=list(_report_unknown_format(stack, service)))
-            elif "nginx" in service.process.others or "nginx" in service.base_image:
-                # It serves files or a process next to it, so its limits apply to no call.
+            elif "nginx" in service.process.others:
+                # It serves a process next to it, so its limits apply to no call.
                 source = _open_source("nginx", service)
                 config = ProxyConfig(directives=read_nginx(source).directives)
                 proxies[name] = _Linker(stack, name, source, resolve).link(config)

@@ -452,7 +452,7 @@ class Scenario(SchemaModel):
         return None if self._tree is None else self._tree.to_python()
 
     def get_location(self, path: PathTuple) -> tuple[str, int]:
-        """Return the scenario or stack file, and the line in it, that is closest to a key path.
+        """Return the scenario, stack or proxy file, and the line in it, closest to a key path.
 
         The line is 0 if no file has the value, as for an assumed one or a `--set` option.
         """
@@ -462,7 +462,8 @@ class Scenario(SchemaModel):
             # A stack file's service always has networks, located at the name of the service.
             for candidate in (path, (*path[:2], "networks")):
                 file, line, _ = self._tree.get_position(candidate)
-                if file in files or (self._source is None and line):
+                is_proxy_file = "calls" in path and file != self._tree.file and os.path.isfile(file)
+                if file in files or is_proxy_file or (self._source is None and line):
                     return file, line
         return self._source or "", 0
 
