@@ -41,6 +41,7 @@ nav:
   - Tutorial: tutorial.md
   - How-to guides:
       - howto/stack-file.md
+      - howto/proxies.md
       - howto/live-swarm.md
       - howto/traces.md
       - howto/capacity.md
@@ -82,6 +83,7 @@ nav:
       - statistics.md
       - limitations.md
       - Validation: validation.md
+      - Proxy validation: proxy-validation.md
       - Benchmarks: benchmarks.md
       - For contributors:
           - Design: design.md

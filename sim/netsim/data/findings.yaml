@@ -127,6 +127,10 @@ stack:
     title: Traefik can pick the wrong network
     why: If a service is on several networks, Traefik can use an address that it cannot reach and return 504 Gateway Timeout.
     fix: Name the network in the label traefik.swarm.network, or in Traefik's provider settings.
+  shared-client-limit:
+    title: Clients share a limit per address
+    why: The routing mesh replaces each client's address with the entry node's. A proxy's limit per address then applies to all clients of that node together.
+    fix: Publish the proxy's port in host mode, which keeps the clients' addresses.
   exposed-port:
     title: Internal service is published
     why: A published port is open on every node, and Docker's rules bypass host firewalls such as ufw.

@@ -39,6 +39,8 @@ def test_row_matches_or_its_cause_is_listed(row: Row, tmp_path: Path) -> None:
         assert any(cause in str(each.detail.params) for each in notes)
         return
     result = predict(row, runs=1)
+    if not row.matches(result.failed_pct):  # One run varies by about 2 points.
+        result = predict(row, runs=10)
     assert row.matches(result.failed_pct)
     if "clients" in row.load:  # The lab's busy host added up to 20% to each query.
         assert result.goodput_rps == pytest.approx(median(row.goodput_rps), rel=0.2)
@@ -54,5 +56,6 @@ def test_limit_per_client_applies_to_each_entry_node(image: str, tmp_path: Path)
 
     log = simulate(scenario, build_model(scenario), 1, 0, keep_requests=True).workloads["users"].log
 
+    assert "shared-client-limit" in {each.code for each in scenario.findings}
     # Three nodes let 60 req/s through. The bursts and the Poisson arrivals shift it by 2% each.
     assert (log.outcome != 0).mean() == pytest.approx(0.5, abs=0.05)

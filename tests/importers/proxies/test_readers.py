@@ -130,6 +130,7 @@ def test_nginx_burst(options: str, burst: int, delay: str, tmp_path: Path) -> No
         (ZONE + "location /files { limit_req zone=z; }", "limit_req"),
         (ZONE.replace("binary_remote_addr", "http_key") + "limit_req zone=z;", "limit_req"),
         ("proxy_read_timeout ${UNSET};", "proxy_read_timeout"),
+        ("proxy_read_timeout {{ slow }};", "proxy_read_timeout"),
         ("proxy_cache pages;", "proxy_cache"),
         ("feature_of_next_year on;", "feature_of_next_year"),
     ],
@@ -140,6 +141,61 @@ def test_directive_that_is_not_applied_is_listed(text: str, name: str, tmp_path:
     imported = import_proxy(tmp_path, "nginx", {SITE: text}, depends_on=["b"])
 
     assert (get_settings(imported), list_omitted(imported)) == ({"a": {}}, {name})
+
+
+def test_strictest_nginx_limit_is_applied(tmp_path: Path) -> None:
+    text = f"""{ZONE} limit_req_zone $host zone=all:1m rate=600r/m;
+        location / {{ limit_req zone=all burst=5; limit_req zone=z; proxy_pass http://a; }}"""
+
+    imported = import_proxy(tmp_path, "nginx", {SITE: text})
+
+    assert list(get_settings(imported)["a"].values()) == ["600/m", 1, "500ms", "task", "all"]
+    assert list_omitted(imported) == {"limit_req"}
+
+
+@pytest.mark.parametrize(
+    ("image", "path", "text", "expected"),
+    [
+        (
+            "nginx",
+            SITE,
+            "upstream u { server tasks.a fail_timeout=3; keepalive_timeout 5s; }"
+            "keepalive_timeout 65; proxy_next_upstream error; proxy_next_upstream_tries 2;"
+            "location / { proxy_pass http://u; }",
+            "passive_check.fail_timeout=3s connection.idle=5s retries.max=1 "
+            "retries.retry_on=connection-error",
+        ),
+        ("nginx", MAIN, "stream { server { proxy_pass a:1; proxy_timeout 1h; } }", "timeout=3600s"),
+        (
+            "caddy",
+            CADDYFILE,
+            ":80\nreverse_proxy a {\nhealth_uri /\nhealth_fails 3\ntransport http {\n"
+            "keepalive 1m\nkeepalive_idle_conns_per_host 4\n}\n}",
+            "active_check.failures=3 connection.idle=60s connection.max_idle=4",
+        ),
+        (
+            "haproxy",
+            HAPROXY,
+            "resolvers d\ntimeout resolve 5s\nlisten x\nretries 1\noption httpclose\n"
+            "server-template s 1-3 tasks.a:80 resolvers d",
+            "discovery=5s retries.max=1 connection=new",
+        ),
+        (
+            "x/pgbouncer",
+            INI,
+            "[databases]\n* = host=a\n[pgbouncer]\nquery_wait_timeout=0\nserver_lifetime=60\n"
+            "min_pool_size=2\ntcp_user_timeout=1500\nquery_timeout=2.5",
+            "limit.queue_timeout=None connection.max_age=60s connection.min_size=2 "
+            "connection.user_timeout=1500ms timeout=2500ms",
+        ),
+    ],
+)
+def test_directives_become_keys(
+    image: str, path: str, text: str, expected: str, tmp_path: Path
+) -> None:
+    settings = get_settings(import_proxy(tmp_path, image, {path: text}))["a"]
+
+    assert set(expected.split()) <= {f"{key}={value}" for key, value in settings.items()}
 
 
 def test_caddy_snippets_variables_and_matchers(tmp_path: Path) -> None:

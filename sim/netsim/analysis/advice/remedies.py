@@ -340,7 +340,9 @@ def propose_fixes_for_stale_proxy_backends(
     }
     if targets:
         step = message("change.poll_faster", caller=caller)
-        yield _change_discovery(targets, 1, step, message("change.traefik_refresh"))
+        uses_dns = identify_endpoint(scenario, caller).name in ("nginx", "caddy", "haproxy")
+        note = message("change.dns_refresh") if uses_dns else message("change.traefik_refresh")
+        yield _change_discovery(targets, 1, step, note)
 
 
 def _propose_resolving_again(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:

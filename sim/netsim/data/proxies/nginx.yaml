@@ -82,7 +82,7 @@ rules:
   - match: 'limit_req key=(?:\$(?:binary_)?remote_addr|\$(?:server_name|server_port|host)|\w+) rate=(\d+)r/[sm] .*'
     if: &is_known_key "'remote' not in args.key or 'set_real_ip_from' not in given"
     set:
-      rate_limit.rate: =value ~ ('/min' if 'm' in args.rate else '/s')
+      rate_limit.rate: =value ~ ('/m' if 'm' in args.rate else '/s')
       rate_limit.burst: =1 + number(args.get('burst' if 'nodelay' in args else 'delay', 0))
       rate_limit.max_delay: >-
         ='nodelay' not in args and time((number(args.get('burst', 0)) - number(args.get('delay', 0)))

@@ -53,7 +53,7 @@ rules:
   - match: 'ratelimit\.average ([1-9]\d*)'
     if: "'ratelimit.sourcecriterion.ip' not in given | join and 'ratelimit.sourcecriterion.requestheader' not in given | join"
     set:
-      rate_limit.rate: =(number(value) / seconds(given.get('ratelimit.period', '1s'))) | round(6) ~ '/s'
+      rate_limit.rate: =('%f' % (number(value) / seconds(given.get('ratelimit.period', '1s')))).rstrip('0').rstrip('.') ~ '/s'
       rate_limit.burst: =number(given.get('ratelimit.burst', 1)) or 1
       rate_limit.max_delay: =time([0.5, seconds(given.get('ratelimit.period', '1s')) / number(value) / 2] | min) or '0s'
       rate_limit.per: ='task' if given.get('ratelimit.sourcecriterion.requesthost') | lower == 'true' else 'source'

@@ -21,6 +21,8 @@ from netsim.importers.proxies.source import MAX_BLOCK_DEPTH, ProxySource
 _SCOPES = ("http", "stream", "server", "location", "if", "limit_except")
 _PROTOCOLS = ("proxy", "fastcgi", "uwsgi", "scgi", "grpc", "memcached")
 _VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)\}?")
+#: A value that a template engine fills in. Its braces would be taken for blocks.
+_PLACEHOLDER_PATTERN = re.compile(r"\{\{[^{}\n]*\}\}")
 _MAX_VARIABLES_PER_ADDRESS, _MAX_ADDRESSES = 4, 50
 
 
@@ -65,6 +67,7 @@ class _Reader:
         for path, text in self.source.read(paths):
             import crossplane
 
+            text = _PLACEHOLDER_PATTERN.sub("$unknown", text)
             # With `single`, the library opens no files itself.
             parsed = crossplane.parse_string(text, single=True, check_ctx=False, check_args=False)
             for error in parsed["errors"]:

@@ -70,7 +70,7 @@ class StackProxy:
 
     Attributes:
         calls: Its calls. A service belongs to at most one of them.
-        findings: The settings that are not modeled.
+        findings: The settings that are not modeled, or that do not work as intended in a swarm.
         is_complete: Whether its files show all its calls, so that none need to be inferred.
     """
 
@@ -105,6 +105,7 @@ def read_proxies(stack: Stack, resolve: HostResolver) -> dict[str, StackProxy]:
         config = read_traefik(source, labels) if kind == "traefik" else _READERS[kind](source)
         proxies[name] = _Linker(stack, name, source, resolve).link(config)
         proxies[name].findings += _report_missing_files(service, source)
+        proxies[name].findings += _find_shared_client_limits(service, proxies[name])
         if kind == "traefik":
             proxies[name].is_complete = False  # It also has providers that netsim does not read.
             unread = {n: e for n, e in unread.items() if not stack.list_shared_networks(name, n)}
@@ -182,7 +183,7 @@ class _Linker:
                 servers.setdefault(found[0], each)
             elif each.host not in _LOCAL_HOSTS:
                 self.proxy.is_complete = False
-                self.omitted.append(each.directive.derive("upstream outside the stack"))
+                self.omitted.append(each.directive.derive("upstream that is not a known service"))
         servers.pop(self.name, None)
         return servers
 
@@ -229,6 +230,19 @@ def _report_directives(proxy: str, directives: Iterable[Directive]) -> list[Find
         detail = message("not_modeled.proxy_setting", setting=name, service=owner)
         findings.setdefault((owner, name, each.location), make_finding(code, each.location, detail))
     return list(findings.values())
+
+
+def _find_shared_client_limits(service: StackService, proxy: StackProxy) -> Iterator[Finding]:
+    """Find limits per client address in a proxy whose ports are all behind the routing mesh."""
+    for call in proxy.calls if {port.mode for port in service.ports} == {"ingress"} else ():
+        settings = {each.key: each for each in call.settings}
+        for key, size_key in (("rate_limit", "rate"), ("limit", "concurrency")):
+            if (per := settings.get(f"{key}.per")) and per.value == "source":
+                size = settings[f"{key}.{size_key}"].value
+                detail = message(
+                    "stack.shared_client_limit", service=service.name, key=key, size=size
+                )
+                yield make_finding("shared-client-limit", per.directive.location, detail)
 
 
 def _report_unknown_format(stack: Stack, service: StackService) -> Iterator[Finding]:

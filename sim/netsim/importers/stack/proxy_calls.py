@@ -113,7 +113,7 @@ def _apply_to_call(node: YamlNode, to: YamlNode, call: ProxyCall) -> None:
     node.value = added | written
     is_discovered = "discovery" not in written and node.get_value("discovery")
     if is_discovered and isinstance(to.value, str) and not to.value.startswith(TASKS_DNS_PREFIX):
-        if call.by_tasks:
+        if call.by_tasks == call.servers.keys():
             node.value["to"] = to.to_entry(TASKS_DNS_PREFIX + to.value)
         else:  # The scenario calls only one VIP of a pool.
             node.value["discovery"] = to.to_entry(None)

@@ -94,6 +94,8 @@ retry_budget: A retry budget or a circuit breaker has a similar effect and keeps
 must_be_idempotent: Do this only if the requests are idempotent.
 move_data_first: Move its data to shared storage first. Otherwise, it starts without data on another node.
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
+dns_refresh: >-
+  The setting is valid= of nginx's resolver, refresh in Caddy, and timeout resolve in HAProxy.
 next_limit: >-
   After this change, the bottleneck is the {{ resource }}. Enlarge that pool only if your
   real clients open more connections.

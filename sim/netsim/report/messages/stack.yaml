@@ -82,6 +82,10 @@ not_ready: >-
   order is start-first, and there is no health check.
 slow_start: >-
   {{ service }} runs "{{ command }}" at startup, and its health check can kill it before that ends.
+shared_client_limit: >-
+  {{ service }} has a {{ "rate limit" if key == "rate_limit" else "connection limit" }} of
+  {{ size }} per client address, but the routing mesh hides these addresses. All clients that enter
+  through one node share the limit.
 traefik_network: >-
   {{ service }} is on {{ network_count }} networks. Traefik can pick one that it cannot reach and
   return 504 Gateway Timeout.
