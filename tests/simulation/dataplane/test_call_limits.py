@@ -104,6 +104,31 @@ def test_limit_per_source_sees_the_address_after_snat(keys: Keys, allowed_rps: i
     assert 60 * compute_demand(build_model(scenario)).max_load_factor == pytest.approx(allowed_rps)
 
 
+@pytest.mark.parametrize(
+    ("entry_nodes", "proxy", "measured"),
+    [(["node-1"], {}, 62), (["node-1", "node-2"], {}, 124), (["node-1", "node-2"], HOST_PORT, 180)],
+)
+def test_limit_per_source_matches_a_real_swarm(
+    entry_nodes: list[str], proxy: Keys, measured: int
+) -> None:
+    """Docker 28.5.2 and nginx 1.26 with `limit_req` at `rate=4r/s burst=2 nodelay`."""
+    call = {"rate_limit": {"rate": "4/s", "burst": 3, "per": "source"}}
+    outside = {"clients": 4, "load_balancer": {"nodes": entry_nodes}}
+
+    log = run_log(
+        call,
+        {"constant": "12/s"},
+        nodes=2,
+        proxy=proxy,
+        outside=outside,
+        duration="15s",
+        warmup="0s",
+    )
+
+    # The last request of the 180 falls on the end of the run.
+    assert np.sum(log.outcome == 0) == pytest.approx(measured, abs=1)
+
+
 @pytest.mark.parametrize(("zone", "allowed_rps"), [(None, 2), ("other", 4)])
 def test_routes_share_a_limit_unless_their_zones_differ(zone: str | None, allowed_rps: int) -> None:
     limit = {"rate": "2/s", "burst": 3}
