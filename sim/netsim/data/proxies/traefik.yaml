@@ -67,7 +67,7 @@ ignored:
   - 'ratelimit\.(burst|period|average 0)|\w+\.sourcecriterion\.requesthost'
   - 'loadbalancer\.(servers?\.(port|scheme|url|address)|serverstransport|passhostheader|strategy wrr)'
   - 'loadbalancer\.healthcheck\.(port|scheme|hostname|method|headers|status|followredirects)'
-  - '\S+ [Ff]alse$'
+  - '\S+ (?i:false)$'
   # Logs and TLS, including the options of version 1.
   - 'x-\S+|api|ping|global|core|log\w*|accesslog\w*|metrics|tracing|observability|pilot|tls|certificatesresolvers'
   - '(serverstransport\.)?(insecureskipverify|rootcas|servername|certificates)'
