@@ -66,7 +66,7 @@ def compute_mmck_loss(load: float, servers: int, queue: int) -> float:
             {**EXPONENTIAL, "replicas": 3},
             compute_mmck_loss(3, 3, 2),
         ),
-        # M/M/c+D at a load of c (Barrer, 1957): 1 / (1 / Erlang B + arrival rate * patience).
+        # M/M/c+D at a load of c: 1 / (1 / Erlang B + arrival rate * patience).
         (
             {"limit": {"concurrency": 3, "queue_timeout": "1s"}},
             EXPONENTIAL,

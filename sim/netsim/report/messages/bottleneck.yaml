@@ -23,11 +23,9 @@ backlog: listen backlog of {{ service }}
 workload_pool: >-
   connection pool of load generator "{{ workload }}" ({{ size | plural("connection") }})
 streams: limit of {{ streams | plural("concurrent stream") }} on each connection of {{ client }}
-rate_limit: >-
-  rate limit from {{ service }} to {{ callees | listed }} ({{ size | number }} req/s per
-  {{ "source address and " if per == "source" else "" }}replica)
-concurrency_limit: >-
-  concurrency limit from {{ service }} to {{ callees | listed }} ({{ size | plural("request") }} per
+call_limit: >-
+  {{ "rate" if is_rate else "concurrency" }} limit from {{ service }} to {{ callees | listed }}
+  ({{ size | number ~ " req/s" if is_rate else size | plural("request") }} per
   {{ {"task": "", "source": "source address and ", "backend": "backend and "}[per] }}replica)
 service_pool: connection pool from {{ service }} to {{ callee }}
 ports: "{{ 'SNAT' if is_snat else 'ephemeral' }} ports ({{ path }})"

@@ -40,7 +40,8 @@ def find_call_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottleneck
                 limit.kind,
                 caller,
                 message(
-                    f"bottleneck.{limit.kind}",
+                    "bottleneck.call_limit",
+                    is_rate=isinstance(limit, RateLimit),
                     service=caller,
                     callees=sorted({call.to.group or call.to.name for call in calls.values()}),
                     size=limit.size,
@@ -68,12 +69,16 @@ def _propose_higher_limit(
         needed = min(limit.rate * scale, 2 * max(calls) / trial.duration_s)
         rate = math.ceil(min(max(limit.rate, needed), MAX_EVENT_RATE_PER_S))
         values = {"rate": rate, "burst": max(limit.burst, MIN_PROPOSED_BURST)}
+        step = message("change.rate_limit", service=caller, rate=rate, burst=values["burst"])
     else:
         values = {"concurrency": min(math.ceil(limit.concurrency * scale), MAX_CALLS)}
+        step = message(
+            "change.concurrency_limit", service=caller, concurrency=values["concurrency"]
+        )
     by_path = {(*path, key): value for path in paths for key, value in values.items()}
     return ScenarioChange(
         by_path,
         {format_key_path(p): f"{x}/s" if p[-1] == "rate" else str(x) for p, x in by_path.items()},
-        (message(f"change.{limit.kind}", service=caller, **values),),
+        (step,),
         (message("change.limit_sees_nodes"),) if limit.per == "source" else (),
     )
