@@ -10,6 +10,7 @@ import pytest
 
 from netsim.report.html.run_page import render_run
 from netsim.report.presentation import build_run_view
+from netsim.results.schema.failovers import JobImpact
 from tests.report.browser.chromium import CHROMIUM_PATH, ChromiumTab, launch_chromium
 from tests.report.hostile_results import make_hostile
 from tests.report.html.sample_pages import ANALYSIS_PAGES
@@ -22,6 +23,9 @@ DESKTOP_SIZE, PHONE_SIZE = (1280, 720), (390, 664)
 LIST_LAYOUT_PROBLEMS = """
 (() => {
   const problems = [];
+  for (const each of document.querySelectorAll("details:has(.timeline)")) each.open = true;
+  for (const each of document.querySelectorAll(".matrix .scroll, .timeline"))
+    if (each.scrollWidth > each.clientWidth + 1) problems.push(`clipped: ${each.innerText}`);
   if (document.documentElement.scrollWidth > innerWidth) problems.push("horizontal overflow");
   for (const chart of document.querySelectorAll(".chart")) {
     const frame = chart.getBoundingClientRect();
@@ -77,6 +81,18 @@ def test_page_has_no_layout_or_script_problems(
 
     assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
     assert tab.list_console_problems() == []
+
+
+@pytest.mark.slow
+def test_sentence_on_jobs_does_not_widen_the_failure_matrix(tab: ChromiumTab) -> None:
+    result = simulate("steady")
+    jobs = JobImpact(lost=12, redelivered=30, longest_redelivery_s=3600, is_assumed=True)
+    rows = tuple(row.model_copy(update={"jobs": jobs}) for row in result.summary.failure_matrix)
+    summary = result.summary.model_copy(update={"failure_matrix": rows})
+
+    tab.open(render_run(result.model_copy(update={"summary": summary})), DESKTOP_SIZE)
+
+    assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
 
 
 @pytest.mark.slow

@@ -77,13 +77,13 @@ def test_latency_distribution_falls_from_all_requests_to_the_slowest_bin() -> No
     assert trace.y[-1] == pytest.approx(users.latency_histogram.counts[-1] / users.completed)
 
 
-def test_recovery_timeline_is_in_chronological_order() -> None:
+def test_phases_without_load_add_up_to_the_time_until_tasks_are_replaced() -> None:
     result = simulate("no_load")
 
     (trace,) = build_figure(result, "failover").data
 
-    assert list(trace.x) == sorted(trace.x)
-    assert result.failovers[0].node_down_s.value in trace.x
+    # The managers learn of a running task with its next status report.
+    assert sum(trace.x) == pytest.approx(result.failovers[0].replaced_s.samples[0], abs=0.2)
 
 
 @pytest.mark.parametrize(("values", "is_logarithmic"), [([0, 1, 20], False), ([1, None, 99], True)])

@@ -67,6 +67,8 @@ def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_fi
     expect(page.locator('[data-node="node-2"]')).to_have_attribute("data-state", "Down")
     expect(page.locator(".node .chip:not(.stopped)")).to_have_count(2)
     expect(page.locator("#baseline .badge")).to_have_class("badge pass")
+    expect(page.locator("#playback .timeline .axis small").nth(1)).to_have_text("10")
+    expect(page.locator("#playback .timeline .longest")).to_have_count(1)
 
 
 def test_only_the_last_of_many_rapid_changes_is_shown(page: Page) -> None:

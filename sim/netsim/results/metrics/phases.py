@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
 from statistics import fmean
+from typing import get_args
 
 import numpy as np
 
+from netsim.core.cause import CauseCode
 from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.causes import Loss, list_losses
 from netsim.results.metrics.recovery import (
     RECOVERY_STATES_WORST_FIRST,
     ClientImpact,
@@ -20,6 +24,18 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.phases import LongestPhase, Phase, PhaseKind
 
 _Period = tuple[int, int]
+#: For groups of causes: the steps whose end removes them, and the phase while none is in progress.
+_WAITS: tuple[tuple[str, tuple[PhaseKind, ...], PhaseKind], ...] = (
+    ("task_stopped grace_period", ("stop", "detection"), "other"),
+    ("not_ready", ("readiness",), "readiness"),
+    ("undetected_node link_down partition", ("fault",), "detection"),
+    ("dead_connection stale_backends reconnect_backoff failover dns", (), "reconnection"),
+    ("overload cpu cpu_limit threads workers backlog", get_args(PhaseKind), "backlog"),
+    ("single_replica no_backend no_suitable_node", get_args(PhaseKind), "other"),
+)
+_WAITS_BY_CAUSE = {
+    CauseCode(code): (steps, kind) for codes, steps, kind in _WAITS for code in codes.split()
+}
 
 
 def find_typical_run(impacts: Sequence[ClientImpact]) -> int:
@@ -46,7 +62,7 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
     """Return the phases of the event at `index`, in time order and without overlap.
 
     They cover the outages of the workload that was down for longest, or else the time in which
-    sessions were disconnected. In a run without load, they cover all repairs.
+    sessions were disconnected. In a run without load, they cover the recovery.
     """
     at_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     until_ps = next_ps or record.duration_ps
@@ -55,12 +71,15 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
     worst = max(outages, key=lambda w: sum(end - start for start, end in outages[w]), default=None)
     steps: list[RecoveryStep] = []
     if worst and outages[worst]:
-        steps = [step for each in outages[worst] for step in _split_outage(record, worst, each)]
+        losses = list_losses(record, worst.workload.name, at_ps, next_ps)
+        for outage in outages[worst]:
+            steps += _split_outage(record, outage, losses, worst.history.bucket_ps)
     elif impact.session_losses:
         name = max(impact.session_losses, key=lambda each: sum(each.lengths_s)).workload
         steps = list(_split_disconnections(record, name, (at_ps, until_ps)))
     elif worst is None:
-        steps, _ = _cover((at_ps, until_ps), record.repairs)
+        end_ps = at_ps + round(impact.recovered_s * PS_PER_S) if impact.recovered_s else until_ps
+        steps, _ = _cover((at_ps, end_ps), record.repairs)
     return tuple(
         Phase(
             kind=kind,
@@ -73,29 +92,31 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
 
 
 def _split_outage(
-    record: RunRecord, clients: WorkloadRecovery, outage: _Period
+    record: RunRecord, outage: _Period, losses: Sequence[Loss], bucket_ps: int
 ) -> Iterator[RecoveryStep]:
+    """Cover an outage with the repairs that block requests, and name the rest by its causes."""
     steps, gaps = _cover(outage, (each for each in record.repairs if each.is_blocking))
     yield from steps
-    bucket_ps, unserved = clients.history.bucket_ps, clients.history.unserved
-    for start_ps, end_ps in gaps:
-        # An outage is made of windows of many requests, so it extends beyond its last failure.
-        first = -(-start_ps // bucket_ps)
-        failed = first + np.flatnonzero(unserved[first : end_ps // bucket_ps])
-        if len(failed):
-            gap = (
-                int(failed[0]) * bucket_ps if start_ps == outage[0] else start_ps,
-                int(failed[-1] + 1) * bucket_ps if end_ps == outage[1] else end_ps,
-            )
-            yield from _explain_gap(record, clients.workload.name, gap, outage)
+    for gap in gaps:
+        for code, period in _split_by_cause(gap, losses, bucket_ps):
+            awaited, kind = _WAITS_BY_CAUSE.get(code, ((), "other"))
+            if kind == "other" and outage[1] >= record.duration_ps:
+                kind = "unrecovered"
+            chains = (tuple(s for s in each.steps if s.kind in awaited) for each in record.repairs)
+            steps, rest = _cover(period, (Repair(chain) for chain in chains if chain))
+            yield from (*steps, *(RecoveryStep(kind, *each) for each in rest))
 
 
-def _explain_gap(
-    record: RunRecord, workload: str, gap: _Period, outage: _Period
-) -> Iterator[RecoveryStep]:
-    """Name a part of an outage in which no repair blocked requests, by why they failed."""
-    kind: PhaseKind = "unrecovered" if outage[1] >= record.duration_ps else "other"
-    yield RecoveryStep(kind, *gap)
+def _split_by_cause(
+    period: _Period, losses: Sequence[Loss], bucket_ps: int
+) -> Iterator[tuple[CauseCode, _Period]]:
+    """Yield each stretch of a period that has one main cause, from its first to its last error."""
+    first = -(-period[0] // bucket_ps)
+    counts = np.array([each.by_bucket[first : -(-period[1] // bucket_ps)] for each in losses])
+    failed = np.flatnonzero(counts.sum(axis=0) > 0).tolist()
+    for code, group in groupby(failed, lambda n: losses[counts[:, n].argmax()].failure.cause.code):
+        times_ps = [(first + n) * bucket_ps for n in group]
+        yield code, (times_ps[0], min(times_ps[-1] + bucket_ps, period[1]))
 
 
 def _split_disconnections(record: RunRecord, name: str, period: _Period) -> Iterator[RecoveryStep]:

@@ -21,8 +21,8 @@ class Repair(NamedTuple):
 
     Attributes:
         steps: At least one step, in time order.
-        is_blocking: Whether requests have to wait for the result. They do not for a task whose
-            service has other replicas, unless those are overloaded.
+        is_blocking: Whether requests have to wait for the result. They need not for a task whose
+            service has other replicas.
     """
 
     steps: tuple[RecoveryStep, ...]

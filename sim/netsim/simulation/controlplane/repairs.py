@@ -79,7 +79,7 @@ def _list_task_repairs(
             since_ps = min(lost_ps[old] or now_ps, task.times.started_ps or now_ps)
         until_ps = task.times.lost_ps or task.ended_at_ps or now_ps
         if old and task.times.started_ps == since_ps:  # With start-first, the old task stops later.
-            yield Repair(_chain_steps(lost_ps[old] or now_ps, ends, now_ps))
+            yield Repair(_chain_steps(lost_ps[old] or now_ps, ends, now_ps), is_blocking=False)
             ends = []
         chains[task] = _chain_steps(since_ps, [*ends, *_list_start_steps(task)], until_ps)
     serving = [
@@ -96,15 +96,6 @@ def _list_task_repairs(
             group.was_waiting_for_member(_get_listening_ps(task) or end_ps) if group else is_alone
         )
         yield Repair(steps, is_blocking)
-        if not (is_blocking or group):
-            yield Repair(tuple(step for step in steps if _gets_requests_in_vain(task, step)))
-
-
-def _gets_requests_in_vain(task: StoredTask, step: RecoveryStep) -> bool:
-    """Return whether a step of a task's replacement fails requests despite other replicas."""
-    if step.kind == "readiness":
-        return task.spec.enabled_healthcheck is None
-    return step.kind == "stop" or (step.kind, step.setting) == ("detection", None)
 
 
 def _trace_loss(
@@ -118,9 +109,16 @@ def _trace_loss(
         is_lost_with_node = old.node in record.nodes_marked_down and replaced_ps <= back_ps
         if is_lost_with_node and record.at_ps in period:
             # A new leader starts the heartbeat timers afresh.
-            elected_ps = _get_milestone_ps(record, "leader_elected_s") or record.at_ps
+            elected_ps = max(
+                (
+                    at_ps
+                    for each in swarm.failovers.records
+                    if (at_ps := _get_milestone_ps(each, "leader_elected_s")) and at_ps in period
+                ),
+                default=record.at_ps,
+            )
             return record.at_ps, [
-                ("election", min(elected_ps, replaced_ps), None),
+                ("election", elected_ps, None),
                 ("detection", replaced_ps, "swarm.dispatcher_heartbeat"),
             ]
     ends: list[_StepEnd] = [("detection", replaced_ps, None)]

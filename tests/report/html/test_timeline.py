@@ -1,0 +1,35 @@
+"""The timeline of a failure: its geometry, and its place in the report."""
+
+from __future__ import annotations
+
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.messages import message
+from netsim.report.html.timeline import lay_out_timeline
+from netsim.results.schema.causes import ErrorsByCause, ExplainedEvent
+from netsim.results.schema.phases import Phase
+from tests.report.html.test_run_page import render
+from tests.report.simulated_results import simulate
+
+
+def test_errors_are_stacked_and_share_the_time_axis_with_the_phases() -> None:
+    cause = Cause(code=CauseCode.UNEXPLAINED, where="users", message=message("impact.unexplained"))
+    event = ExplainedEvent(
+        causes=(cause, cause),
+        errors_by_cause=ErrorsByCause(step_s=10, failed_per_s=((5.5, 5.5, 0), (0, 4.5, 0))),
+        phases=(Phase(kind="image_pull", setting=None, start_s=10, end_s=20),),
+    )
+
+    time, rate, areas, (lane,) = lay_out_timeline(event, at_s=5, end_s=50)
+
+    assert (time.ticks, rate.ticks) == ([0, 10, 20, 30, 40, 50], [0, 5, 10])
+    # The rate axis ends at 11, and SVG counts from the top.
+    assert [area.path for area in areas] == ["M0 100H10V50H50V100", "M0 100H10V50H30V9.1H50V100"]
+    assert lane.bars == [(30, 50)]
+
+
+def test_fault_shows_its_causes_its_longest_phase_and_a_failed_request() -> None:
+    (event,), page = simulate("fault").failovers, render("fault")
+
+    assert page.count("#timeline .areas path") == len(event.causes) > 0
+    assert page.count("#timeline .waterfall li") == len(event.sample_request.hops) > 0
+    assert page.count("#timeline .longest") == 1
