@@ -116,7 +116,7 @@ def test_cached_address_prolongs_the_outage_as_reconnection() -> None:
         "to": "tasks.app",
         "rate": "20/s",
         "timeout": "200ms",
-        "dns": {"cache": "40s"},
+        "dns": {"once": True},
     }
     text = APP.replace("services:\n", "services:\n  web: {networks: [net]}\n")
 

@@ -29,8 +29,9 @@ _WAITS: tuple[tuple[str, tuple[PhaseKind, ...], PhaseKind], ...] = (
     ("task_stopped grace_period", ("stop", "detection"), "other"),
     ("not_ready", ("readiness",), "readiness"),
     ("undetected_node link_down partition", ("fault",), "detection"),
-    ("dead_connection stale_backends reconnect_backoff failover dns", (), "reconnection"),
-    ("overload cpu cpu_limit threads workers backlog", get_args(PhaseKind), "backlog"),
+    ("dead_connection stale_backends failover", (), "reconnection"),
+    ("overload", get_args(PhaseKind), "backlog"),
+    ("cpu cpu_limit threads workers backlog", (), "backlog"),
     ("single_replica no_backend no_suitable_node", get_args(PhaseKind), "other"),
 )
 _WAITS_BY_CAUSE = {
@@ -98,25 +99,28 @@ def _split_outage(
     steps, gaps = _cover(outage, (each for each in record.repairs if each.is_blocking))
     yield from steps
     for gap in gaps:
-        for code, period in _split_by_cause(gap, losses, bucket_ps):
+        for (code, setting), period in _split_by_cause(gap, losses, bucket_ps):
             awaited, kind = _WAITS_BY_CAUSE.get(code, ((), "other"))
-            if kind == "other" and outage[1] >= record.duration_ps:
+            if setting:
+                awaited, kind = (), "reconnection"
+            elif kind == "other" and outage[1] >= record.duration_ps:
                 kind = "unrecovered"
             chains = (tuple(s for s in each.steps if s.kind in awaited) for each in record.repairs)
             steps, rest = _cover(period, (Repair(chain) for chain in chains if chain))
-            yield from (*steps, *(RecoveryStep(kind, *each) for each in rest))
+            yield from (*steps, *(RecoveryStep(kind, *each, setting) for each in rest))
 
 
 def _split_by_cause(
     period: _Period, losses: Sequence[Loss], bucket_ps: int
-) -> Iterator[tuple[CauseCode, _Period]]:
+) -> Iterator[tuple[tuple[CauseCode, str | None], _Period]]:
     """Yield each stretch of a period that has one main cause, from its first to its last error."""
     first = -(-period[0] // bucket_ps)
     counts = np.array([each.by_bucket[first : -(-period[1] // bucket_ps)] for each in losses])
     failed = np.flatnonzero(counts.sum(axis=0) > 0).tolist()
-    for code, group in groupby(failed, lambda n: losses[counts[:, n].argmax()].failure.cause.code):
+    causes = [(each.failure.cause.code, each.failure.client_setting) for each in losses]
+    for cause, group in groupby(failed, lambda n: causes[counts[:, n].argmax()]):
         times_ps = [(first + n) * bucket_ps for n in group]
-        yield code, (times_ps[0], min(times_ps[-1] + bucket_ps, period[1]))
+        yield cause, (times_ps[0], min(times_ps[-1] + bucket_ps, period[1]))
 
 
 def _split_disconnections(record: RunRecord, name: str, period: _Period) -> Iterator[RecoveryStep]:

@@ -19,6 +19,7 @@ class FailedRequests(NamedTuple):
         counts: By outage bucket: the failed requests, and then the two columns of
             `WorkloadRecord.stalls_by_outage_bucket`. Empty buckets are left out.
         samples: One of the requests after each fault or operation.
+        client_setting: If a caller lagged behind the swarm, the scenario key that controls that.
     """
 
     workload: str
@@ -26,3 +27,4 @@ class FailedRequests(NamedTuple):
     queue: Message | None
     counts: dict[int, list[int]]
     samples: tuple[SampleRequest, ...]
+    client_setting: str | None = None

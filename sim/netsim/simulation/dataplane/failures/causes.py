@@ -9,6 +9,8 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import find_connection_cap
+from netsim.scenario.call_graph import iter_clients
+from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.targets import get_replica_set_name
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.failures.history import TaskHistory, TaskLife
@@ -30,6 +32,14 @@ _NODE_REASONS = (
 _LINK_REASONS = (Reason.LINK_DOWN, Reason.PACKET_LOSS, Reason.LINK_FULL, Reason.LINK_DELAY)
 _TASK_CAPACITY_REASONS = (Reason.CPU_LIMIT, Reason.THREADS, Reason.WORKERS, Reason.BACKLOG)
 _MISSING_TASK_REASONS = (Reason.NODE_DOWN, Reason.TASK_GONE, Reason.NO_BACKEND, Reason.PORT_CLOSED)
+_CLIENT_KEY_BY_MESSAGE = {
+    "impact.stale_dns": "dns",
+    "impact.stale_task_list": "discovery",
+    "impact.reconnect_backoff": "connection.reconnect",
+    "impact.dead_connection": "connection.keepalive",
+    "impact.kept_alive": "connection",
+    "impact.old_primary": "connection.on_promotion",
+}
 
 
 class RecordedReason(NamedTuple):
@@ -54,6 +64,7 @@ class NamedFailure(NamedTuple):
         queue: The workers or the pool that the cause tied up, if the request waited for them.
         task: The task whose absence is the cause, or "".
         nodes: The nodes between which traffic was blocked, if that is the cause.
+        client_setting: See `FailedRequests`.
     """
 
     workload: str
@@ -61,6 +72,7 @@ class NamedFailure(NamedTuple):
     queue: Message | None = None
     task: str = ""
     nodes: tuple[str, ...] = ()
+    client_setting: str | None = None
 
 
 def _cause(code: CauseCode, where: str, text: Message) -> Cause:
@@ -114,7 +126,9 @@ class Failure:
         row, call = self.row, self.call
         queue = None if row.queue_reason in (Reason.NONE, row.reason) else self._describe_queue()
         if self._is_task_missing():
-            return NamedFailure(self.workload, self._explain_missing_task(), queue, self.task)
+            cause = self._explain_missing_task()
+            setting = self._find_client_setting(cause)
+            return NamedFailure(self.workload, cause, queue, self.task, client_setting=setting)
         cause = self._explain_shortage() or self._explain_network() or self._explain_call()
         nodes: tuple[str, ...] = ()
         if row.reason == Reason.BLOCKED:
@@ -128,6 +142,14 @@ class Failure:
 
     def _get_call_of(self, client_id: int) -> Call:
         return self.names.get_call(self.run, self.workload, client_id, NULL_ROW_INDEX)
+
+    def _find_client_setting(self, cause: Cause) -> str | None:
+        """Return the scenario key that decides how long the caller lags behind the swarm."""
+        if key := _CLIENT_KEY_BY_MESSAGE.get(cause.message.code):
+            for path, source, spec in iter_clients(self.topology.model.scenario):
+                if self.call.caller in (path[1], source) and spec.to == self.call.client.spec.to:
+                    return f"{format_key_path(path)}.{key}"
+        return None
 
     def _describe_queue(self) -> Message:
         row = self.row

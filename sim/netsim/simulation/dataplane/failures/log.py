@@ -113,7 +113,14 @@ class FailureLog:
             )
             counts = dict(sorted(self._counts[number].items()))
             records.append(
-                FailedRequests(named.workload, refine(named), named.queue, counts, samples)
+                FailedRequests(
+                    named.workload,
+                    refine(named),
+                    named.queue,
+                    counts,
+                    samples,
+                    named.client_setting,
+                )
             )
         return records
 
