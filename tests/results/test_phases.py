@@ -102,6 +102,22 @@ def test_clients_of_a_second_replica_wait_for_gossip_and_not_for_the_pull() -> N
     assert {(phase.kind, phase.setting) for phase in event.phases} == {("detection", None)}
 
 
+def test_service_at_which_no_request_fails_has_no_phase() -> None:
+    text = APP.replace("services:\n", "services:\n  log: {networks: [net]}\n")
+
+    event = measure(
+        {
+            "services.app.calls": "[{to: log, optional: true, timeout: 20ms}]",
+            "faults": "[{at: 2s, kill_task: log}, {at: 2s, kill_task: app}]",
+            DELAY: "20s",
+            "services.log.restart_policy.delay": "20300ms",
+        },
+        text,
+    )
+
+    assert {phase.setting for phase in event.phases} == {None, DELAY}
+
+
 def test_overloaded_replica_waits_for_the_replacement_of_the_other() -> None:
     busy = {"services.app.replicas": 2, "services.app.work": "{cpu: 70ms, workers: 1}"}
 

@@ -5,12 +5,13 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Iterator
+from decimal import Decimal
 
 import numpy as np
 import yaml
 
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
-from netsim.core.units import format_exact_duration
+from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.schema.failure_matrix import TypicalRun
@@ -30,8 +31,8 @@ def describe_typical_run(original: Scenario, model: Model, run: FailureCaseRun) 
         set={
             **dict(_list_steady_state_overrides(original, run.scenario)),
             **build_event_overrides(original, verb, run.case.subject, at_ps),
-            "warmup": format_exact_duration(run.scenario.warmup_ps),
-            "duration": format_exact_duration(run.record.duration_ps * parts),
+            "warmup": _format_seconds(run.scenario.warmup_ps),
+            "duration": _format_seconds(run.record.duration_ps * parts),
         },
         failed_requests=run.impact.failed_requests / run.simulated_fraction,
     )
@@ -43,7 +44,7 @@ def build_event_overrides(scenario: Scenario, verb: str, target: str, at_ps: int
         {target: {"image": _describe_next_image(scenario, target)}} if verb == "update" else target
     )
     values = {key: "[]" for key in ("faults", "operations") if getattr(scenario, key)}
-    event = {"at": format_exact_duration(at_ps), verb: argument}
+    event = {"at": _format_seconds(at_ps), verb: argument}
     return values | {"faults" if verb == "crash" else "operations": _to_yaml([event])}
 
 
@@ -54,7 +55,7 @@ def _describe_next_image(scenario: Scenario, service: str) -> dict[str, object]:
     keys = dict(written["image"]) if isinstance(written.get("image"), dict) else {}
     for key in ("startup_time", "shutdown_time"):  # A preset may have set them.
         if getattr(image, key) != type(image).model_fields[key].default:
-            keys[key] = format_exact_duration(getattr(image, key))
+            keys[key] = _format_seconds(getattr(image, key))
     return keys | {"name": f"{image.name}-next"}
 
 
@@ -82,3 +83,7 @@ def _list_steady_state_overrides(original: Scenario, steady: Scenario) -> Iterat
 
 def _to_yaml(value: object) -> str:
     return yaml.safe_dump(value, default_flow_style=True, sort_keys=False, width=math.inf).strip()
+
+
+def _format_seconds(time_ps: int) -> str:
+    return f"{Decimal(time_ps) / PS_PER_S:f}s"

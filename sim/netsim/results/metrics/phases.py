@@ -28,7 +28,7 @@ _Period = tuple[int, int]
 _WAITS: tuple[tuple[str, tuple[PhaseKind, ...], PhaseKind], ...] = (
     ("task_stopped grace_period", ("stop", "detection"), "other"),
     ("not_ready", ("readiness",), "readiness"),
-    ("undetected_node link_down partition", ("fault",), "detection"),
+    ("undetected_node link_down partition", ("fault", "detection"), "detection"),
     ("dead_connection stale_backends failover", (), "reconnection"),
     ("overload", get_args(PhaseKind), "backlog"),
     ("cpu cpu_limit threads workers backlog", (), "backlog"),
@@ -73,8 +73,11 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
     steps: list[RecoveryStep] = []
     if worst and outages[worst]:
         losses = list_losses(record, worst.workload.name, at_ps, next_ps)
+        repairs = _select_repairs(record, losses)
         for outage in outages[worst]:
-            steps += _split_outage(record, outage, losses, worst.history.bucket_ps)
+            steps += _split_outage(
+                outage, repairs, losses, worst.history.bucket_ps, record.duration_ps
+            )
     elif impact.session_losses:
         name = max(impact.session_losses, key=lambda each: sum(each.lengths_s)).workload
         steps = list(_split_disconnections(record, name, (at_ps, until_ps)))
@@ -93,21 +96,33 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
 
 
 def _split_outage(
-    record: RunRecord, outage: _Period, losses: Sequence[Loss], bucket_ps: int
+    outage: _Period, repairs: Sequence[Repair], losses: Sequence[Loss], bucket_ps: int, run_ps: int
 ) -> Iterator[RecoveryStep]:
     """Cover an outage with the repairs that block requests, and name the rest by its causes."""
-    steps, gaps = _cover(outage, (each for each in record.repairs if each.is_blocking))
+    steps, gaps = _cover(outage, (each for each in repairs if each.is_blocking))
     yield from steps
     for gap in gaps:
         for (code, setting), period in _split_by_cause(gap, losses, bucket_ps):
             awaited, kind = _WAITS_BY_CAUSE.get(code, ((), "other"))
             if setting:
                 awaited, kind = (), "reconnection"
-            elif kind == "other" and outage[1] >= record.duration_ps:
+            elif kind == "other" and outage[1] >= run_ps:
                 kind = "unrecovered"
-            chains = (tuple(s for s in each.steps if s.kind in awaited) for each in record.repairs)
+            chains = (tuple(s for s in each.steps if s.kind in awaited) for each in repairs)
             steps, rest = _cover(period, (Repair(chain) for chain in chains if chain))
             yield from (*steps, *(RecoveryStep(kind, *each, setting) for each in rest))
+
+
+def _select_repairs(record: RunRecord, losses: Sequence[Loss]) -> list[Repair]:
+    """Leave out the repairs of services at which no request failed. The worst hit comes first."""
+    failed = sum_by_key((name, each.total) for each in losses for name in _list_places(each))
+    repairs = (each for each in record.repairs if not each.callee or each.callee in failed)
+    return sorted(repairs, key=lambda each: -failed.get(each.callee, 0))
+
+
+def _list_places(loss: Loss) -> set[str]:
+    last_hops = (hop for sample in loss.failure.samples for hop in sample.hops[-1:])
+    return {loss.failure.cause.where, *(hop.callee for hop in last_hops)}
 
 
 def _split_by_cause(

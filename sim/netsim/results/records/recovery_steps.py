@@ -23,7 +23,9 @@ class Repair(NamedTuple):
         steps: At least one step, in time order.
         is_blocking: Whether requests have to wait for the result. They need not for a task whose
             service has other replicas.
+        callee: The service, container or replica set that is repaired. Empty for a node.
     """
 
     steps: tuple[RecoveryStep, ...]
     is_blocking: bool = True
+    callee: str = ""

@@ -79,7 +79,11 @@ def _list_task_repairs(
             since_ps = min(lost_ps[old] or now_ps, task.times.started_ps or now_ps)
         until_ps = task.times.lost_ps or task.ended_at_ps or now_ps
         if old and task.times.started_ps == since_ps:  # With start-first, the old task stops later.
-            yield Repair(_chain_steps(lost_ps[old] or now_ps, ends, now_ps), is_blocking=False)
+            yield Repair(
+                _chain_steps(lost_ps[old] or now_ps, ends, now_ps),
+                is_blocking=False,
+                callee=service,
+            )
             ends = []
         chains[task] = _chain_steps(since_ps, [*ends, *_list_start_steps(task)], until_ps)
     serving = [
@@ -95,7 +99,7 @@ def _list_task_repairs(
         is_blocking = (
             group.was_waiting_for_member(_get_listening_ps(task) or end_ps) if group else is_alone
         )
-        yield Repair(steps, is_blocking)
+        yield Repair(steps, is_blocking, group.name if group else service)
 
 
 def _trace_loss(

@@ -211,7 +211,7 @@ class ReplicaSet(SwarmComponent):
             RecoveryStep("election", since_ps, now_ps, f"{prefix}.{key}"),
             RecoveryStep("reconnection", now_ps, now_ps + delay_ps, f"{prefix}.announcement"),
         )
-        self.context.repairs.append(Repair(steps))
+        self.context.repairs.append(Repair(steps, callee=self.name))
         self._set_primary(task)
 
     def _direct_clients_to_primary(self) -> None:

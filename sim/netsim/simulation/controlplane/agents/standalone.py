@@ -231,5 +231,5 @@ class StandaloneContainers(SwarmComponent):
             RecoveryStep("start", due_ps, now_ps),
             RecoveryStep("readiness", now_ps, now_ps + startup_ps, setting),
         )
-        self.context.repairs.append(Repair(steps))
+        self.context.repairs.append(Repair(steps, callee=container.name))
         self._on_process_start(container)
