@@ -72,7 +72,8 @@ class SimulationRun:
         progress: Receives the simulated time (ps) regularly, and returns True to stop the run.
         ideal_swarm: Whether to assume that control traffic needs no bandwidth and is never delayed
             by the load. A search for the maximum load does, because it overloads links on purpose.
-            Tasks that become unhealthy are then counted, but not replaced.
+            Tasks that become unhealthy are then counted, but not replaced, and failed requests
+            get no causes.
         is_finished: Receives the run after each second of the measured period, and returns True to
             end that period early. Unlike a stopped run, it is then drained and complete.
         may_lag: Whether the data plane may fall behind `env.now` until it gets a command or an
@@ -124,6 +125,7 @@ class SimulationRun:
             self.notification_handlers[NotificationKind.REQUEST_COUNT_ALARM] = (
                 self.data_plane.handle_request_count_alarm
             )
+            self.data_plane.memory.failures.is_enabled = not ideal_swarm
             is_trial |= ideal_swarm
             if not keep_requests and _can_sample_latency_breakdowns(scenario, is_trial=is_trial):
                 self.data_plane.enable_latency_breakdown_sampling()

@@ -6,6 +6,7 @@ An event is a fault or an operation. `RunRecord.failovers` has one entry for eac
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 import numpy as np
 
@@ -65,7 +66,7 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         and all(record.failovers[index][key] == first[key] for key in ("fault", "at_s"))
     ]
     impacts = [measure_client_impact(run, index) for run in runs]
-    milestones = {
+    milestones: dict[str, Any] = {
         name: SampledEstimate.from_samples(
             [
                 _get_recovery_step_time_s(run.failovers[index], impact, name)
@@ -136,7 +137,9 @@ def _explain(runs: Sequence[RunRecord], index: int, outcome_cause: Cause | None)
         cause=cause,
         causes=tuple(ranked),
         outcome_cause=outcome_cause,
-        errors_by_cause=ErrorsByCause(step_s=step_ps / PS_PER_S, failed_per_s=series.tolist()),
+        errors_by_cause=ErrorsByCause(
+            step_s=step_ps / PS_PER_S, failed_per_s=tuple(map(tuple, series.tolist()))
+        ),
         # The first one that started in the period, or else the nearest.
         sample_request=min(
             samples,

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from array import array
+from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass
 
@@ -50,12 +52,15 @@ class TaskHistory:
     def __init__(self, topology: Topology) -> None:
         self._topology = topology
         self.lives: dict[str, TaskLife] = defaultdict(TaskLife)
-        self.change_times_ps: list[int] = []
+        self.change_times_ps = array("q")
         self.out_of_rotation_ps: dict[str, int] = {}
         self.partition: tuple[tuple[str, ...], ...] = ()
         self._primaries = {name: [(int(-NEVER), task)] for name, task in topology.primaries.items()}
         self._tasks_by_endpoint: dict[str, list[str]] = defaultdict(list)
         self._indexed_count = 0
+        # Valid until the next change.
+        self._serving_counts: dict[tuple[str, int], int] = {}
+        self._last_lost: dict[str, str] = {}
 
     def observe(self, command: DataPlaneCommand, now_ps: int) -> None:
         """Take note of a command that is about to be applied."""
@@ -99,6 +104,8 @@ class TaskHistory:
             case _:
                 return
         self.change_times_ps.append(now_ps)
+        self._serving_counts.clear()
+        self._last_lost.clear()
 
     def _stop(self, task: str, now_ps: int, *, lost_node: bool) -> None:
         life = self.lives[task]
@@ -116,13 +123,19 @@ class TaskHistory:
 
     def count_serving(self, endpoint: str, time_ps: int) -> int:
         """Return how many tasks of a service could serve at that time."""
-        return sum(self.lives[task].serves_at(time_ps) for task in self.list_tasks(endpoint))
+        key = endpoint, bisect_right(self.change_times_ps, time_ps)
+        if key not in self._serving_counts:
+            lives = (self.lives[task] for task in self.list_tasks(endpoint))
+            self._serving_counts[key] = sum(life.serves_at(time_ps) for life in lives)
+        return self._serving_counts[key]
 
     def find_last_lost(self, endpoint: str) -> str:
         """Return the task of a service that most recently stopped or was removed, or ""."""
-        lives = ((self.lives[task], task) for task in self.list_tasks(endpoint))
-        ends = ((min(life.stopped_ps, life.removed_ps), task) for life, task in lives)
-        return max((end for end in ends if end[0] < NEVER), default=(0, ""))[1]
+        if endpoint not in self._last_lost:
+            lives = ((self.lives[task], task) for task in self.list_tasks(endpoint))
+            ends = ((min(life.stopped_ps, life.removed_ps), task) for life, task in lives)
+            self._last_lost[endpoint] = max((x for x in ends if x[0] < NEVER), default=(0, ""))[1]
+        return self._last_lost[endpoint]
 
     def has_primary(self, replica_set: str, time_ps: int) -> bool:
         """Return whether a replica set had a running primary at that time."""
