@@ -244,10 +244,10 @@ def summarize_workload(workload: WorkloadRecord) -> RunSummary:
 
 
 def trim_outcome_counts(workload: WorkloadRecord) -> Any:
-    """Drop the "rejected" column if it is empty, because the recorded digests do not include it."""
+    """Drop the newer outcomes if they are empty, because the recorded digests lack them."""
     unused_columns = [
         REQUEST_OUTCOMES.index(outcome)
-        for outcome in ("rejected",)
+        for outcome in ("rejected", "rate_limit", "concurrency_limit", "server_error")
         if not workload.outcome_counts_by_start_slice[:, REQUEST_OUTCOMES.index(outcome)].any()
     ]
     return np.delete(workload.outcome_counts_by_start_slice, unused_columns, axis=1)

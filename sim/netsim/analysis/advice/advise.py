@@ -240,17 +240,21 @@ class _SummaryBuilder:
             self._build_recommendation(*each, findings.main_workload)
             for each in findings.helpful_changes_with_load_rps
         ]
-        causes = {(each.code, each.where): each for each in measure_causes(run.records)}
-        for each in (*findings.causes, *remedies):
-            causes.setdefault((each.code, each.where), each.model_copy(update={"share": None}))
         return self._summarize_steady_state(findings).model_copy(
             update={
-                "causes": tuple(causes.values()),
+                "causes": self._list_causes((*findings.causes, *remedies)),
                 "recommendations": (*filter(None, remedies.values()), *changes),
                 "curve": tuple(self._build_load_curve(findings)),
                 "trials": runner.runs,
             }
         )
+
+    def _list_causes(self, others: Sequence[Cause]) -> tuple[Cause, ...]:
+        """Return the causes of the failed requests, and then those of `others` that differ."""
+        causes = {(each.code, each.where): each for each in measure_causes(self.run.records)}
+        for each in others:
+            causes.setdefault((each.code, each.where), each.model_copy(update={"share": None}))
+        return tuple(causes.values())
 
     def _summarize_steady_state(self, findings: _SteadyStateFindings) -> Summary:
         run = self.run
@@ -265,7 +269,7 @@ class _SummaryBuilder:
             capacity=findings.capacity,
             notes=findings.notes,
             slowdowns=self._slowdowns,
-            causes=findings.causes,
+            causes=self._list_causes(findings.causes),
             range_per_s=findings.capacity_range_rps,
             assumptions=tuple(
                 list_assumed_inputs(run.scenario, findings.max_rps_range_by_assumption)
