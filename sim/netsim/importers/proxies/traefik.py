@@ -74,7 +74,9 @@ class _Reader:
         for each in options:
             if match := _OBJECT_PATTERN.fullmatch(each.name):
                 option = each._replace(name=match[4])
-                self.objects[f"{match[1]}.{match[2]}", match[3]].append(option)
+                # Swarm services can share a load balancer by its name, but not a router.
+                owner = f"@{each.label[0]}" if each.label and match[2] == "routers" else ""
+                self.objects[f"{match[1]}.{match[2]}", match[3] + owner].append(option)
                 self.config.directives.append(option)
 
     def add_router(self, protocol: str, router: Sequence[Directive]) -> None:
