@@ -99,7 +99,9 @@ def test_optional_unit_is_compiled_only_for_scenarios_that_need_it(
         is_compiled_in(function, _create_compile_job(entry))
         for entry in (loop.run_events_until, batches.start_virtual_service)
     )
-    assert lazy_units.list_lazy_handlers_to_precompile(loads(MINIMAL_SCENARIO)) == []
+    assert lazy_units.list_lazy_handlers_to_precompile(loads(MINIMAL_SCENARIO)) == [
+        lazy_units.UNITS["failures"]
+    ]
     assert unit in lazy_units.list_lazy_handlers_to_precompile(
         loads(MINIMAL_SCENARIO.replace(before, after))
     )

@@ -24,6 +24,7 @@ from netsim.simulation.dataplane.handlers import (
     bulk,
     changes,
     cpu,
+    failure_reasons,
     health_checks,
     lazy_units,
     loop,
@@ -70,6 +71,7 @@ USUALLY_PRECOMPILED_FUNCTIONS = (
     changes.stop_client,
     changes.drop_link_backlog,
     changes.start_dockerd_work,
+    failure_reasons.record_unfinished_request,
     route_cache.create_connection_routes,
     route_cache.store_in_route_cache,
 )
@@ -79,6 +81,7 @@ ENTRY_POINT_MODULES = (
     bulk,
     changes,
     cpu,
+    failure_reasons,
     health_checks,
     loop,
     message_queues,
