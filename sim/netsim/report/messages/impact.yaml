@@ -36,6 +36,8 @@ stale_task_list: >-
 stale_dns: >-
   {{ caller }} kept calling an old address of {{ service }}, because it
   {{ "resolves the name only once, at startup" if is_once else "caches DNS answers" }}
+stale_flow: >-
+  an old conntrack or IPVS entry kept the UDP flow of {{ caller }} from the running tasks of {{ service }}
 dead_connection: >-
   {{ caller }} kept waiting on open connections to the lost {{ service }} task{{ " without a timeout" if not has_timeout }}
 old_primary: >-

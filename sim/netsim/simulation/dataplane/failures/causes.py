@@ -218,6 +218,9 @@ class Failure:
             self.call,
         )
         is_removed = server is None or life.removed_ps <= self.time_ps
+        if client.is_udp and server and self.row.reason == Reason.NO_BACKEND:
+            text = message("impact.stale_flow", caller=caller, service=service)
+            return _cause(CauseCode.STALE_BACKENDS, service, text)
         if phase == ConnectionPhase.ESTABLISHED:
             if life.lost_node and is_removed and client.discovery_interval_ps is None:
                 text = message(
