@@ -67,7 +67,7 @@ def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_fi
     expect(page.locator('[data-node="node-2"]')).to_have_attribute("data-state", "Down")
     expect(page.locator(".node .chip:not(.stopped)")).to_have_count(2)
     expect(page.locator("#baseline .badge")).to_have_class("badge pass")
-    expect(page.locator("#playback .timeline .axis small").nth(1)).to_have_text("10")
+    expect(page.locator("#playback .timeline .axis small").first).to_have_text("0")
     expect(page.locator("#playback .timeline .longest")).to_have_count(1)
 
 
