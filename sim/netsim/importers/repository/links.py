@@ -289,10 +289,10 @@ class ImageLinker:
         return builds[0].evidence == "only" and len(rivals) > 1
 
     def _list_stages(self, path: str) -> list[str]:
-        froms = (
+        stages = (
             e.text.split() for e in read_instructions(self.repository, path) if e.keyword == "FROM"
         )
-        return ["".join(words[2:3]).lower() for words in froms]
+        return ["".join(words[2:3]).lower() for words in stages]
 
     def _find_stage(self, image: StackImage, path: str) -> str:
         """Return the stage that is named like an image, unless it only supplies files."""

@@ -150,7 +150,7 @@ def _read_option_files(stack: Stack, service: StackService, program: Program) ->
 
 def read_config_files(stack: Stack, service: StackService) -> Iterator[SourceFile]:
     """Yield each configuration file that a service mounts, or that its Dockerfile copies."""
-    files, paths = service.files, []
+    files, paths = service.files, list[str]()
     for layer in files.layers:
         is_folder = os.path.isdir(layer.source)
         names = files.repository.list_folder(layer.source)[:MAX_LISTED_FILES]
