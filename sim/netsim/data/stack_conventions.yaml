@@ -23,7 +23,7 @@ words:
   operations: 'sshd?|openssh|bastion|s?ftpd?|vsftpd|smtp\w*|postfix|dovecot|mail(hog|pit|dev|catcher|server)|(open)?vpn|coturn|flower|bull-?board|rq-dashboard|asynqmon|pgweb|pghero|dbgate|cloudbeaver|akhq|cerebro|swagger(-ui)?|metabase|autoheal|crowdsec|error-pages|grafana|kibana|prometheus|alertmanager|portainer|adminer|pgadmin\d?|phpmyadmin|monitor(ing)?|jaeger|loki'
   one_shot: 'migrat(e|ions?|or|er)|init(db)?|seed(er|s)?|setup|bootstrap|createbuckets?|collectstatic|flyway|liquibase|dbmate|mc'
   # A second copy would repeat their work, or take over their session.
-  singleton: '(celery)?beat|schedul(e|er)|cron\w*|ofelia|clock|(discord|telegram|tg|slack|cert)?bot|backups?|poller|watcher|sync|indexer'
+  singleton: '(celery)?beat|scheduler?|cron\w*|ofelia|clock|(discord|telegram|tg|slack|cert)?bot|backups?|poller|watcher|sync|indexer'
 
 # Regular expressions that are searched for in a value.
 patterns:

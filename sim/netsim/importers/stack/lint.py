@@ -310,7 +310,14 @@ def _find_rolling_update_downtime(stack: Stack, reached: Container[str]) -> Iter
     if with_downtime:
         detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
         groups = _group_names_by_obstacle(stack, with_downtime, reached)
-        fix = message("stack_fix.start_first", **groups)
+        fix = message(
+            "stack_fix.start_first",
+            stateless=groups["stateless"],
+            stateful=groups["stateful"],
+            one_per_node=groups["one_per_node"],
+            unknown=groups["unknown"],
+            certificates=groups["certificates"],
+        )
         yield make_service_finding(
             "update-downtime", with_downtime[0], with_downtime[0].entry.line, detail, fix
         )
@@ -389,9 +396,16 @@ def _find_single_replica_services(stack: Stack, reached: Container[str]) -> Iter
         return
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
     groups = _group_names_by_obstacle(stack, single_replica, reached)
-    proxies = groups.pop("certificates")
+    proxies = groups["certificates"]
     for_proxies = message("stack_fix.share_certificates", services=proxies) if proxies else None
-    fix = message("stack_fix.add_replicas", certificates=for_proxies, **groups)
+    fix = message(
+        "stack_fix.add_replicas",
+        certificates=for_proxies,
+        stateless=groups["stateless"],
+        stateful=groups["stateful"],
+        one_per_node=groups["one_per_node"],
+        unknown=groups["unknown"],
+    )
     yield make_service_finding(
         "single-replica", single_replica[0], single_replica[0].entry.line, detail, fix
     )
