@@ -82,7 +82,9 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
 @pytest.mark.parametrize("code", REMEDY_PROPOSERS_BY_CAUSE)
 def test_overrides_of_fault_remedies_match_the_simulated_values(code: str) -> None:
     checked = 0
-    for file in (*sorted(SCENARIOS.glob("*.yaml")), Path(__file__).parent / "traefik.yaml"):
+    incidents = sorted((SCENARIOS.parent / "tests" / "data" / "causes").glob("*.yaml"))
+    files = *sorted(SCENARIOS.glob("*.yaml")), Path(__file__).parent / "traefik.yaml"
+    for file in {"connections": incidents, "stale_backends": (*files, *incidents)}.get(code, files):
         scenario = load_cached(file)
         distinct_changes = {
             repr(change): change

@@ -38,7 +38,7 @@ from netsim.network.limits.max_connections import find_connection_cap
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.fan_out import list_used_endpoints
-from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.safety import (
     NODE_BOUND_STORAGE,
@@ -372,7 +372,10 @@ def _change_discovery(
 
 def propose_more_connections(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose twice the connection limit, which fits the pools of old and new tasks together."""
-    model = build_model(scenario)
+    try:
+        model = build_model(scenario)
+    except ScenarioError:  # It exceeds a hard limit, so no remedy could be simulated.
+        return
     for task in model.services.get(where, [])[:1]:
         if cap := find_connection_cap(model, task):
             new = 2 * cap.connections
