@@ -193,7 +193,7 @@ def _is_shared_folder(folder: str) -> bool:
 
 def _find_checkout(folder: str) -> str | None:
     """Return the nearest directory at or above `folder` that is the top of a checkout."""
-    parents = []
+    parents: list[str] = []
     while not _is_shared_folder(folder) and len(parents) < 32:
         parents.append(folder)
         folder = os.path.normpath(os.path.join(folder, os.pardir))
