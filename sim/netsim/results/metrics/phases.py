@@ -32,7 +32,7 @@ _WAITS: tuple[tuple[str, tuple[PhaseKind, ...], PhaseKind], ...] = (
     ("dead_connection stale_backends failover", (), "reconnection"),
     ("overload", get_args(PhaseKind), "backlog"),
     ("cpu cpu_limit threads workers backlog", (), "backlog"),
-    ("single_replica no_backend no_suitable_node", get_args(PhaseKind), "other"),
+    ("single_replica no_suitable_node", get_args(PhaseKind), "other"),
 )
 _WAITS_BY_CAUSE = {
     CauseCode(code): (steps, kind) for codes, steps, kind in _WAITS for code in codes.split()
@@ -91,8 +91,19 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
             start_s=(start_ps - at_ps) / PS_PER_S,
             end_s=(end_ps - at_ps) / PS_PER_S,
         )
-        for kind, start_ps, end_ps, setting in sorted(steps, key=lambda step: step.start_ps)
+        for kind, start_ps, end_ps, setting in _merge_adjacent(steps)
     )
+
+
+def _merge_adjacent(steps: Iterable[RecoveryStep]) -> list[RecoveryStep]:
+    merged: list[RecoveryStep] = []
+    for step in sorted(steps, key=lambda each: each.start_ps):
+        last = merged[-1] if merged else step
+        if (last.kind, last.setting, last.end_ps) == (step.kind, step.setting, step.start_ps):
+            merged[-1] = last._replace(end_ps=step.end_ps)
+        else:
+            merged.append(step)
+    return merged
 
 
 def _split_outage(
