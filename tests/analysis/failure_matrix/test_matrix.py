@@ -215,7 +215,11 @@ def test_only_node_takes_everything_down() -> None:
 def test_faults_of_the_scenario_are_no_part_of_the_matrix() -> None:
     faulty = simulate_matrix(PINNED_DB | {"faults": "[{at: 1s, crash: worker-2}]"})
 
-    assert faulty.failure_matrix == simulate_pinned_db().failure_matrix
+    for row, expected in zip(
+        faulty.failure_matrix, simulate_pinned_db().failure_matrix, strict=True
+    ):
+        # The command that reproduces a row must also remove the scenario's faults.
+        assert row.model_copy(update={"typical_run": expected.typical_run}) == expected
 
 
 @pytest.mark.slow

@@ -274,7 +274,9 @@ def test_failure_matrix_of_an_imported_mongodb_set_survives_every_member() -> No
     assert not any(row.is_ongoing or row.outcome == "not_recovered" for row in rows.values())
     assert rows["update", "mongo3"].outcome == "unaffected"
     assert {row.outcome for row in rows.values() if "mongo3" in row.services} == {"degraded"}
-    assert {row.cause.code for row in rows.values() if "mongo1" in row.services} == {"failover"}
+    for row in (each for each in rows.values() if each.kind == "node"):
+        # Each node also serves api, so the election is only one of the causes.
+        assert ("failover" in {each.code for each in row.causes}) == ("mongo1" in row.services)
 
 
 @pytest.mark.slow
