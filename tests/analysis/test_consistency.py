@@ -9,6 +9,7 @@ import pytest
 from tools.consistency.__main__ import DEFAULT_CLAIMS, main
 from tools.consistency.campaign import FINISHES, SeedReport, check_seed, run_campaign, summarize
 from tools.consistency.case import Case
+from tools.consistency.causes import BOTH_LISTED, FIRST_IS_RIGHT
 from tools.consistency.claims import CLAIMS
 from tools.consistency.long_run import iter_failures_in_counts, run_plain
 from tools.consistency.queues import COVERS, QUEUES, Queue
@@ -73,4 +74,12 @@ def test_claims_hold_on_a_fixed_sample(claims: list[str], seeds: list[int]) -> N
     summaries = summarize(run_campaign(seeds, claims, processes=1, limit_s=600))
 
     assert len(summaries) > 2  # Two figures are observed even if no claim applies.
+    assert [each for each in summaries if not each.is_met] == []
+
+
+@pytest.mark.slow
+def test_planted_defects_are_named_in_a_fixed_sample(tmp_path: Path) -> None:
+    summaries = summarize(check_seed(seed, ["causes"], tmp_path) for seed in (0, 5, 16, 23))
+
+    assert {FIRST_IS_RIGHT, BOTH_LISTED} <= {each.figure for each in summaries}
     assert [each for each in summaries if not each.is_met] == []
