@@ -356,7 +356,7 @@ class _LoadSearch:
         trial = self.outcomes[low].trial if low and high else None
         if low and trial and any(find_feedback_period_ps(self.scenario, r) for r in trial.records):
             low *= COLLAPSE_SAFETY_FACTOR
-        if low and high and self._lacks_requests(low, high):
+        if low and high and self._lacks_requests(low, bracket.failing_bound or high):
             return Estimate(bracket.crossing or min(max(guess, low), high), 0.0, high)
         if self.exhausted and low and (high or math.inf) >= self.bound and not bracket.crossing:
             return Estimate(self.bound, low, self.bound)
