@@ -418,7 +418,9 @@ class _SummaryBuilder:
         Such workloads make every trial fail, which hides the maximum load of the other workloads.
         """
         scenario = remove_workloads(findings.scenario, failing)
-        if not failing or _choose_main_workload(scenario, self.run.records[0]) is None:
+        # The capacity for internal traffic alone would be mistaken for that for the users.
+        counted = set(list_workloads_counted_in_total_rps(findings.scenario)) - set(failing)
+        if not (failing and counted and _choose_main_workload(scenario, self.run.records[0])):
             return findings
         others = self._analyze_steady_state(scenario)
         return replace(
