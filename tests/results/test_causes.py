@@ -141,3 +141,30 @@ def test_cached_task_address_is_a_stale_backend() -> None:
 
     (stale,) = (each for each in event.causes if each.code == "stale_backends")
     assert (stale.where, stale.message.params["caller"]) == ("api", "keeps")
+
+
+def test_partition_names_a_side_that_the_call_had_to_cross() -> None:
+    overrides = {
+        "nodes.back.count": 3,
+        f"{DB}.placement.constraints": "[node.hostname == back-1]",
+        "faults": "[{at: 2s, partition: [[back-2], [back-1], [front-1, back-3]]}]",
+        "duration": "4s",
+    }
+
+    assert get_shares(run_chain(overrides).summary.causes) == {"partition back-1": 1}
+
+
+def test_registry_that_came_back_explains_only_the_outage_that_it_prolonged() -> None:
+    overrides = {
+        f"{DB}.image.shutdown_time": "1s",
+        f"{CALL}.timeout": "100ms",
+        "faults": "[{at: 1s, kill_task: db}, {at: 12s, for: 15s, registry_down: true}]",
+        f"{DB}.update_config.failure_action": "continue",
+        "operations": "[{at: 13s, update: {db: {image: {name: new, size: 1MB}}}}]",
+        "duration": "45s",
+    }
+
+    events = sorted(run_chain(overrides).failovers, key=lambda each: each.at_s)
+
+    assert get_shares(events[0].causes)["single_replica db"] > 0.9
+    assert get_shares(events[-1].causes)["no_image db"] > 0.9

@@ -165,3 +165,11 @@ def test_default_output_names_the_pull_of_a_large_image() -> None:
     events, matrix = render_run(result).split("FAILURE MATRIX")
     assert SIZE in events
     assert SIZE in matrix
+
+
+def test_time_at_zero_replicas_is_not_failure_detection() -> None:
+    operations = "[{at: 2s, scale: {app: 0}}, {at: 30s, scale: {app: 1}}]"
+
+    event = measure({"faults": "[]", "operations": operations, "duration": "35s"})
+
+    assert {phase.kind for phase in event.phases} == {"other"}

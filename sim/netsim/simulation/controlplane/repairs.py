@@ -73,6 +73,8 @@ def _list_task_repairs(
         old, previous[task.slot] = previous.get(task.slot), task
         if (since_ps := task.times.created_ps) is None:
             continue  # It has run since the start.
+        if old and old.times.scaled_down_ps is not None:
+            old = None  # Scaling down freed the slot, so there was no loss to detect.
         ends: list[_StepEnd] = []
         if old is not None:
             lost_ps[old], ends = _trace_loss(swarm, old, since_ps)

@@ -28,6 +28,7 @@ class CauseRefiner:
     def __init__(self, model: Model, swarm: SwarmCluster | None) -> None:
         self._model = model
         self._exit_causes = swarm.channel.exit_causes if swarm else {}
+        self._last_failures = swarm.blockers.last_failures if swarm else {}
         # By service or replica set: since when it has been incomplete, and why.
         self._blocked: dict[str, tuple[int, Cause]] = {}
         self._rules: list[tuple[Collection[str], Cause]] = []
@@ -77,10 +78,21 @@ class CauseRefiner:
                 return blocker
             if cause.code in _NO_TASK_CODES and not (fact and fact.code == CauseCode.MEMORY):
                 fact = blocker
+        if fact is None and cause.code in _NO_TASK_CODES:
+            fact = self._find_failed_pull(history, cause.where, life.stopped_ps)
         if fact is None:
             return cause
         text = message("cause.because", consequence=cause.message, reason=fact.message)
         return Cause(code=fact.code, where=fact.where, message=text)
+
+    def _find_failed_pull(self, history: TaskHistory, service: str, since_ps: int) -> Cause | None:
+        """Return the failed pull that prolonged a service's outage, even if a later one worked."""
+        last = self._last_failures.get(service)
+        if last is None or last.cause.code != CauseCode.NO_IMAGE or last.at_ps < since_ps:
+            return None
+        lives = (history.lives[task] for task in history.list_tasks(service))
+        has_served = any(x.listening_ps < last.at_ps and since_ps < x.stopped_ps for x in lives)
+        return None if has_served else last.cause
 
     def _find_rule(self, nodes: Collection[str]) -> Cause | None:
         """Return the fault or the setting that drops traffic, preferably at one of these nodes."""

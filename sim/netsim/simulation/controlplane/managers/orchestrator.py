@@ -133,6 +133,7 @@ class Orchestrator(SwarmComponent):
             )
             for task in slots.pop(slot):
                 per_node[task.node] -= 1
+                task.times.scaled_down_ps = self.env.now_ps
                 self.tasks.shut_down_task(task)
             self.channel.record_slot_removal(name, slot)
 

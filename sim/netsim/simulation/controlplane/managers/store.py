@@ -40,6 +40,7 @@ class TaskTimes:
         started_ps: Its process started.
         lost_ps: It exited, lost power or was taken out of load balancing.
         stopped_ps: An orderly stop was complete.
+        scaled_down_ps: Scaling down removed its slot.
     """
 
     created_ps: int | None = None
@@ -49,6 +50,7 @@ class TaskTimes:
     started_ps: int | None = None
     lost_ps: int | None = None
     stopped_ps: int | None = None
+    scaled_down_ps: int | None = None
 
 
 @dataclass(eq=False, slots=True)

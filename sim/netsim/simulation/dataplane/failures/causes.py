@@ -321,7 +321,7 @@ class Failure:
                     CauseCode.UNDETECTED_NODE, node, message("impact.floating_address", node=node)
                 )
             case Reason.PARTITION:
-                side = min(self.history.partition, key=len)
+                side = self._find_cut_off_side()
                 return _cause(CauseCode.PARTITION, side[0], message("impact.partition", nodes=side))
             case Reason.BLOCKED:
                 text = message("impact.blocked", service=self.call.callee)
@@ -332,6 +332,13 @@ class Failure:
                     CauseCode.MTU, network, message("impact.mtu", network=network, node=node)
                 )
         return None
+
+    def _find_cut_off_side(self) -> tuple[str, ...]:
+        """Return the smaller of the two sides of the partition that the call had to cross."""
+        call, sides = self.call, self.history.partition
+        ends = {self.node, call.entry_node or call.client.node, call.server and call.server.node}
+        crossed = [side for side in sides if not ends.isdisjoint(side)]
+        return min(crossed if len(crossed) > 1 else sides, key=len)
 
     def _explain_call(self) -> Cause:
         """Explain a failure at one of the two ends of a call."""
