@@ -35,6 +35,7 @@ patterns:
   router: '^(traefik\.(?!tcp\.|udp\.).*(rule|port)|caddy(_\d+)?|com\.df\.service(path|domain).*|virtual_host|service_fqdn_\w+)$'
   # Variables that a build hands to the browser.
   browser_variable: '^(vite|next_public|nuxt_public|react_app|vue_app|expo_public|public)_'
+  address_variable: '_(url|uri|host|endpoint)$'
   env_template: '[._-](example|sample|template|dist|tmpl)\b|^(example|sample|template)(?=\.)'
   # Paths of mounts.
   data_file: '\.(db|sqlite3?|duckdb|rdb|aof)$|acme\.json$'

@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.change import ScenarioChange
-from tests.importers.stack.helpers import write_services
+from tests.importers.stack.helpers import list_entry_points, write_services
 
 VOLUMES = """volumes:
   disk: {}
@@ -88,3 +88,60 @@ def test_matrix_promises_nothing_about_pinned_data_or_unreached_services(tmp_pat
     assert [each.status for each in result.thresholds if each.text == threshold] == ["inconclusive"]
     changed = [key for each in summary.recommendations for key in each.set]
     assert not [key for key in changed if "placement" in key or "outer-proxy" in key]
+
+
+@pytest.mark.parametrize(("name", "is_reported"), [("host", False), ("edge", True)])
+def test_predefined_network_need_not_be_created(
+    tmp_path: Path, name: str, *, is_reported: bool
+) -> None:
+    rest = f"networks: {{outer: {{external: true, name: {name}}}}}"
+    stack = write_services(tmp_path, "web: {image: a, networks: [outer]}", rest=rest)
+
+    codes = {each.code for each in netsim.check(netsim.load(stack)).findings}
+
+    assert ("external-resource" in codes) == is_reported
+
+
+def test_only_lasting_services_are_told_to_finish_requests(tmp_path: Path) -> None:
+    shell = "image: 'python:3.12', command: sh -c 'python a.py'"
+    stack = write_services(
+        tmp_path,
+        f"web: {{{shell}}}",
+        f"once: {{{shell}, deploy: {{restart_policy: {{condition: none}}}}}}",
+        f"spare: {{{shell}, deploy: {{replicas: 0}}}}",
+    )
+
+    findings = netsim.check(netsim.load(stack)).findings
+
+    assert [each.line for each in findings if each.code == "stop-signal"] == [2]
+
+
+@pytest.mark.parametrize(
+    ("key", "is_entry"),
+    [("VITE_PDF_WORKER_URL", True), ("PDF_WORKER_URL", False), ("VITE_PDF_WORKER_TITLE", False)],
+)
+def test_worker_that_browsers_call_gets_requests(
+    tmp_path: Path, key: str, *, is_entry: bool
+) -> None:
+    stack = write_services(
+        tmp_path,
+        f"web: {{image: a, ports: ['80:80'], environment: {{{key}: 'https://example.org'}}}}",
+        "pdf-worker: {image: b, ports: ['81:80']}",
+    )
+
+    assert ("pdf-worker" in list_entry_points(netsim.load(stack))) == is_entry
+
+
+def test_misplaced_variable_is_not_quoted(tmp_path: Path) -> None:
+    (tmp_path / "Dockerfile").write_text("FROM node\nENV KEY=sesame\nSTOPSIGNAL $KEY\n")
+    (tmp_path / "Caddyfile").write_text(":80 {\n{$KEY}\nreverse_proxy web:80\n}\n")
+    stack = write_services(
+        tmp_path,
+        "web: {image: a, build: .}",
+        "edge: {image: caddy, environment: [KEY=sesame], volumes: ['.:/etc/caddy']}",
+    )
+
+    report = netsim.check(netsim.load(stack)).to_json()
+
+    assert "proxy-setting" in report
+    assert "sesame" not in report

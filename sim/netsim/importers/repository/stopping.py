@@ -35,7 +35,7 @@ def find_stop_behavior(
     Linux drops a signal for which PID 1 has no handler, and ends any other process without one.
     When PID 1 exits, all other processes of the container are killed.
     """
-    if signal and _name_signal(signal) == "SIGKILL":
+    if signal and name_signal(signal) == "SIGKILL":
         return StopBehavior("cuts", "signal", "SIGKILL", signal.location)
     parents = [each for each in process.parents if each.forwards is not None]
     for index, parent in enumerate(parents):
@@ -50,7 +50,7 @@ def find_stop_behavior(
             else None
         )
     if signal:
-        name, signals = _name_signal(signal), program.facts.get("stop_signals", {})
+        name, signals = name_signal(signal), program.facts.get("stop_signals", {})
         if name in signals.get("cuts", ()):
             return StopBehavior("cuts", "signal", name, signal.location)
         if name not in signals.get("usual", ["SIGTERM"]):
@@ -60,7 +60,8 @@ def find_stop_behavior(
     return None
 
 
-def _name_signal(signal: Setting) -> str:
+def name_signal(signal: Setting) -> str:
+    """Return a name such as "SIGTERM", or "SIGOTHER" for any text that is not a known signal."""
     text = signal.words[0].upper().removeprefix("SIG")
     signals = load_process_rules()["signals"].items()
     return next((f"SIG{name}" for name, n in signals if text in (name, str(n))), "SIGOTHER")

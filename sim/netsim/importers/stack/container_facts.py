@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -11,7 +10,8 @@ from netsim.core.messages import message
 from netsim.importers.command_line import match_command
 from netsim.importers.repository.dockerfile import Setting
 from netsim.importers.repository.files import Location
-from netsim.importers.repository.stopping import StopBehavior, find_stop_behavior
+from netsim.importers.repository.stopping import StopBehavior, find_stop_behavior, name_signal
+from netsim.importers.stack.conventions import is_one_shot
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import (
     identify_base_software,
@@ -78,7 +78,7 @@ def _iter_facts(stack: Stack, service: StackService) -> Iterator[tuple[str, int 
         yield option, options.values[option], location
     if process.parents and process.parents[0].forwards is not None:
         yield "pid_1", process.parents[0].name, process.parents[0].location
-    if (signal := service.stop_signal) and re.fullmatch(r"\w{1,8}", signal.words[0]):
+    if (signal := service.stop_signal) and name_signal(signal) != "SIGOTHER":
         yield "stop_signal", signal.words[0], signal.location
     if check := service.healthcheck:
         yield "healthcheck", "on" if service.has_healthcheck else "off", (check.file, check.line)
@@ -101,6 +101,8 @@ def find_container_notes(stack: Stack) -> Iterator[Finding]:
         if process.others:
             detail = message("repository.other_programs", service=name, programs=process.others)
             yield make_finding("runtime-setting", process.location, detail)
+        if not service.has_tasks or is_one_shot(service):
+            continue  # It has no requests to finish.
         stop = infer_stop_behavior(stack, service)
         if stop and (stop.outcome != "unknown" or stop.cause == "signal" or _has_preset(service)):
             detail = message(

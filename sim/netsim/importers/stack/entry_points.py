@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall
 from netsim.importers.stack.conventions import (
     find_router,
+    get_pattern,
     is_for_operators,
     is_named_like,
     is_singleton,
@@ -20,6 +22,7 @@ from netsim.importers.stack.programs import (
     infer_service_role,
 )
 from netsim.importers.stack.service import StackPort, StackService
+from netsim.importers.stack.translate import is_node_local_network
 
 #: Roles of services that serve users.
 _USER_FACING_ROLES = ("proxy", "app", "pages", "model")
@@ -102,8 +105,14 @@ def _find_entry_points(
     stack: Stack, calls: Sequence[StackCall], running: set[str]
 ) -> list[StackEntryPoint]:
     """Return the entry points for which the stack has the strongest kind of evidence."""
-    services = [each for name, each in stack.services.items() if name in running]
-    public = list(filter(_can_serve_users, services))
+    services = [
+        each
+        for name, each in stack.services.items()
+        if name in running
+        # Without a published port or an overlay network, no simulated client can reach it.
+        if each.ports or not all(is_node_local_network(stack, n) for n in each.networks)
+    ]
+    public = [each for each in services if _can_serve_users(stack, each)]
     return (
         _find_declared_entry_points(stack, public, calls)
         or _guess_services_behind_proxy(stack, public, calls)
@@ -120,9 +129,23 @@ def _find_entry_points(
     )
 
 
-def _can_serve_users(service: StackService) -> bool:
+def _is_known_to_browsers(stack: Stack, service: StackService) -> bool:
+    """Return whether a variable such as `VITE_REPORT_WORKER_URL` is named after a service."""
+    name = re.sub(r"\W", "_", service.name.lower())
+    return any(
+        get_pattern("browser_variable").search(key) and f"_{name}_" in key.lower()
+        for each in stack.services.values()
+        for key in each.variables
+        if get_pattern("address_variable").search(key)
+    )
+
+
+def _can_serve_users(stack: Stack, service: StackService) -> bool:
     role = infer_service_role(service)
-    if role == "worker" and is_named_like("web", service):  # A name such as `jobs-api` misleads.
+    # A name such as `jobs-api` misleads.
+    if role == "worker" and (
+        is_named_like("web", service) or _is_known_to_browsers(stack, service)
+    ):
         return bool(find_router(service) or list_web_ports(service))
     return role in _USER_FACING_ROLES and not is_for_operators(service)
 

@@ -56,6 +56,7 @@ from netsim.importers.stack.service import (
 from netsim.importers.stack.storage import (
     classify_storage,
 )
+from netsim.importers.stack.translate import is_node_local_network
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
 from netsim.scenario.safety import NODE_BOUND_STORAGE
@@ -462,7 +463,10 @@ def _find_external_resources(stack: Stack) -> Iterator[Finding]:
     """Find the external networks, configs and secrets that must exist before deployment."""
     for section in ("networks", "configs", "secrets"):
         outer = [
-            name for name in stack.resources_by_section[section] if stack.is_external(section, name)
+            name
+            for name in stack.resources_by_section[section]
+            if stack.is_external(section, name)
+            if section != "networks" or not is_node_local_network(stack, name)
         ]
         if outer:
             entry = stack.resources_by_section[section][outer[0]]

@@ -168,7 +168,7 @@ class _Linker:
             if (each.name, each.location) not in used
             and matters_without_upstream(self.source.program, each)
         ]
-        self.proxy.findings += _report_directives(self.name, self.omitted)
+        self.proxy.findings += _report_directives(self.name, self.omitted, self.source)
         has_missing_include = any(each.name == "include" for each in self.omitted)
         self.proxy.is_complete &= bool(self.proxy.calls) and not has_missing_include
         return self.proxy
@@ -219,13 +219,16 @@ class _Linker:
         self.omitted += [s.directive for n, s in call.servers.items() if not self.proxy.get_call(n)]
 
 
-def _report_directives(proxy: str, directives: Iterable[Directive]) -> list[Finding]:
+def _report_directives(
+    proxy: str, directives: Iterable[Directive], source: ProxySource
+) -> list[Finding]:
     """Return a note that names each directive as not modeled, without its arguments."""
     findings: dict[object, Finding] = {}
+    values = {each.value for each in source.environment.values()}
     for each in directives:
         # Below the name of a Traefik feature, keys can be chosen freely.
         name = ".".join(each.name.split(".")[: 4 if each.name.startswith("entrypoints") else 2])
-        name = name if _SHOWN_NAME_PATTERN.fullmatch(name) else ""
+        name = name if _SHOWN_NAME_PATTERN.fullmatch(name) and each.name not in values else ""
         owner, code = (each.label[0], "proxy-label") if each.label else (proxy, "proxy-setting")
         detail = message("not_modeled.proxy_setting", setting=name, service=owner)
         findings.setdefault((owner, name, each.location), make_finding(code, each.location, detail))

@@ -143,7 +143,7 @@ class StackTranslator:
         self, service: StackService
     ) -> Iterator[tuple[str, YamlEntry]]:
         for name, given in service.networks.items():
-            if self._is_node_local_network(name):
+            if is_node_local_network(self.stack, name):
                 yield self.stack.get_external_name("networks", name), given.with_value(None)
                 continue
             if name != "default" and name not in self.stack.resources_by_section["networks"]:
@@ -160,10 +160,6 @@ class StackTranslator:
             ]
             settings = {"aliases": given.with_value(aliases)} if aliases else None
             yield sanitize_network_name(name), given.with_value(settings)
-
-    def _is_node_local_network(self, name: str) -> bool:
-        is_external = self.stack.is_external("networks", name)
-        return is_external and self.stack.get_external_name("networks", name) in NODE_LOCAL_NETWORKS
 
     def _translate_ports(self, service: StackService) -> Iterator[YamlNode]:
         for port in service.ports:
@@ -285,7 +281,8 @@ class StackTranslator:
         for service in self.stack.services.values():
             for name, given in service.networks.items():
                 if not (
-                    self._is_node_local_network(name) or sanitize_network_name(name) in entries
+                    is_node_local_network(self.stack, name)
+                    or sanitize_network_name(name) in entries
                 ):
                     entry = self.stack.resources_by_section["networks"].get(name) or given
                     settings = dict(self._translate_network(name, entry.value))
@@ -336,6 +333,12 @@ def _drop_null_and_zero_values(node: YamlNode) -> dict[str, YamlEntry]:
         )
         and not (key == "retries" and not entry.value.value)
     }
+
+
+def is_node_local_network(stack: Stack, name: str) -> bool:
+    """Return whether a stack's network is one of `NODE_LOCAL_NETWORKS`, under any name."""
+    is_external = stack.is_external("networks", name)
+    return is_external and stack.get_external_name("networks", name) in NODE_LOCAL_NETWORKS
 
 
 def sanitize_network_name(name: str) -> str:
