@@ -327,3 +327,14 @@ def test_configuration_that_is_not_read_is_listed(image: str, tmp_path: Path) ->
     imported = import_proxy(tmp_path, image, {}, volumes=[f"/srv/nginx.conf:{MAIN}"])
 
     assert [each.code for each in imported.split_findings()[1]] == ["proxy-setting"]
+
+
+@pytest.mark.parametrize(
+    ("handler", "is_listed"), [("respond x", False), ("reverse_proxy b", True)]
+)
+def test_caddy_fallback_is_not_modeled(handler: str, tmp_path: Path, *, is_listed: bool) -> None:
+    text = f":80 {{\nreverse_proxy a\nhandle_errors {{\n{handler}\n}}\n}}"
+
+    imported = import_proxy(tmp_path, "caddy", {CADDYFILE: text})
+
+    assert ("handle_errors" in str(list_omitted(imported))) == is_listed

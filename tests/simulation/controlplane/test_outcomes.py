@@ -404,6 +404,7 @@ def test_failover_under_load_counts_failed_requests() -> None:
     result = netsim.run(loads(HEADER_YAML.format(duration="10s", mask=24) + text), runs=2)
     (row,) = result.to_dict()["failovers"]
     assert row["outcome"] is None
-    assert row["cause"]["code"] == "run_ended"
+    assert row["outcome_cause"]["code"] == "run_ended"
+    assert row["cause"]["code"] == "single_replica"
     assert row["failed_requests"] == pytest.approx(600, abs=5)
     assert row["total_failures"] == pytest.approx(1200, abs=10)

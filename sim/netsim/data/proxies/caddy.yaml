@@ -79,7 +79,7 @@ ignored:
   # Processes, logs, TLS and files.
   - 'admin|debug|email|order|storage\w*|persist_config|log\w*|skip_\w+|metrics|tracing|https?_port'
   - 'tls\w*|acme_\w+|auto_https|local_certs|on_demand_tls|pki|default_\w+|bind|servers|protocols'
-  - 'root|file_server|try_files|templates|index|split|env|resolve_root_symlink|handle_errors'
+  - 'root|file_server|try_files|templates|index|split|env|resolve_root_symlink'
   # Directives that rewrite or filter requests. Their cost is part of the CPU time.
   - '@\S+|header\w*|request_(header|body)|redir|respond|rewrite|uri|method|vars|map|abort|error'
   - 'basic_?auth|encode|compression|trusted_proxies\w*|client_ip_headers|flush_interval|\w+_buffers?'

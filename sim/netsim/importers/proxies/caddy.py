@@ -120,6 +120,10 @@ def _visit(config: ProxyConfig, block: Sequence[Directive], condition: str) -> N
             proxy = each._replace(args=each.args[bool(matcher) :])
             config.upstreams.append(_build_upstream(proxy, condition + matcher))
             config.directives += config.upstreams[-1].directives
+        elif each.name == "handle_errors":  # An error page is harmless, but a fallback is not.
+            fallback = ProxyConfig()
+            _visit(fallback, each.block, condition)
+            config.directives += [each] if fallback.upstreams else []
         else:
             config.directives.append(each)
 

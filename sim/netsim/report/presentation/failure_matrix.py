@@ -198,7 +198,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     notes = []
     if names := join_with_conjunction(list_services_that_lose_data(result)):
         notes.append(
-            f"Data loss: if their node fails, {names} restart elsewhere without their local data."
+            f"Data loss: if a node fails, its tasks of {names} restart without their local data."
         )
     if names := join_with_conjunction(summary.unreached_services, "or"):
         notes.append(
