@@ -168,3 +168,17 @@ def test_registry_that_came_back_explains_only_the_outage_that_it_prolonged() ->
 
     assert get_shares(events[0].causes)["single_replica db"] > 0.9
     assert get_shares(events[-1].causes)["no_image db"] > 0.9
+
+
+@pytest.mark.parametrize(("io_wait", "code"), [("700ms", "workers"), ("1200ms", "timeout")])
+def test_workers_are_blamed_if_more_of_them_would_meet_the_timeout(io_wait: str, code: str) -> None:
+    text = """
+netsim: 1
+duration: 10s
+nodes: {manager: {role: manager, cores: 2}}
+services: {web: {ports: ["80:80"], work: {cpu: 1ms, io_wait: WAIT, workers: 1}}}
+load: {users: {from: outside, to: "web:80", rate: 5/s, timeout: 1s, connection: new}}
+"""
+    result = netsim.run(loads(text.replace("WAIT", io_wait)), runs=1)
+
+    assert result.summary.causes[0].code == code

@@ -429,3 +429,19 @@ load: {users: {from: outside, to: "web:80", rate: {poisson: 400/s}, timeout: 2s}
 
     assert capacity.rps.value == pytest.approx(700, rel=0.1)
     assert (capacity.cause.code, capacity.cause.where) == ("client_pool", "web")
+
+
+def test_internal_traffic_has_no_max_load_if_all_users_fail() -> None:
+    text = """
+netsim: 1
+duration: 10s
+nodes: {manager: {role: manager, cores: 2}}
+services: {web: {ports: ["80:80"], work: {io_wait: 2s}}, api: {work: {cpu: 1ms}}}
+load:
+  users: {from: outside, to: "web:80", rate: 20/s, timeout: 1s}
+  batch: {from: web, to: api, rate: 20/s}
+"""
+    summary = run(text).summary
+
+    assert (summary.workload, summary.failing_workloads) == ("users", ())
+    assert not summary.capacity.rps.value

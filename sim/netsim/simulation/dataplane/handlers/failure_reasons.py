@@ -295,9 +295,22 @@ def trace_attempt(run: RunState, failure: FailureRow, attempt_id: AttemptId, out
         adopt_reason(run, failure, earlier_id)
     elif failure.queue_reason and (
         # A limit without a queue rejects at once, however briefly its places are held.
-        (is_minor and is_healthy) or (failure.waited_ps == 0 and failure.longest_ps < NEVER)
+        (failure.waited_ps == 0 and failure.longest_ps < NEVER)
+        or (is_minor and is_healthy)
+        or lacks_only_workers(run, failure)
     ):
         failure.reason, failure.place_id = failure.queue_reason, failure.queue_place_id
+
+
+def lacks_only_workers(run: RunState, failure: FailureRow) -> bool:
+    """Return whether a slow server would have responded in time without its own queue."""
+    return (
+        failure.reason == Reason.SLOW_SERVER
+        and failure.queue_reason == Reason.WORKERS
+        and failure.longest_ps < failure.waited_ps
+        and failure.routes_id != NULL_ROW_INDEX
+        and run.connection_routes_table[failure.routes_id].server_id == failure.queue_place_id
+    )
 
 
 def examine_client(
