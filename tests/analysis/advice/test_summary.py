@@ -217,7 +217,7 @@ class TestLoadGeneratorPool:
 
         summary = run(SMALL, overrides).summary
 
-        assert [cause.code for cause in summary.causes] == ["client_pool"]
+        assert [cause.code for cause in summary.causes] == ["client_pool", "cpu", "cpu"]
         assert summary.capacity.cause.code == "cpu"
         assert [list(each.set) for each in summary.recommendations] == [["nodes.worker.cores"]]
 

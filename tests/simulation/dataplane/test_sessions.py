@@ -162,7 +162,7 @@ def test_matrix_of_sessions_alone_has_rows_and_a_fix_that_reproduces() -> None:
     result = run({"duration": "20s"}, advice="quick")
 
     rows = {row.target: row for row in result.summary.failure_matrix}
-    assert (rows["proxy"].outcome, rows["w-1"].outcome) == ("unaffected", "recovered")
+    assert (rows["proxy"].outcome, rows["w-1"].outcome) == ("not_simulated", "recovered")
     assert rows["chat"].sessions is not None
     assert rows["chat"].sessions.disconnections == 190
     fix = next(each for each in result.summary.recommendations if "load" in str(each.set))
