@@ -59,6 +59,7 @@ nav:
       - howto/vpn.md
       - howto/compare.md
       - howto/sweep.md
+      - howto/dask.md
       - howto/hardware.md
       - howto/export.md
       - howto/ci.md

@@ -10,7 +10,7 @@ import pytest
 from syrupy.assertion import SnapshotAssertion
 
 from netsim.core.extras import MODULE_BY_PIP_EXTRA
-from netsim.simulation.runner import executor
+from netsim.simulation.runner import cluster
 from tests.cli.helpers import FakeSimulator, invoke, run_bash
 from tests.helpers import REPO_ROOT
 
@@ -142,7 +142,7 @@ def test_missing_extra_is_named_with_its_install_command(
 
 @pytest.mark.slow
 def test_unreachable_dask_scheduler_exits_2(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(executor, "DASK_CONNECT_TIMEOUT_S", 0.2)
+    monkeypatch.setattr(cluster, "CONNECT_TIMEOUT_S", 0.2)
 
     result = invoke(COMMAND_BY_EXTRA["dask"])
 

@@ -171,19 +171,16 @@ def run(
     tracker = ProgressTracker(
         scenario, cost, progress.on_progress, advice=level != "none", matrix=has_matrix
     )
-    started_at_s = time.perf_counter()
-    for model, rule in attempts:
-        tracker.set_expected_runs(model.scenario, rule.planned_runs)
-        if progress.on_forecast is not None and rule is attempts[0][1]:
-            progress.on_forecast(tracker.estimate_total_s(work.threads))
-        records, interrupted = run_replications(
-            work._replace(model=model, first_replication=first_run - 1),
-            rule,
-            execution.dask_address,
-            tracker.report_run_progress,
-        )
-        if interrupted or rule.stop_reason:
-            break
+    with ThreadPool(work.threads, execution.dask_address) as pool:
+        started_at_s = time.perf_counter()
+        for model, rule in attempts:
+            tracker.set_expected_runs(model.scenario, rule.planned_runs)
+            if progress.on_forecast is not None and rule is attempts[0][1]:
+                progress.on_forecast(tracker.estimate_total_s(work.threads))
+            job = work._replace(model=model, first_replication=first_run - 1)
+            records, interrupted = run_replications(job, rule, pool, tracker.report_run_progress)
+            if interrupted or rule.stop_reason:
+                break
     scenario, wall_s = model.scenario, time.perf_counter() - started_at_s
     overrides = scenario.overrides
     is_cut_short = early_stops and (interrupted or rule.stop_reason)
@@ -218,7 +215,7 @@ def run(
             summary = summary or build_capacity_and_advice_summary(completed, "none", lambda: False)
             progress.on_partial_result(_complete_result(model, result, summary, []))
 
-    with ThreadPool(work.threads) as pool:
+    with ThreadPool(work.threads, execution.dask_address) as pool:
         completed = CompletedSimulation(scenario, model, records, work.engine, pool)
         may_fork = execution.may_fork and not (interrupted or execution.dask_address)
         processes = count_useful_worker_processes(completed, work.threads) if may_fork else 0

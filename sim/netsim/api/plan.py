@@ -64,8 +64,8 @@ def plan(
             `(0.03, "month")`.
         overrides: Values to change in the file, as for `netsim.load`.
         search: The precision, seed and engine of the search.
-        execution: The number of threads. By default, all cores are used. This does not affect the
-            results.
+        execution: The number of threads, or a Dask cluster. By default, all cores are used. This
+            does not affect the results.
         progress: Only `on_compile` is called. See `SearchOptions.on_point` for the search.
 
     Returns:

@@ -122,6 +122,7 @@ def plan_capacity(
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
     jobs: options.JobsOption = 0,
+    dask: options.DaskOption = None,
     out: Annotated[
         Path | None, options.declare_out_directory_option("report.html and plan.json")
     ] = None,
@@ -172,7 +173,7 @@ def plan_capacity(
             search=SearchOptions(
                 tolerance=margin, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
             ),
-            execution=Execution(jobs=jobs),
+            execution=Execution(jobs=jobs, dask_address=dask),
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),
         )
     report_path = save_report(result, out)

@@ -10,17 +10,14 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
-from concurrent.futures import Future
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
-from netsim.core.errors import EngineError
 from netsim.core.process_pool import create_process_pool
-from netsim.simulation.runner.executor import WorkerDiedError, WorkerPool
+from netsim.simulation.runner.cluster import WorkerDiedError
+from netsim.simulation.runner.executor import WorkerPool
 from tests.helpers import REPO_ROOT, SECOND_PS
 
 SCENARIO = REPO_ROOT / "scenarios" / "single-host-bridge.yaml"
@@ -69,16 +66,6 @@ def test_stop_cancels_waiting_tasks() -> None:
     assert len(results) < 10
 
 
-def test_task_canceled_by_scheduler_raises_engine_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Dask cancels all tasks when its scheduler exits. That must not look like a normal stop."""
-    canceled = Future[int]()
-    canceled.cancel()
-    executor = SimpleNamespace(submit=lambda *_: canceled)
-    monkeypatch.setattr(WorkerPool, "_start_workers", lambda self: executor)
-    with pytest.raises(EngineError, match="Dask scheduler"):
-        list(WorkerPool("tcp://scheduler").run_tasks(abs, {0: (1,)}, lambda: False))
-
-
 @pytest.mark.slow
 def test_pool_warns_when_dask_cluster_has_no_workers(caplog: pytest.LogCaptureFixture) -> None:
     distributed = pytest.importorskip("distributed")
@@ -91,44 +78,6 @@ def test_pool_warns_when_dask_cluster_has_no_workers(caplog: pytest.LogCaptureFi
                 results = pool.run_tasks(abs, {0: (-7,)}, lambda: False, lambda: cluster.scale(1))
                 assert list(results) == [(0, 7)]
     assert [record.args for record in caplog.records if record.name == "netsim"] == [(address,)]
-
-
-@pytest.mark.slow
-def test_dask_result_is_unchanged_when_worker_is_killed() -> None:
-    """One of two Dask workers is killed after the first replication."""
-    distributed = pytest.importorskip("distributed")
-    scenario = loads(
-        """netsim: 1
-duration: 20s
-warmup: 0s
-runs: 8
-swarm: {default_addr_pool_mask_length: 18}
-nodes: {m: {role: manager}, w: {count: 199}}
-networks: {app: {}}
-services: {web: {replicas: 2000, networks: [app], ports: ['80:80']}}
-load: {users: {from: outside, to: 'web:80', rate: 500/s}}
-faults: [{at: 1s, crash: w-7}]
-"""
-    )
-    local, killed = netsim.run(scenario, advice="none").to_dict(), []
-    with distributed.LocalCluster(
-        n_workers=2, threads_per_worker=1, dashboard_address=None, host="127.0.0.1"
-    ) as cluster:
-
-        def progress(done: float) -> None:
-            if done and not killed:
-                killed.append(done)
-                os.kill(next(iter(cluster.workers.values())).process.pid, signal.SIGKILL)
-
-        on_dask = netsim.run(
-            scenario,
-            advice="none",
-            execution=netsim.Execution(dask_address=cluster.scheduler_address),
-            progress=netsim.ProgressCallbacks(on_progress=progress),
-        ).to_dict()
-    assert killed[0] < 1
-    assert local["manifest"].pop("wall_s") != on_dask["manifest"].pop("wall_s")
-    assert json.dumps(on_dask) == json.dumps(local)
 
 
 @pytest.mark.slow

@@ -23,7 +23,7 @@ from netsim.simulation.run import SimulationRun
 from netsim.simulation.runner.run import (
     SimulationJob,
     check_engine,
-    get_simulator,
+    simulate_replication,
     simulate_replication_batch,
 )
 from netsim.simulation.runner.threads import ThreadPool
@@ -184,7 +184,7 @@ class TrialRunner:
             scenario: The variant.
             engine: An engine name that `get_simulator` accepts.
             run_index: The run number, from 0. With the seed, it determines the random numbers.
-            is_finished: Can end the run early. See `SimulationRun`.
+            is_finished: Can end the run early. See `SimulationJob`.
 
         Returns:
             The record, or None if the run was interrupted.
@@ -192,11 +192,11 @@ class TrialRunner:
         Raises:
             ScenarioError: The variant is invalid.
         """
-        simulate = get_simulator(engine, is_finished=is_finished, is_trial=True)
         model = self.share_packet_routes(build_model(scenario))
-        record = simulate(scenario, model, self.seed, run_index, None, self.stop)
-        self._update_run_and_event_counts([record])
-        return record if record.complete else None
+        job = SimulationJob(model, engine, self.seed, is_trial=True, is_finished=is_finished)
+        record = simulate_replication(job, run_index, self.pool, self.stop)
+        self._update_run_and_event_counts([record] if record else [])
+        return record
 
     def share_packet_routes(self, model: Model) -> Model:
         """Let a model share its packet routes with the trials of the same swarm, and return it."""

@@ -234,8 +234,11 @@ class FailureCaseSimulator:
             recovered_s is not None,
         )
 
+        # A cluster gets a copy of the function below, which cannot report back.
+        on_second = (lambda: None) if self.runner.pool.cluster else self.on_second
+
         def have_clients_recovered(run: SimulationRun) -> bool:
-            self.on_second()
+            on_second()
             return watch(run)
 
         run = simulate(settled_s + horizon_s, have_clients_recovered)

@@ -44,7 +44,7 @@ from netsim.scenario.problems import ScenarioError, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
-from netsim.simulation.runner.threads import resolve_parallel_job_count
+from netsim.simulation.runner.threads import ThreadPool, resolve_parallel_job_count
 
 
 def plan(
@@ -87,7 +87,8 @@ def plan(
     started_at_s, threads = time.perf_counter(), resolve_parallel_job_count(execution.jobs)
     with (
         catch_first_ctrl_c() as interrupt,
-        TrialRunner(engine, seed, threads, interrupt.is_set) as runner,
+        ThreadPool(threads, execution.dask_address) as pool,
+        TrialRunner(engine, seed, pool, interrupt.is_set) as runner,
     ):
         planner = CapacityPlanner(runner, objectives, question.n_plus, search)
         candidates: list[PlanCandidate] = []

@@ -4,29 +4,18 @@ from __future__ import annotations
 
 import hashlib
 from contextlib import suppress
-from functools import cache
-from importlib.resources import files
 from pathlib import Path
 
 from netsim.analysis.sweep.result import SweepPoint
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.cache_dir import get_cache_root
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.fingerprint import hash_installation, hash_profile_files
 
 
 def get_cache_directory() -> Path:
     """Return the directory in which the results of simulated sweep points are cached."""
     return Path(get_cache_root()) / "points"
-
-
-@cache
-def _hash_netsim_code_and_data() -> str:
-    """Hash netsim's code and data, because a change to either can change the results."""
-    digest = hashlib.blake2b(digest_size=16)
-    root = Path(str(files("netsim")))
-    for path in sorted(p for p in root.rglob("*") if p.suffix in (".py", ".yaml", ".json")):
-        digest.update(path.relative_to(root).as_posix().encode() + b"\0" + path.read_bytes())
-    return digest.hexdigest()
 
 
 def get_cache_file(scenario: Scenario, seed: int, runs: int, engine: str) -> Path:
@@ -35,13 +24,8 @@ def get_cache_file(scenario: Scenario, seed: int, runs: int, engine: str) -> Pat
     The file name is a hash of the arguments, the host profiles and netsim's code.
     """
     digest = hashlib.blake2b(scenario.model_dump_json(by_alias=True).encode(), digest_size=20)
-    directory = Path(scenario.source).parent if scenario.source else Path()
-    for profile in sorted({group.profile for group in scenario.nodes.values()}):
-        if profile.endswith((".yaml", ".yml")) and (directory / profile).is_file():
-            digest.update(profile.encode() + b"\0" + (directory / profile).read_bytes())
-    digest.update(
-        f"{seed} {runs} {engine} {_hash_netsim_code_and_data()} {scenario.ignores_limits}".encode()
-    )
+    files = f"{hash_installation()} {hash_profile_files(scenario)}"
+    digest.update(f"{seed} {runs} {engine} {files} {scenario.ignores_limits}".encode())
     # These change the verdict, but are not part of the dump.
     rules = scenario.has_implicit_thresholds, scenario.assumptions, scenario.ignore_rules
     digest.update(repr(rules).encode())

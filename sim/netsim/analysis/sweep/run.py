@@ -28,9 +28,9 @@ from netsim.scenario.key_paths import select_override_path_problems
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.cluster import WorkerDiedError
 from netsim.simulation.runner.executor import (
     MAX_WORKER_DEATHS_PER_TASK,
-    WorkerDiedError,
     WorkerPool,
 )
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import gc
-import pickle
 import signal
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import lru_cache, partial
+from functools import partial
 from typing import Any, NamedTuple, Protocol
 
 from netsim.core.errors import EngineError, Interrupted
@@ -21,13 +21,12 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.simulate import simulate as simulate_fluid
 from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
-from netsim.simulation.run import simulate
+from netsim.simulation.run import SimulationRun, simulate
 from netsim.simulation.runner.cost_model import (
     RunTimeAndMemoryEstimate,
     check_fits_in_memory,
     estimate_run_time_and_memory,
 )
-from netsim.simulation.runner.executor import WorkerPool
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.stopping import StoppingRule
 from netsim.simulation.runner.threads import ThreadPool, resolve_parallel_job_count
@@ -56,6 +55,8 @@ class SimulationJob(NamedTuple):
         ideal_swarm: Whether to leave out control traffic, as `SimulationRun` explains.
         threads: The number of runs that this machine simulates at the same time.
         first_replication: The index of the first run.
+        is_trial: See `SimulationRun`.
+        is_finished: See `SimulationRun`. On a cluster, a copy of it is called.
     """
 
     model: Model
@@ -65,6 +66,8 @@ class SimulationJob(NamedTuple):
     ideal_swarm: bool = False
     threads: int = 1
     first_replication: int = 0
+    is_trial: bool = False
+    is_finished: Callable[[SimulationRun], bool] | None = None
 
 
 class Simulator(Protocol):
@@ -172,7 +175,7 @@ def select_and_compile_engine(
 def run_replications(
     job: SimulationJob,
     rule: StoppingRule,
-    dask_address: str | None,
+    pool: ThreadPool,
     on_progress: ProgressCallback | None,
 ) -> tuple[list[RunRecord], bool]:
     """Simulate replications until the stopping rule is satisfied or the user presses Ctrl-C.
@@ -180,7 +183,7 @@ def run_replications(
     Args:
         job: The job returned by `select_and_compile_engine`.
         rule: Decides how many replications are needed. Its clock is started here.
-        dask_address: The address of a Dask scheduler, or None to simulate on this machine.
+        pool: Where to simulate.
         on_progress: Receives the fraction of the replications that is done, from 0 to 1.
 
     Returns:
@@ -198,10 +201,7 @@ def run_replications(
         if on_progress is not None:
             on_progress((len(records) + replications_done) / rule.planned_runs)
 
-    with (
-        catch_first_ctrl_c() as interrupt,
-        WorkerPool(dask_address) if dask_address else ThreadPool(job.threads) as pool,
-    ):
+    with catch_first_ctrl_c() as interrupt:
         while True:
             records += simulate_replication_batch(
                 job,
@@ -226,7 +226,7 @@ def run_replications(
 def simulate_replication_batch(
     job: SimulationJob,
     replications: range,
-    pool: ThreadPool | WorkerPool,
+    pool: ThreadPool,
     stop: Callable[[], bool],
     on_progress: Callable[[float], object] = lambda done: None,
 ) -> list[RunRecord]:
@@ -237,7 +237,7 @@ def simulate_replication_batch(
     Args:
         job: The model, engine and seed.
         replications: The indices of the replications.
-        pool: The local threads or the Dask workers.
+        pool: Where to simulate.
         stop: Polled regularly. The batch ends early when it returns True.
         on_progress: Receives the number of replications that are done, including fractions.
             It is called from any thread, but from only one at a time.
@@ -255,42 +255,52 @@ def simulate_replication_batch(
             fractions[index] = fraction
             on_progress(sum(fractions.values()))
 
-    if isinstance(pool, WorkerPool):
-        shared, by_index = (pickle.dumps(job.model.scenario), job[1:]), {}
-        arguments = {index: (*shared, index) for index in replications}
-        for index, record in pool.run_tasks(_simulate_in_worker, arguments, stop):
-            by_index[index] = record
-            report_progress(index, 1.0)
-        return [by_index[index] for index in sorted(by_index)]
+    def simulate_one(index: int) -> RunRecord | None:
+        return simulate_replication(job, index, pool, stop, partial(report_progress, index))
+
+    # The statistics of these runs need SciPy. Its slow import can overlap with the event loop.
+    pool.start(partial(t_quantile, 0.975, 1))
+    return list(filter(None, pool.map(simulate_one, replications)))
+
+
+def simulate_replication(
+    job: SimulationJob,
+    index: int,
+    pool: ThreadPool,
+    stop: Callable[[], bool],
+    on_progress: Callable[[float], object] = lambda fraction: None,
+) -> RunRecord | None:
+    """Simulate one run in this thread, or on the pool's Dask cluster if it has one.
+
+    Every experiment runs through this function. `on_progress` receives the fraction of the run that
+    is done. The result is None if `stop` returned True or the pool was closed before the end.
+    """
 
     def should_stop() -> bool:
         return stop() or pool.is_closed
 
-    def simulate_unless_stopped(index: int) -> RunRecord | None:
-        if should_stop():
-            return None
-        record = _simulate_replication(job, index, partial(report_progress, index), should_stop)
+    if should_stop():
+        return None
+    if pool.cluster is None:
+        record = _simulate_here(job, index, on_progress, should_stop)
         return record if record.complete else None
-
-    # The statistics of these runs need SciPy. Its slow import can overlap with the event loop.
-    pool.start(partial(t_quantile, 0.975, 1))
-    return list(filter(None, pool.map(simulate_unless_stopped, replications)))
-
-
-@lru_cache(maxsize=1)
-def _build_cached_model_from_pickle(pickled_scenario: bytes) -> Model:
-    """Build the model from a pickled scenario, and cache it for the worker's later runs."""
-    return build_model(pickle.loads(pickled_scenario))
+    arguments = job.model.scenario, job[1:], index
+    remote = pool.cluster.call(_simulate_in_worker, *arguments, stop=should_stop)
+    on_progress(1.0)
+    return remote
 
 
-def _simulate_in_worker(
-    pickled_scenario: bytes, settings: tuple[Any, ...], index: int
-) -> RunRecord:
-    job = SimulationJob(_build_cached_model_from_pickle(pickled_scenario), *settings)
-    return _simulate_replication(job, index, lambda fraction: None, lambda: False)
+#: The latest model of a worker, whose next run is often of the same scenario.
+_latest_models = deque[Model](maxlen=1)
 
 
-def _simulate_replication(
+def _simulate_in_worker(scenario: Scenario, settings: tuple[Any, ...], index: int) -> RunRecord:
+    model = next((each for each in _latest_models.copy() if each.scenario == scenario), None)
+    _latest_models.append(model := model or build_model(scenario))
+    return _simulate_here(SimulationJob(model, *settings), index, lambda _: None, lambda: False)
+
+
+def _simulate_here(
     job: SimulationJob, index: int, on_progress: Callable[[float], object], stop: Callable[[], bool]
 ) -> RunRecord:
     """Simulate one replication, and report its progress from 0 to 1."""
@@ -306,7 +316,9 @@ def _simulate_replication(
             simulated = min((now_ps + warmup_ps) / span_ps, 1.0)
             on_progress(job.setup_time_fraction + (1 - job.setup_time_fraction) * simulated)
 
-    simulator = get_simulator(job.engine, ideal_swarm=job.ideal_swarm)
+    simulator = get_simulator(
+        job.engine, ideal_swarm=job.ideal_swarm, is_trial=job.is_trial, is_finished=job.is_finished
+    )
     record = simulator(scenario, job.model, job.seed, index, report_clock, stop)
     if record.timeline:  # Most runs without faults have no control plane.
         _free_control_plane()

@@ -14,6 +14,7 @@ from typing import Generic, Self, TypeVar
 
 from netsim.core.errors import EngineError
 from netsim.core.process_pool import count_usable_cores
+from netsim.simulation.runner.cluster import Cluster
 
 Item = TypeVar("Item")
 Value = TypeVar("Value")
@@ -62,13 +63,18 @@ class ThreadPool:
 
     Args:
         jobs: The number of calls that can run at the same time.
+        dask_address: A Dask scheduler. The threads then wait for simulations on its workers, and
+            their number follows from the size of the cluster.
 
     Attributes:
+        cluster: Where simulations run, or None for this process.
         is_closed: Whether the block has been left, for example by an exception. Long calls must
             poll this and end early.
     """
 
-    def __init__(self, jobs: int) -> None:
+    def __init__(self, jobs: int, dask_address: str | None = None) -> None:
+        self.cluster = Cluster(dask_address) if dask_address else None
+        jobs = self.cluster.width if self.cluster else jobs
         self._executor = ThreadPoolExecutor(jobs - 1, "netsim") if jobs > 1 else None
         self.is_closed = False
 
@@ -81,6 +87,8 @@ class ThreadPool:
         self.is_closed = True
         if self._executor is not None:
             self._executor.shutdown(cancel_futures=True)
+        if self.cluster is not None:
+            self.cluster.close()
 
     def start(self, call: Callable[[], Value]) -> PendingCall[Value]:
         """Make a call in the background as soon as a thread is free."""
