@@ -3,6 +3,7 @@ syn_s: {value: 60, unit: s, source: "tcp_timeouts[IP_VS_TCP_S_SYN_RECV] in net/n
 idle_s: {value: 900, unit: s, source: "tcp_timeouts[IP_VS_TCP_S_ESTABLISHED] in net/netfilter/ipvs/ip_vs_proto_tcp.c: 15 minutes", confidence: high}
 time_wait_s: {value: 120, unit: s, source: "nf_conntrack_tcp_timeout_time_wait; tcp_timeouts[IP_VS_TCP_S_TIME_WAIT]: 2 minutes", confidence: high}
 client_time_wait_s: {value: 60, unit: s, source: "TCP_TIMEWAIT_LEN in include/net/tcp.h: how long a client's port stays in use after the close", confidence: high}
+time_wait_reuse_s: {value: 1, unit: s, source: "tcp_twsk_unique in net/ipv4/tcp_ipv4.c, and net.ipv4.tcp_tw_reuse_delay since Linux 6.14: the age from which tcp_tw_reuse takes over a port in TIME_WAIT", confidence: high}
 syn_sent_s: {value: 120, unit: s, source: "nf_conntrack_tcp_timeout_syn_sent: 2 minutes; the timeout of an unanswered SYN", confidence: high}
 close_s: {value: 10, unit: s, source: "nf_conntrack_tcp_timeout_close; tcp_timeouts[IP_VS_TCP_S_CLOSE] in net/netfilter/ipvs/ip_vs_proto_tcp.c: after RST", confidence: high}
 udp_s: {value: 30, unit: s, source: "nf_conntrack_udp_timeout: the timeout of a UDP flow without replies", confidence: high}

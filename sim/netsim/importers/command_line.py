@@ -140,6 +140,8 @@ class CommandLine:
         if flags:
             pattern = rf"(?<!\S)({'|'.join(flags)})[ =]?{_OPTION_VALUE_PATTERN}"
             yield from ((key, text, here) for key, text in re.findall(pattern, arguments)[::-1])
+        if (switch := option.get("switch")) and switch in arguments.split():
+            yield switch, "true", here
         in_files = []
         if directive := option.get("directive"):
             pattern = rf"(?<![\w.])({directive})(?:[ \t]*[=:][ \t]*|[ \t]+){_OPTION_VALUE_PATTERN}"

@@ -39,6 +39,7 @@ from netsim.scenario.replica_sets import (
 )
 from netsim.scenario.schema.client import merge_client_settings
 from netsim.scenario.schema.connection import drop_pool_for_channel
+from netsim.scenario.schema.events import OperationSpec, parse_service_update
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec, Image
 from netsim.scenario.schema.software import (
@@ -72,7 +73,8 @@ def apply_presets(scenario: Scenario) -> Scenario:
         name: apply_replica_set_preset(add_sentinels_as_voters(scenario, spec))
         for name, spec in scenario.replica_sets.items()
     }
-    result = result.model_copy(update={"replica_sets": sets})
+    operations = tuple(_apply_to_operation(scenario, each) for each in scenario.operations)
+    result = result.model_copy(update={"replica_sets": sets, "operations": operations})
     for name, spec in sets.items():
         facts = identify_replica_set_software(spec).facts
         shown = tuple(
@@ -96,10 +98,12 @@ def _apply_preset(
 
     A record of the values that were filled in is appended to `applied`.
     """
-    values = compute_preset_values(scenario, name)
-    if not values:
+    if not _may_have_preset(scenario, spec):
         return spec
     facts = identify_endpoint(scenario, name).facts
+    values = _fit_startup_cpu(compute_preset_values(scenario, name), facts, spec.image)
+    if not values:
+        return spec
     if "work.connections" in values and not _has_explicit_connection_on_all_calls(scenario, name):
         del values["work.connections"]  # The default pool size would exceed it for no reason.
     used: _ValuesByKey = {}
@@ -129,6 +133,52 @@ def _apply_preset(
     return spec
 
 
+def _is_imported(scenario: Scenario) -> bool:
+    """Return whether the services come from real ones, so that a start in 0 s was not chosen."""
+    return bool(scenario.stack or scenario.assumptions)
+
+
+def _may_have_preset(scenario: Scenario, spec: EndpointSpec) -> bool:
+    """Return False for a service that names no software, which saves reading the data files."""
+    return bool(spec.software) or spec.image.name != Image.defaults().name or _is_imported(scenario)
+
+
+def _fit_startup_cpu(values: _ValuesByKey, facts: Mapping[str, Any], image: Image) -> _ValuesByKey:
+    """Return a preset's values with a `startup_cpu` that fits in the startup time, if it is known.
+
+    A program whose start `is_cpu_bound` uses the CPU for all of the time that `image` gives.
+    """
+    key, is_written = "image.startup_cpu", "startup_time" in image.model_fields_set
+    if is_written and facts.get(key, {}).get("is_cpu_bound"):
+        return values | {key: format_exact_duration(image.startup_time)}
+    if key not in values or not (is_written or "image.startup_time" in values):
+        return values
+    time_ps = image.startup_time if is_written else parse_duration(values["image.startup_time"])
+    return values | {key: format_exact_duration(min(time_ps, parse_duration(values[key])))}
+
+
+def _apply_to_operation(scenario: Scenario, operation: OperationSpec) -> OperationSpec:
+    """Fill in the images that an update deploys from the preset of the service's software."""
+    updates = dict(operation.update or {})
+    for name, changes in updates.items():
+        if "image" not in changes or name not in scenario.services:
+            continue
+        values = _fit_startup_cpu(
+            compute_preset_values(scenario, name),
+            identify_endpoint(scenario, name).facts,
+            parse_service_update(changes).image,
+        )
+        image, old = _select_section(values, "image"), scenario.services[name].image
+        if "shutdown_time" in image and "shutdown_time" in old.model_fields_set:
+            # The stop signal takes the same path, such as through a shell.
+            time_ps = old.shutdown_time
+            image["shutdown_time"] = "never" if time_ps is None else format_exact_duration(time_ps)
+        if defaults := {key: value for key, value in image.items() if value != "never"}:
+            written = Image.expand_short_form(changes["image"])
+            updates[name] = changes | {"image": defaults | written}
+    return operation.model_copy(update={"update": updates}) if updates else operation
+
+
 def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _ValuesByKey:
     """Return the default settings that follow from the software a service or container runs.
 
@@ -142,8 +192,8 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         Values as written in a scenario file, by dotted key, such as `{"work.workers": 4}`.
     """
     spec = scenario.services.get(name) or scenario.containers[name]
-    if spec.software is None and spec.image.name == Image.defaults().name:
-        return {}  # This saves reading the data files.
+    if not _may_have_preset(scenario, spec):
+        return {}
     program = identify_endpoint(scenario, name)
     cores = max(group.cores for group in scenario.nodes.values())
     target = scenario.services.get(callee)
@@ -152,6 +202,7 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         cores,
         target.proxy_options if target else {},
         version=parse_image_version(spec.image.name),
+        is_imported=_is_imported(scenario),
         has_known_pools=lambda: _has_explicit_connection_on_all_calls(scenario, name),
     )
     shutdown = program.facts.get("image.shutdown_time", {})
@@ -236,9 +287,13 @@ def _apply_to_call(
     }
     written = scenario.get_input_at((*scenario.get_endpoint_path(caller), *path))
     given = CallSpec.expand_short_form(written)
+    if entries.get("discovery") == "once" and not has_many_addresses and "discovery" not in given:
+        values["dns"] = {"once": True}  # The single address is not looked up again either.
     if "connection" in values:  # Only the keys that apply are shown.
         values["connection"] = drop_pool_for_channel(values["connection"], given.get("connection"))
     merged = merge_client_settings(values, given)
+    if merged.get("connection") != "new":
+        values.pop("closes_first", None)
     changed = {key: merged[key] for key in values if merged[key] != given.get(key)}
     update = _parse_values(CallSpec, changed, to=callee)
     needs_pool = "connection" in changed and "connection" not in update and not call.client

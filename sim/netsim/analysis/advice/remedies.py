@@ -49,7 +49,7 @@ from netsim.scenario.safety import (
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Healthcheck, ServiceSpec
+from netsim.scenario.schema.services import Healthcheck, ServiceSpec, estimate_startup_ps
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 
 # Far longer than a normal call, and far shorter than TCP's retransmission timeout.
@@ -164,8 +164,10 @@ def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 
 def _get_longest_startup_time_ps(scenario: Scenario, service: str) -> int:
     """Return the longest startup time of a service's image and of those that updates deploy."""
-    images = [spec.image for spec in _list_rolling_update_specs(scenario, service)]
-    return max(image.startup_time for image in (scenario.services[service].image, *images))
+    spec = scenario.services[service]
+    updates = _list_rolling_update_specs(scenario, service)
+    updated = (spec.model_copy(update={"image": update.image}) for update in updates)
+    return max(map(estimate_startup_ps, (spec, *updated)))
 
 
 def _list_rolling_update_specs(scenario: Scenario, service: str) -> list[ServiceSpec]:

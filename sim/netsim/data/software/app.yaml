@@ -1,5 +1,10 @@
 description: a custom application
 role: app
+image.startup_cpu:
+  formula: "'2s' if is_imported else none"
+  source: >-
+    assumed for an imported service (low confidence). Minimal applications took from 0.02 s
+    (PHP-FPM) to 1.8 s (npm start), and real ones load more code or run migrations first
 cost:
   cpu: [300us, 10ms, 200ms]
   source: >-

@@ -31,3 +31,6 @@ wakeup_fraction:
   source: >-
     measured (medium confidence): at saturation, SeaweedFS, the Docker registry, Caddy, Prometheus
     and Traefik saved 41% to 56% of their CPU time per request
+image.startup_cpu:
+  formula: "'200ms' if is_imported else none"
+  source: assumed for an imported service (low confidence)

@@ -15,4 +15,5 @@ work.threads:
   formula: workers
   source: >-
     documented: the global interpreter lock lets a process run Python code on one CPU at a time
+image.startup_cpu: {value: 400ms, source: "measured with a minimal application"}
 image.shutdown_time: {after_last_request: 0s, source: measured with Granian 2.8.10}

@@ -13,7 +13,21 @@ process_setting: --workers
 images: [gunicorn]
 measured_on: gunicorn 27.0.1 on Debian 12
 image.startup_time: {value: 800ms, source: measured}
+image.startup_cpu: {value: 400ms, source: "measured with a minimal application"}
+image.listens_after:
+  formula: "none if preload | lower == 'true' else '59%'"
+  source: >-
+    measured with an application that takes 3 s to import: without --preload, the master listens
+    before the workers load it. The share is lower for a larger application
 image.shutdown_time: {after_last_request: 2.6s, source: measured}
+image.keeps_connections:
+  formula: >-
+    'idle' if worker_class | lower in ('gevent', 'eventlet', 'asgi') and keep_alive > 2 else none
+  source: >-
+    measured for gevent and asgi: idle connections stay open until --keep-alive expires
+image.drops_queued_requests:
+  formula: "true if worker_class | lower == 'sync' and threads == 1 else none"
+  source: "measured: a synchronous worker finished its request, and the five queued ones were reset"
 work.backlog: {value: 2048, source: measured}
 options:
   workers:
@@ -35,6 +49,19 @@ options:
     directive: worker_class
     pattern: '(?i).*?(sync|gthread|gevent|eventlet|tornado|uvicorn|asgi|aiohttp).*'
     default: sync
+    source: >-
+      gunicorn/config.py in gunicorn 27.0.1
+  keep_alive:
+    flags: [--keep-alive]
+    directive: keepalive
+    pattern: '(\d{1,6})'
+    default: 2
+    source: >-
+      gunicorn/config.py in gunicorn 27.0.1
+  preload:
+    switch: --preload
+    directive: preload_app
+    pattern: '(?i)(true|false)'
     source: >-
       gunicorn/config.py in gunicorn 27.0.1
   worker_connections:

@@ -6,6 +6,7 @@ config_argument: ' (-c|--config)[ =](?:file:)?(?P<file>\S+)'
 images: [hypercorn]
 measured_on: hypercorn 0.18.0 on Debian 12
 image.startup_time: {value: 2.8s, source: measured}
+image.startup_cpu: {value: 1.1s, source: "measured with a minimal application"}
 image.shutdown_time:
   value: 3.3s
   source: >-

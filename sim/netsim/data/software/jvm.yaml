@@ -5,6 +5,12 @@ commands: [java]
 variables: [JAVA_OPTS, JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS, SERVER_TOMCAT_THREADS_MAX]
 flag_variables: [JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS, JAVA_OPTS, CATALINA_OPTS]
 open_files: 524288  # -XX:+MaxFDLimit, which is on by default, raises the soft limit.
+image.startup_cpu:
+  formula: "'10s' if is_imported else none"
+  is_cpu_bound: true
+  source: >-
+    estimated (low confidence). Class loading and compilation keep a CPU busy during the whole
+    start, so a CPU limit prolongs it (confluentinc/cp-demo#289, moby/moby#34126)
 options:
   max_threads:
     flags: [-Dserver.tomcat.threads.max]

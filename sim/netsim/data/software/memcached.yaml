@@ -5,3 +5,6 @@ work.backlog:
   value: 1024
   source: >-
     documented: -b, https://manpages.debian.org/bookworm/memcached/memcached.1.en.html
+image.startup_cpu:
+  formula: "'50ms' if is_imported else none"
+  source: assumed for an imported service (low confidence)

@@ -29,3 +29,6 @@ stop_signals: {usual: [SIGWINCH], cuts: [SIGTERM, SIGINT], source: documented}
 image.shutdown_time:
   after_last_request: 0s
   source: "measured with Apache 2.4.72: on SIGWINCH, the image's stop signal, it finishes its requests"
+image.startup_cpu:
+  formula: "'100ms' if is_imported else none"
+  source: assumed for an imported service (low confidence)

@@ -11,6 +11,11 @@ image.shutdown_time:
     measured: on SIGQUIT, the image's stop signal, it finishes its requests
 work.backlog: {value: 511, source: measured}
 calls.connection: {value: new, source: measured}
+calls.closes_first:
+  value: 25%
+  source: >-
+    measured (low confidence): both sides close after the response, and nginx was first for 0% to
+    24% of the connections to HAProxy, Node.js and gunicorn. Scheduling decides this race
 calls.timeout:
   value: 60s
   source: >-

@@ -4,12 +4,19 @@ commands: [node, nodejs, npm, npx, yarn, pnpm, next start, tsx, ts-node, nodemon
 open_files: 524288  # PlatformInit in src/node.cc raises the soft limit.
 measured_on: Node 20.20.2 on Debian 12
 image.startup_time: {value: 700ms, source: measured}
+image.startup_cpu: {value: 250ms, source: "measured with a minimal application"}
 image.shutdown_time:
   formula: "'drain' if sigterm_handler == 'true' else 'never'"
   after_last_request: 0s
   source: >-
     measured: without a SIGTERM handler, it keeps serving until it is killed; a handler is assumed
     to close the server and to wait for its requests
+image.keeps_connections:
+  formula: "'busy' if framework and sigterm_handler == 'true' else none"
+  source: >-
+    measured with Next.js 16.5.3 and Fastify 5.12.10: a connection that is busy at the signal stays
+    open until the process is killed. Fastify answers a further request on it with status 503,
+    which is not simulated
 work.backlog: {value: 511, source: measured}
 calls.dns:
   value: {address_selection: nearest}
@@ -26,6 +33,10 @@ options:
     source: >-
       found in the main source file, or implied by a framework in package.json (measured for Next.js
       16.5.3, documented for the others)
+  framework:
+    pattern: (next|fastify)
+    in_source: {next: '"next":', fastify: '"fastify":'}
+    source: a dependency in package.json
   processes:
     variables: [WEB_CONCURRENCY]
     in_source: {unknown: 'cluster\.fork\('}

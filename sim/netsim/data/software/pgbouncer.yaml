@@ -8,6 +8,9 @@ image.shutdown_time:
   source: >-
     measured: 1.18 aborts running queries. Since 1.23 (its changelog), SIGTERM closes the port and
     waits for the clients to disconnect, so with pooled clients it runs until it is killed
+image.keeps_connections:
+  formula: "'all' if version >= (1, 23) else none"
+  source: "documented: the changelog of PgBouncer 1.23"
 calls.limit:
   formula: >-
     {'concurrency': 20, 'queue_timeout': '120s',
@@ -32,3 +35,6 @@ work.connections:
   formula: max_client_conn
   source: >-
     measured: max_client_conn; further connections get an error
+image.startup_cpu:
+  formula: "'50ms' if is_imported else none"
+  source: assumed for an imported service (low confidence)

@@ -9,6 +9,10 @@ variables: &variables
 connection_per_worker: true
 process_setting: pm.max_children
 stop_signals: {usual: [SIGQUIT], cuts: [SIGTERM, SIGINT], source: documented}
+image.startup_cpu: {value: 30ms, source: measured with PHP 8.2.37}
+image.drops_queued_requests:
+  value: true
+  source: "measured: three workers finished their requests, and the three queued ones were reset"
 image.shutdown_time:
   formula: "'drain' if process_control_timeout else '0s'"
   after_last_request: 0s

@@ -27,3 +27,6 @@ work.connect_cpu:
   source: >-
     measured with PostgreSQL 17: behind Django, a request takes 14 to 17 ms with a new connection
     and 2.9 ms with a kept one
+image.startup_cpu:
+  formula: "'300ms' if is_imported else none"
+  source: assumed for an imported service (low confidence), without data to load or recover

@@ -29,3 +29,6 @@ work.threads:
   source: >-
     documented: commands run on one thread, also with io-threads;
     https://redis.io/docs/latest/operate/oss_and_stack/management/optimization/latency/
+image.startup_cpu:
+  formula: "'50ms' if is_imported else none"
+  source: assumed for an imported service (low confidence), without data to load or recover

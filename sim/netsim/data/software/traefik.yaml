@@ -2,6 +2,11 @@ description: Traefik with its swarm provider
 extends: [proxy, go]
 images: [traefik]
 measured_on: Traefik 3.7.15 in front of a five-node swarm
+image.startup_cpu:
+  value: 1s
+  source: >-
+    estimated (low confidence): it refuses connections, and then answers with status 404 until its
+    provider has listed the services
 image.shutdown_time:
   after_last_request: 0s
   at_most: 10s

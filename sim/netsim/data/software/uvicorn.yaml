@@ -8,6 +8,7 @@ images: [uvicorn]
 measured_on: uvicorn 0.58.0 on Debian 12
 stop_signals: {usual: [SIGTERM, SIGINT], source: documented}
 image.startup_time: {value: 1.2s, source: measured}
+image.startup_cpu: {value: 500ms, source: "measured with a minimal application"}
 image.shutdown_time: {after_last_request: 0s, source: measured}
 work.backlog: {value: 2048, source: measured}
 options:

@@ -31,6 +31,13 @@ work.threads:
   formula: processes
   source: >-
     documented: the global interpreter lock lets a process run Python code on one CPU at a time
+image.listens_after:
+  value: 64%
+  source: >-
+    measured with an application that takes 3 s to import. The share is lower for a larger one
+image.drops_queued_requests:
+  value: true
+  source: "measured: a connection that no worker had accepted was reset"
 image.shutdown_time:
   formula: "'drain' if sigterm_hook else '0s'"
   after_last_request: 0s

@@ -26,6 +26,7 @@ VALID_RANGE_BY_KERNEL_SETTING: dict[str, tuple[float, float]] = {
     "tcp_rmem_max": (1 << 17, 1 << 31),
     "tcp_wmem_max": (1 << 16, 1 << 31),
     "tcp_max_tw_buckets": (0, 1 << 31),
+    "tcp_tw_reuse": (0, 2),
     "tcp_syn_linear_timeouts": (0, 127),
     "netdev_max_backlog": (1, 1 << 31),
     "rmem_default": (0, 1 << 31),
@@ -133,6 +134,11 @@ def get_tcp_window_limits(kernel: Mapping[str, float]) -> tuple[int, int]:
 def count_ephemeral_ports(kernel: Mapping[str, float]) -> int:
     """Return the size of the range from which a client takes its source ports."""
     return max(1, int(kernel["ip_local_port_last"] - kernel["ip_local_port_first"]) + 1)
+
+
+def reuses_time_wait_ports(kernel: Mapping[str, float], *, is_loopback: bool) -> bool:
+    """Return whether connect() may take over a port in TIME_WAIT (net.ipv4.tcp_tw_reuse)."""
+    return kernel["tcp_tw_reuse"] == 1 or (kernel["tcp_tw_reuse"] == 2 and is_loopback)
 
 
 @cache

@@ -60,6 +60,7 @@ rejoin_error: >-
 
 # Reasons: the tasks.
 exits_by_itself: the process exits with code 0
+fails_to_start: the process exits with an error during its startup
 not_restarted: "the task {{ 'exited with code 0' if succeeded else 'failed' }}, and {{ setting }}"
 cpu_limit_rejected: >-
   Docker rejects the CPU limit of {{ limit | number }} on {{ node }}, which has {{ cpus | plural("CPU") }}
@@ -74,6 +75,9 @@ slow_startup: >-
 grace_period: >-
   the process needs {{ shutdown_s | duration }} to shut down, but is killed after
   {{ grace_period_s | duration }} (increase stop_grace_period)
+kept_connections: >-
+  the process waits for its clients to close their keep-alive connections, and is killed after
+  {{ grace_period_s | duration }} (close them on the stop signal)
 memory_limit: >-
   the process uses {{ used_bytes | bytes }}{{ ' under load' if under_load }}, which exceeds its
   memory limit of {{ limit_bytes | bytes }} (exit code 137)

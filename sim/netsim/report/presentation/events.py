@@ -174,6 +174,8 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     samples = event.recovered_s.samples
     if event.outcome == "recovered" and recovered_s is not None and None in samples:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
+    if event.outcome == "degraded" and event.rolled_back:
+        text = "rolled back, all replicas running"
     if event.outcome == "degraded" and event.jobs and event.jobs.lost:
         text = "jobs were lost"
     if event.promoted_s is not None and event.promoted_s.value is not None:

@@ -91,6 +91,7 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         at_s=first["at_s"],
         **milestones,
         outcome=outcome,
+        rolled_back=any(impact.outcome.is_rolled_back for impact in impacts),
         # A cause that cost neither the recovery nor a request is not worth reporting.
         **dict(
             _explain(runs, index, None if outcome == "recovered" and not failed_requests else cause)

@@ -70,6 +70,8 @@ class FailoverMetrics(ExplainedEvent):
     not served as before, the cluster lost redundancy or an update was rolled back.
     `not_recovered` means that tasks are missing, or that most requests are unserved a minute or
     more after all tasks run. Null if recovery was still in progress."""
+    rolled_back: bool = False
+    """Whether the event is an update that failed and was rolled back in any run."""
     failed_requests: RoundedFloat
     """The number of requests per run that failed because of the event: the failures until the
     next event, minus those expected at the earlier error rate, plus requests that never get a

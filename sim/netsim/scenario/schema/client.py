@@ -166,6 +166,11 @@ class ClientSpec(SchemaModel):
         "`{keepalive_time: 10s}`.",
     )
     connection: ConnectionPolicy = ConnectionPolicy.defaults()
+    closes_first: ZeroToOneFraction = Field(
+        default=1.0,
+        description="With `connection: new`, the share of connections that the client closes "
+        "before the server does. Only those hold one of the client's ports in TIME_WAIT.",
+    )
     dns: DnsSpec = Field(
         default=DnsSpec.defaults(),
         description="How a client in the swarm resolves the target's name.",
@@ -207,6 +212,11 @@ class ClientSpec(SchemaModel):
         if self.connect_timeout or self.client or not self.connection.is_channel:
             return self.connect_timeout
         return (self.connection.closes_on_timeout and self.timeout) or _CHANNEL_CONNECT_TIMEOUT_PS
+
+    @property
+    def time_wait_share(self) -> float:
+        """The share of closed connections that stay in TIME_WAIT at the client."""
+        return self.closes_first if self.connection.kind == "new" else 1.0
 
     @property
     def request_and_response_bytes(self) -> tuple[int, int]:

@@ -305,12 +305,42 @@ class Image(SchemaModel):
         default=0, description="Amount of data to pull on a node that does not have the image."
     )
     startup_time: DurationPs = Field(
-        default=0, description="Time from container start until the process can serve requests."
+        default=0,
+        description="Time from container start until the process can serve requests. It takes "
+        "longer if the process does not get its `startup_cpu` within this time.",
+    )
+    startup_cpu: DurationPs = Field(
+        default=0,
+        description="CPU time that the process needs before it can serve requests. It uses one "
+        "thread, which is subject to the task's CPU limit and competes with the rest of the node.",
+    )
+    listens_after: ZeroToOneFraction = Field(
+        default=1.0,
+        description="Share of the startup after which the port accepts connections. Requests "
+        "that arrive between then and the end of the startup wait instead of being refused.",
+    )
+    fails_after: PositiveDurationPs | None = Field(
+        default=None,
+        description="Time from container start until the process exits with an error, without "
+        "ever serving a request. Use it in an `update` to simulate a broken release.",
     )
     shutdown_time: DurationPs | None = Field(
         default=None,
-        description="Time from SIGTERM until the process exits. Default: the process ignores "
-        "SIGTERM, as PID 1 does without a handler, and is killed after `stop_grace_period`.",
+        description="Time from the stop signal until the process exits. Meanwhile it refuses new "
+        "connections, closes idle ones, and closes the others after their response. `0s` cuts off "
+        "all requests. Default: the process ignores the signal, as PID 1 does without a handler, "
+        "and is killed after `stop_grace_period`.",
+    )
+    keeps_connections: Annotated[str, choice("none", "idle", "busy", "all")] = Field(
+        default="none",
+        description="Connections that stay open after the stop signal: those that are `idle` at "
+        "that moment, those that are `busy` with a request, or `all`. The process then also waits "
+        "for its clients to close them, until it is killed.",
+    )
+    drops_queued_requests: StrictBoolean = Field(
+        default=False,
+        description="Whether the stop signal resets the requests that wait for a worker, as in a "
+        "server whose workers take connections straight from the accept queue.",
     )
     job_duration: RandomDuration | None = Field(
         default=None,
@@ -320,6 +350,11 @@ class Image(SchemaModel):
     )
 
     short_form_json_schema = {"type": "string"}
+
+    @property
+    def startup_key(self) -> str:
+        """The key that sets the length of the startup on an idle node."""
+        return "startup_cpu" if self.startup_cpu > self.startup_time else "startup_time"
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
@@ -599,3 +634,9 @@ class ContainerSpec(SchemaModel):
 
 #: Anything that can make or receive calls.
 EndpointSpec = ServiceSpec | ContainerSpec
+
+
+def estimate_startup_ps(spec: EndpointSpec) -> int:
+    """Return how long a task needs to become ready on an idle node, under its CPU limit."""
+    cores = min(1.0, spec.resources.limits.cpus or 1.0)
+    return max(spec.image.startup_time, round(spec.image.startup_cpu / cores))

@@ -62,7 +62,10 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     services.Healthcheck: (
         "test calls_service interval timeout retries start_period start_interval disable"
     ),
-    services.Image: "name size startup_time shutdown_time",
+    services.Image: (
+        "name size startup_time startup_cpu listens_after shutdown_time keeps_connections "
+        "drops_queued_requests"
+    ),
     work.WorkSpec: "cpu io_wait workers blocking connections backlog receive_buffer",
     connection.ConnectionPolicy: "pool requests congestion",
     load.WorkloadSpec: "from_ to connection bulk start flows",

@@ -45,6 +45,7 @@ class CommandChannel:
         self.exit_causes: dict[str, Cause] = {}
         self.tasks_by_node: dict[int, list[StoredTask]] = {}
         self.on_task_start: list[Callable[[StoredTask, TaskAddedDuringRun], object]] = []
+        self._on_listening: dict[StoredTask, list[Callable[[], object]]] = {}
         self._last_vip_holder = ""
         self._external_rtt_ps = scenario.outside.rtt
         self._live_tasks_by_slot: dict[tuple[str, int], set[StoredTask]] = {}
@@ -90,8 +91,8 @@ class CommandChannel:
     def record_task_start(self, task: StoredTask, addresses: dict[str, str]) -> None:
         """Record for the data plane that a task's container has started.
 
-        The container accepts connections after its startup time. `addresses` maps each of its
-        networks to its IP address.
+        The container does not accept connections yet. `addresses` maps each of its networks to
+        its IP address.
         """
         assert task.node is not None
         name, node = f"{task.name}.{task.id}", self.underlay.names[task.node]
@@ -99,9 +100,25 @@ class CommandChannel:
         added = TaskAddedDuringRun(task.service, name, task.slot, node, task.spec, addresses)
         self.runtime_tasks.append(added)
         self.send(DataPlaneCommand(CommandKind.TASK_CREATED, name, self.env.now_ps, task=added))
-        self.record_container_event(CommandKind.TASK_LISTENING, name, task.spec.image.startup_time)
         for callback in self.on_task_start:
             callback(task, added)
+
+    def call_when_listening(self, task: StoredTask, callback: Callable[[], object]) -> None:
+        """Call a function once a starting task accepts connections, if it ever does."""
+        self._on_listening.setdefault(task, []).append(callback)
+
+    def record_open_port(self, task: StoredTask) -> None:
+        """Record that a task accepts connections although it is still starting."""
+        self._record_listening(CommandKind.TASK_PORT_OPENED, task)
+
+    def record_task_ready(self, task: StoredTask) -> None:
+        """Record that a task has finished its startup and serves requests."""
+        self._record_listening(CommandKind.TASK_LISTENING, task)
+
+    def _record_listening(self, kind: CommandKind, task: StoredTask) -> None:
+        self.record_task_event(kind, task)
+        for callback in self._on_listening.pop(task, ()):
+            callback()
 
     def _register_task(self, task: StoredTask, name: str) -> None:
         assert task.node is not None
@@ -132,12 +149,12 @@ class CommandChannel:
             if kind in (CommandKind.TASK_EXITED, CommandKind.SANDBOX_REMOVED):
                 self._record_exit(task)
 
-    def record_container_event(self, kind: CommandKind, name: str, delay_ps: int = 0) -> None:
+    def record_container_event(self, kind: CommandKind, name: str, value: int = 0) -> None:
         """Record a data plane command, such as an exit, for the container called `name`.
 
-        The command takes effect `delay_ps` from now.
+        `CommandKind` explains what `value` means.
         """
-        self.send(DataPlaneCommand(kind, name, self.env.now_ps + delay_ps))
+        self.send(DataPlaneCommand(kind, name, self.env.now_ps, int(value)))
 
     def record_slot_removal(self, service: str, slot: int) -> None:
         """Record that scaling down has removed replica number `slot` of a service.

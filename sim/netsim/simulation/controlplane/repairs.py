@@ -99,7 +99,7 @@ def _list_task_repairs(
         end_ps = steps[-1].end_ps if steps else now_ps
         is_alone = bisect_left(starts_ps, end_ps) == bisect_left(ends_ps, end_ps)
         is_blocking = (
-            group.was_waiting_for_member(_get_listening_ps(task) or end_ps) if group else is_alone
+            group.was_waiting_for_member(task.times.ready_ps or end_ps) if group else is_alone
         )
         yield Repair(steps, is_blocking, group.name if group else service)
 
@@ -129,8 +129,7 @@ def _trace_loss(
             ]
     ends: list[_StepEnd] = [("detection", replaced_ps, None)]
     if (exit_ps := old.times.stopped_ps) is not None:
-        shutdown_ps = old.spec.image.shutdown_time
-        is_killed = shutdown_ps is None or shutdown_ps > old.spec.stop_grace_period
+        shutdown_ps, is_killed = old.spec.image.shutdown_time, old.times.was_killed
         key = "stop_grace_period" if is_killed else "image.shutdown_time"
         # Swarm's own pause before SIGTERM is the larger part of a quick stop.
         stop_ps = old.spec.stop_grace_period if is_killed else shutdown_ps or 0
@@ -154,7 +153,7 @@ def _list_start_steps(task: StoredTask) -> list[_StepEnd]:
     return [
         *steps,
         ("start", times.started_ps, None),
-        ("readiness", _get_listening_ps(task), f"{prefix}.image.startup_time"),
+        ("readiness", times.ready_ps, f"{prefix}.image.{task.spec.image.startup_key}"),
         ("readiness", _get_ready_ps(task), f"{prefix}.healthcheck.{_name_check_interval(task)}"),
     ]
 
@@ -166,15 +165,10 @@ def _name_check_interval(task: StoredTask) -> str:
     return "start_interval" if check and 0 < waited_ps < check.interval else "interval"
 
 
-def _get_listening_ps(task: StoredTask) -> int | None:
-    started_ps = task.times.started_ps
-    return None if started_ps is None else started_ps + task.spec.image.startup_time
-
-
 def _get_ready_ps(task: StoredTask) -> int | None:
     """Return when a task both listened and was published as a backend, if it ever was."""
     published_ps = task.started_at_ps
-    return published_ps and max(published_ps, _get_listening_ps(task) or published_ps)
+    return published_ps and max(published_ps, task.times.ready_ps or published_ps)
 
 
 def _chain_steps(

@@ -6,6 +6,7 @@ import numpy as np
 
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
+from netsim.core.time_units import NEVER_PS
 from netsim.network.traffic import TrafficKind
 from netsim.results.records.recovery_steps import RecoveryStep, Repair
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
@@ -69,9 +70,13 @@ class ReplicaSet(SwarmComponent):
         if self._has_changed_primary:
             self._direct_clients_to_primary()  # The new task may be a client.
         if task.service in self._services:
-            startup_ps = task.spec.image.startup_time
-            self._running[self.channel.task_names[task]] = task, self.env.now_ps + startup_ps
-            self.env.call_later(startup_ps, self._wake)
+            self._running[self.channel.task_names[task]] = task, NEVER_PS
+            self.channel.call_when_listening(task, lambda: self._on_task_listening(task))
+
+    def _on_task_listening(self, task: StoredTask) -> None:
+        if (name := self.channel.task_names[task]) in self._running:
+            self._running[name] = task, self.env.now_ps
+            self._wake()
 
     def _on_task_end(self, command: DataPlaneCommand) -> None:
         if command.subject in self._running:

@@ -9,6 +9,7 @@ from netsim.network.model.swarm_constants import SwarmConstants, load_swarm_cons
 from netsim.simulation.controlplane.agents.agent import Agents
 from netsim.simulation.controlplane.agents.memory import OomKiller
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.agents.process import MainProcesses
 from netsim.simulation.controlplane.agents.service_bindings import ServiceBindings
 from netsim.simulation.controlplane.agents.standalone import (
     StandaloneContainer,
@@ -95,11 +96,12 @@ class SwarmCluster(SwarmComponent):
         self.cpus = NodeCpus(context, on_daemon_slow=self.membership.resume_gossip)
         self.oom_killer = OomKiller(context)
         self.bindings = ServiceBindings(context, self.views, self.traffic, self.cpus)
+        self.processes = MainProcesses(context, self.cpus)
         self.agents = Agents(
-            context, self.tasks, self.networkdb, self.bindings, self.cpus, self.oom_killer
+            context, self.tasks, self.networkdb, self.bindings, self.processes, self.oom_killer
         )
         self.standalone = StandaloneContainers(
-            context, self.cpus, self.oom_killer, self.announce_endpoint
+            context, self.processes, self.oom_killer, self.announce_endpoint
         )
         vrrp = self.scenario.outside.load_balancer.vrrp
         self.vrrp = None if vrrp is None else VrrpGroup(context, vrrp, self.raft, self.on_vip_moved)
@@ -146,6 +148,7 @@ class SwarmCluster(SwarmComponent):
     ) -> None:
         """Let application traffic affect autoscaling, memory, image pulls and dockerd's speed."""
         self.oom_killer.observe_load(plane)
+        self.processes.observe_load(plane)
         self.autoscaler.observe_load(plane)
         if links is not None:
             self.agents.pulls.observe_load(links)

@@ -106,7 +106,7 @@ class ReusedAddressTracker(SwarmComponent):
             ):
                 lease = self._create_lease(task)
                 self._leases.setdefault(key, [self._create_lease(previous)]).append(lease)
-                self.env.call_later(task.spec.image.startup_time, partial(self._start, key, lease))
+                self.channel.call_when_listening(task, partial(self._start, key, lease))
 
     def _create_lease(self, task: StoredTask) -> AddressLease:
         count = len(self.model.nodes)

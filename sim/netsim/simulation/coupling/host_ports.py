@@ -107,7 +107,7 @@ class ExternalHostPortRouter(SwarmComponent):
             if route is not None and added.name in route.candidates:
                 key = self._add_task(model.tasks[added.name], route)
                 take_over = partial(self._take_over_port, key, added.name)
-                self.env.call_later(task.spec.image.startup_time, take_over)
+                self.channel.call_when_listening(task, take_over)
 
     def _take_over_port(self, key: tuple[str, str], name: str) -> None:
         port = self._ports[key]
@@ -152,6 +152,9 @@ class LocalhostPortRouter(SwarmComponent):
         self.channel.on_task_start.append(self._on_task_start)
 
     def _on_task_start(self, task: StoredTask, added: TaskAddedDuringRun) -> None:
+        self.channel.call_when_listening(task, partial(self._start_proxies, task, added))
+
+    def _start_proxies(self, task: StoredTask, added: TaskAddedDuringRun) -> None:
         for route in (route for route in self._routes if route.kind == "proxy"):
             first = self.model.tasks[route.candidates[0]]
             if (first.service, first.node.name) == (added.service, added.node):
@@ -159,7 +162,7 @@ class LocalhostPortRouter(SwarmComponent):
                     DataPlaneCommand(
                         CommandKind.ADDRESS_REUSED,
                         first.name,
-                        self.env.now_ps + task.spec.image.startup_time,
+                        self.env.now_ps,
                         ReusedIpAddressOwner.TASK,
                         np.array([task.node]),
                         groups=((added.name,),),

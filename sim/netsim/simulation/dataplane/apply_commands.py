@@ -7,7 +7,7 @@ from netsim.network.linux.cpu_speed import MILLION
 from netsim.network.traffic import TrafficKind, encode_drop_rules_as_node_masks
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, Drain, LinkState
 from netsim.simulation.dataplane.handlers import changes as handlers
 from netsim.simulation.dataplane.handlers import cpu, message_queues, rate_changes
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
@@ -35,6 +35,24 @@ def get_node_row(memory: DataPlaneMemory, name: str) -> tables.NodeRow:
     return memory.run.nodes[memory.builder.node_ids[name]]
 
 
+@register_handler(CommandKind.TASK_STARTUP_CPU)
+def _set_startup_cpu_use(plane: DataPlaneState, command: DataPlaneCommand) -> None:
+    """Start or end the thread with which a starting task competes for its node's CPUs."""
+    memory = plane.memory
+    get_server_row(memory, command.subject).is_using_startup_cpu = command.value
+    if command.value:
+        server_id = memory.builder.server_ids[command.subject]
+        memory.call_after_reserving_rows(handlers.start_startup_thread, server_id)
+
+
+@register_handler(CommandKind.TASK_PORT_OPENED)
+def _open_port_without_workers(plane: DataPlaneState, command: DataPlaneCommand) -> None:
+    """Let a starting task accept connections, and queue their requests."""
+    server = get_server_row(plane.memory, command.subject)
+    if not has_exited(server.process_epoch):
+        server.is_listening, server.max_workers = 1, 0
+
+
 @register_handler(CommandKind.TASK_LISTENING)
 def _start_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Let a task accept connections, and start its background threads and workloads."""
@@ -42,6 +60,10 @@ def _start_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     server = get_server_row(memory, command.subject)
     if not has_exited(server.process_epoch):
         server.is_listening = 1
+        if server.max_workers == 0:
+            server.max_workers = memory.topology.servers[command.subject].work.workers
+            server_id = memory.builder.server_ids[command.subject]
+            memory.call_after_reserving_rows(handlers.start_workers, server_id)
         memory.start_background_threads(command.subject)
         memory.builder.workload_sources.activate_task_clients(command.subject)
         if memory.builder.pending_updates:
@@ -67,12 +89,19 @@ def _restart_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 
 
 @register_handler(CommandKind.TASK_STOPPING)
-def _stop_listening(plane: DataPlaneState, command: DataPlaneCommand) -> None:
-    """Stop accepting connections after SIGTERM. Open connections are still served."""
-    server = get_server_row(plane.memory, command.subject)
-    if not has_exited(server.process_epoch):
-        server.is_listening = 0
-        plane.redelivery.on_task_stopping(command.subject)
+def _drain_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
+    """Stop accepting connections after the stop signal, and begin to close the open ones."""
+    memory, drain = plane.memory, Drain(command.value)
+    server_id = memory.builder.server_ids[command.subject]
+    if has_exited(memory.run.servers[server_id].process_epoch):
+        return
+    memory.run.servers[server_id].is_listening = 0
+    plane.redelivery.on_task_stopping(command.subject)
+    if Drain.DROP_QUEUED in drain:
+        memory.call_handler_until_done(handlers.reset_queued_requests, server_id)
+    closes = int(Drain.CLOSE_IDLE in drain), int(Drain.CLOSE_BUSY in drain)
+    if any(closes):
+        memory.call_handler_until_done(handlers.drain_connections, server_id, *closes)
 
 
 @register_handler(CommandKind.TASK_DEGRADED)
@@ -100,6 +129,7 @@ def _end_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     memory, task = plane.memory, command.subject
     server, exited_task = memory.builder.server_ids[task], memory.topology.servers[task]
     row = get_server_row(memory, task)
+    row.is_using_startup_cpu = 0
     if has_exited(row.process_epoch):
         return
     row.process_epoch += 1

@@ -8,7 +8,7 @@ one command for each group of nodes that learn of it at the same time.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import IntEnum
+from enum import IntEnum, IntFlag
 from heapq import heappush
 from itertools import count
 
@@ -45,8 +45,10 @@ class CommandKind(IntEnum):
 
     # Tasks. `subject` is the task.
     TASK_CREATED = 17  # `task` is the new task. It does not listen yet, and no list has it.
-    TASK_LISTENING = 10
-    TASK_STOPPING = 11  # After SIGTERM, it stops listening but serves its open connections.
+    TASK_STARTUP_CPU = 54  # `value` is 1 while its startup keeps a thread busy, and then 0.
+    TASK_PORT_OPENED = 55  # It accepts connections, but their requests wait for `TASK_LISTENING`.
+    TASK_LISTENING = 10  # It accepts connections and serves them.
+    TASK_STOPPING = 11  # It stops listening. `value` is a `Drain`, for its open connections.
     TASK_EXITED = 12  # Its kernel resets open connections and refuses new ones.
     SANDBOX_REMOVED = 13  # Its address no longer responds at all.
     TASK_RESTARTED = 14  # A standalone container restarts, at least 100 ms after it exited.
@@ -90,6 +92,14 @@ class CommandKind(IntEnum):
     # stepped down and the set has no primary.
     PRIMARY_CHANGED = 90
     PRIMARY_ANNOUNCED = 91  # The replica set `subject` tells its subscribers about its primary.
+
+
+class Drain(IntFlag):
+    """What a stopping task does with its open connections. Without a flag, it serves them all."""
+
+    CLOSE_IDLE = 1
+    CLOSE_BUSY = 2  # Each is closed after its next response.
+    DROP_QUEUED = 4  # Requests that wait for a worker are reset.
 
 
 class ReusedIpAddressOwner(IntEnum):

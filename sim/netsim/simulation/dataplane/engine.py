@@ -28,7 +28,7 @@ from netsim.simulation.dataplane.accounting import Accounting
 from netsim.simulation.dataplane.collect import collect_run_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
 from netsim.simulation.dataplane.commands import DataPlaneCommand
-from netsim.simulation.dataplane.handlers import meters, primitives
+from netsim.simulation.dataplane.handlers import changes, meters, primitives
 from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.health_checks import start_health_checks
 from netsim.simulation.dataplane.proxies import start_proxies
@@ -231,6 +231,11 @@ class DataPlane(DataPlaneState):
     def count_active_requests(self, task: str) -> int:
         """Return how many requests a task has started to process and not yet answered."""
         return self.memory.run.servers[self.memory.builder.server_ids[task]].active_request_count
+
+    def count_open_connections(self, task: str) -> int:
+        """Return how many connections a task has open as a server."""
+        server_id = self.memory.builder.server_ids[task]
+        return int(self.memory.call(changes.count_open_connections, server_id))
 
     def set_request_count_alarm(self, task: str, count: int, callback: Callable[[], None]) -> None:
         """Have `callback` called when a task's active requests rise to `count`.

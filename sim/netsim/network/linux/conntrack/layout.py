@@ -37,15 +37,14 @@ class ConntrackState(Row, line=False):
     packet_id: int  # The ID of the record that describes a packet to a scheduler.
     ephemeral_port_cursors_offset: int  # The offset of the clients' ephemeral port cursors.
     port_cursor_index_mask: int  # The number of cursors minus one.
-    #: The offset of each client's cached result of a failed port search.
-    failed_port_search_cache_offset: int
-    #: Incremented when a port becomes free, which invalidates those results.
-    port_search_cache_version: int
+    port_block_cache_offset: int  # See `ports.find_ephemeral_port`.
+    has_cached_port_blocks: int
     #: The ports that the latest search for a source port found in use.
     busy_ports_in_last_port_search: int
     last_added_node_id: int  # The most recently added node, or 0.
     drop_entry_counters_offset: int  # The offset of the nine counters of drop_entry.
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
+    time_wait_reuse_delay_ps: int  # The part of it that remains with tcp_tw_reuse.
     gc_scan_interval_ps: int  # The time between garbage collector scans.
     packets_without_ipvs_entry_count: int  # Packets of open connections that had no IPVS entry.
 
@@ -87,7 +86,7 @@ class TrackedFlow(HashIndexedRecord, line=False):
     server: int  # Identifies the server. A port is unique for each client and server.
     #: Identifies the tuples among which `nat_source_port` is unique. 0 without NAT.
     nat_port_pool_id: int
-    closed_by: int  # NOT_CLOSED, CLOSED_BY_CLIENT or CLOSED_BY_SERVER.
+    closed_by: int  # NOT_CLOSED or one of the CLOSED_* constants.
     active: int  # 1 if IPVS counts it as active. RESULT_SYN_DELAYED if its SYN is dropped.
     # One bit for each namespace of its set in which it has an entry.
     namespaces_with_entry_bitmask: int
@@ -189,6 +188,9 @@ balancer_at = make_row_accessor(IpvsBalancer)
 MAX_NAMESPACES_PER_FLOW = 4
 #: How a flow's connection was closed. With a negative value, the client's port is free at once.
 NOT_CLOSED, CLOSED_BY_CLIENT, CLOSED_BY_SERVER, CLOSED_WITHOUT_TIME_WAIT = 1, 0, -1, -2
+CLOSED_BY_CLIENT_WITH_REUSE = 2  # tcp_tw_reuse applies to its socket in TIME_WAIT.
+#: The number of port blocks that are cached. A client and a server with all ports in use need 442.
+PORT_BLOCK_CACHE_SIZE = 1 << 16
 #: The number of intervals into which a `TimeWaitCounter` divides the duration of TIME_WAIT.
 TIME_WAIT_TIME_BUCKET_COUNT = 60
 #: The kinds of `DestinationChange`.

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
+from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack.keys import find_flow_by_port, hash_pair
 from netsim.network.linux.conntrack.layout import (
+    CLOSED_BY_CLIENT_WITH_REUSE,
+    PORT_BLOCK_CACHE_SIZE,
     STATE_TIME_WAIT,
     TIME_WAIT_TIME_BUCKET_COUNT,
     ConntrackState,
@@ -17,20 +20,54 @@ from netsim.network.linux.conntrack.layout import (
 #: The next search starts a random 1 to 8 ports of the same parity further on (ca7af0402550, which
 #: all maintained kernels have). This scatters the free ports, and so lengthens later searches.
 MAX_EPHEMERAL_PORT_SEARCH_STEP = 8
+#: A block consists of the even or the odd ports among this many consecutive ones.
+PORT_BLOCK_SPAN = 128
+#: Most searches end within this many port numbers, and need not look at whole blocks.
+SHORT_SEARCH_SPAN = 16
 
 
-def _is_port_reusable(tables: ConntrackState, flow: TrackedFlow, now_ps: int) -> bool:
-    """Return whether a client can reuse the source port of an earlier flow for a new connection.
+def _compute_port_free_at_ps(tables: ConntrackState, flow_id: int) -> int:
+    """Return when a client can reuse the source port of an earlier flow, or of none (-1).
 
     It cannot while the earlier connection is open or in TIME_WAIT at the client.
     """
+    if flow_id == NULL_ROW_INDEX:
+        return -NEVER_PS
+    flow = tracked_flow_at(tables, flow_id)
     if flow.closed_by < 0:
-        return True
-    time_wait = flow_expiry_queue_at(tables, STATE_TIME_WAIT).timeout_ps
-    return (
-        flow.state == STATE_TIME_WAIT
-        and flow.due_ps - now_ps <= time_wait - tables.client_time_wait_ps
-    )
+        return -NEVER_PS
+    if flow.state != STATE_TIME_WAIT:
+        return NEVER_PS
+    closed_ps = flow.due_ps - flow_expiry_queue_at(tables, STATE_TIME_WAIT).timeout_ps
+    if flow.closed_by == CLOSED_BY_CLIENT_WITH_REUSE:
+        return closed_ps + tables.time_wait_reuse_delay_ps
+    return closed_ps + tables.client_time_wait_ps
+
+
+def _locate_port_block(pair: int, port: int) -> int:
+    """Return the position of a block's two cache cells: `pair`, and when a port becomes free."""
+    return 2 * ((pair + port // PORT_BLOCK_SPAN * 2 + (port & 1)) & (PORT_BLOCK_CACHE_SIZE - 1))
+
+
+def forget_port_block(tables: ConntrackState, flow: TrackedFlow) -> None:
+    """Drop what is cached about the block of a flow's port, which may now be free earlier."""
+    if tables.has_cached_port_blocks:
+        cache = view_ints_at(tables, tables.port_block_cache_offset)
+        pair = hash_pair(flow.client, flow.server)
+        if cache[_locate_port_block(pair, flow.port)] == pair:
+            cache[_locate_port_block(pair, flow.port)] = 0
+
+
+def _compute_block_free_at_ps(
+    tables: ConntrackState, client: int, server: int, port: int, first: int, end: int
+) -> int:
+    """Return when the first port of `port`'s block becomes free, within the client's range."""
+    free_at_ps, low = NEVER_PS, port // PORT_BLOCK_SPAN * PORT_BLOCK_SPAN + (port & 1)
+    for other in range(low, min(low + PORT_BLOCK_SPAN, end), 2):
+        if other >= first:
+            flow_id = find_flow_by_port(tables, client, server, other)
+            free_at_ps = min(free_at_ps, _compute_port_free_at_ps(tables, flow_id))
+    return free_at_ps
 
 
 def find_ephemeral_port(
@@ -38,40 +75,43 @@ def find_ephemeral_port(
 ) -> tuple[int, int]:
     """Find a source port for a client's new connection, among `ports` ports starting at `first`.
 
-    Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c). A
-    failed search is not repeated until a port is freed. `tables.busy_ports_in_last_port_search`
-    receives the number of ports that the kernel would have tried in vain.
+    Even ports are tried first, then odd ones (__inet_hash_connect in net/ipv4/inet_hashtables.c).
+    `tables.busy_ports_in_last_port_search` receives the number of ports that the kernel would have
+    tried in vain. The simulator finds the same port without that work: it caches until when each
+    block of ports is full, and skips such blocks.
 
     Returns the port, or 0 if none is free, and the ID of the closed flow that last used the port.
     That ID is -1 if there is no such flow.
     """
     cursors = view_ints_at(tables, tables.ephemeral_port_cursors_offset)
-    cursor = client & tables.port_cursor_index_mask
-    full = view_ints_at(tables, tables.failed_port_search_cache_offset)
-    pair = hash_pair(hash_pair(client, server), tables.port_search_cache_version)
-    if full[cursor] == ~pair:  # Ports of both parities are exhausted.
-        return 0, NULL_ROW_INDEX
-    start = hash_pair(client, 0) % ports + cursors[cursor]
-    for parity in range(1 if full[cursor] == pair else 0, 2):
-        closing_ports = 0  # Ports that will become free by themselves.
-        for i in range(0, ports - parity, 2):
-            port = first + ((start + i) % ports & ~1) + parity
-            if port >= first + ports:
-                continue
+    cache = view_ints_at(tables, tables.port_block_cache_offset)
+    cursor, pair = client & tables.port_cursor_index_mask, hash_pair(client, server)
+    start, end = (hash_pair(client, 0) % ports + cursors[cursor]) % ports, first + ports
+    for parity in range(2):
+        i, open_block = 0, NULL_ROW_INDEX
+        while i < ports - parity:
+            offset = start + i if start + i < ports else start + i - ports
+            port = first + (offset & ~1) + parity
+            block = _locate_port_block(pair, port)
+            if i >= SHORT_SEARCH_SPAN and port < end and block != open_block:
+                if cache[block] != pair or cache[block + 1] <= now_ps:
+                    cache[block], tables.has_cached_port_blocks = pair, 1
+                    cache[block + 1] = _compute_block_free_at_ps(
+                        tables, client, server, port, first, end
+                    )
+                if cache[block + 1] > now_ps:
+                    i += (min(PORT_BLOCK_SPAN - port % PORT_BLOCK_SPAN, ports - offset) + 1) & ~1
+                    continue
+                open_block = block
             old_id = find_flow_by_port(tables, client, server, port)
-            if old_id == NULL_ROW_INDEX or _is_port_reusable(
-                tables, tracked_flow_at(tables, old_id), now_ps
-            ):
+            if port < end and _compute_port_free_at_ps(tables, old_id) <= now_ps:
                 step = (hash_pair(cursors[cursor], client) >> 8) & (
                     MAX_EPHEMERAL_PORT_SEARCH_STEP - 1
                 )
                 cursors[cursor] += max(i, 2 * step) + 2
                 tables.busy_ports_in_last_port_search = (parity * ports + i) // 2
                 return port, old_id
-            if tracked_flow_at(tables, old_id).state == STATE_TIME_WAIT:
-                closing_ports += 1
-        if closing_ports == 0:
-            full[cursor] = pair if parity == 0 else ~pair if full[cursor] == pair else 0
+            i += 2
     return 0, NULL_ROW_INDEX
 
 

@@ -42,7 +42,7 @@ from netsim.network.linux.conntrack.namespaces import (
     remove_conntrack_entries,
     schedule_gc_scan,
 )
-from netsim.network.linux.conntrack.ports import find_ephemeral_port
+from netsim.network.linux.conntrack.ports import find_ephemeral_port, forget_port_block
 from netsim.network.linux.conntrack.scan import drop_random_ipvs_entries, run_gc_scan
 from netsim.network.linux.conntrack.templates import (
     bind_flow_to_persistence_template,
@@ -352,12 +352,12 @@ def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int
 def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, closed_by: int) -> None:
     """Close a connection. Its entries remain until they time out.
 
-    `closed_by` is `CLOSED_BY_CLIENT`, `CLOSED_BY_SERVER` or `CLOSED_WITHOUT_TIME_WAIT`.
+    `closed_by` is one of the `CLOSED_*` constants in `layout`.
     """
     expire_entries(tables, now_ps)
     flow = tracked_flow_at(tables, flow_id)
     flow.closed_by = closed_by
-    tables.port_search_cache_version += 1
+    forget_port_block(tables, flow)
     if flow.state in (STATE_ESTABLISHED, STATE_ESTABLISHED_NO_TIMEOUT):
         move_flow_to_inactive_state(tables, flow_id, STATE_TIME_WAIT, now_ps)
     elif flow.state in (STATE_UNTRACKED, STATE_NEW):

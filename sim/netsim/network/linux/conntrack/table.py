@@ -87,9 +87,10 @@ class FlowTable:
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
         self.record_count = 0
-        packet, rates, first_cursor, full = map(
+        cache_size = 2 * layout.PORT_BLOCK_CACHE_SIZE
+        packet, rates, first_cursor, blocks = map(
             self._allocate_zeroed_integers,
-            (FirstPacket.WIDTH, RANDOM_DROP_MAX_PACKETS + 1, cursors, cursors),
+            (FirstPacket.WIDTH, RANDOM_DROP_MAX_PACKETS + 1, cursors, cache_size),
         )
         times = load_conntrack_timeouts_ps()
         init_row(
@@ -102,8 +103,9 @@ class FlowTable:
             drop_entry_counters_offset=rates,
             ephemeral_port_cursors_offset=first_cursor,
             port_cursor_index_mask=cursors - 1,
-            failed_port_search_cache_offset=full,
+            port_block_cache_offset=blocks,
             client_time_wait_ps=times["client_time_wait"],
+            time_wait_reuse_delay_ps=times["time_wait_reuse"],
             gc_scan_interval_ps=times["scan"],
         )
         timeouts_ps = {state: times[name] for state, name in _TIMEOUT_NAME_BY_STATE.items()} | {
@@ -162,7 +164,7 @@ class FlowTable:
         """
         count = self.tables.port_cursor_index_mask + 1
         if count < min(clients, MAX_EPHEMERAL_PORT_CURSORS):
-            first = self._allocate_zeroed_integers(4 * count)
+            first = self._allocate_zeroed_integers(2 * count)
             tables = self.tables
             old = self.memory[tables.ephemeral_port_cursors_offset :][:count]
             self.memory[first : first + 2 * count] = np.tile(old, 2)
@@ -170,7 +172,6 @@ class FlowTable:
                 first,
                 2 * count - 1,
             )
-            tables.failed_port_search_cache_offset = first + 2 * count
 
     def add_node(self) -> int:
         """Create the record that counts a node's conntrack entries, and return its ID."""

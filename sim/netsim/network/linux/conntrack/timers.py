@@ -33,6 +33,7 @@ from netsim.network.linux.conntrack.layout import (
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.namespaces import mark_entries_assured, remove_conntrack_entries
+from netsim.network.linux.conntrack.ports import forget_port_block
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.ipvs.service import set_connection_active, unbind_connection
 from netsim.network.linux.linked_list import insert_after, remove_from_list
@@ -46,7 +47,7 @@ def set_flow_state_and_start_timeout(
     flow.state = state
     flow.due_ps = now_ps + timer_list.timeout_ps
     if state == STATE_TIME_WAIT:
-        tables.port_search_cache_version += 1
+        forget_port_block(tables, flow)
     if timer_list.flows.head == NULL_ROW_INDEX:
         tables.next_timeout_or_scan_ps = min(tables.next_timeout_or_scan_ps, flow.due_ps)
     insert_after(tables, timer_list.flows, timer_list.flows.tail, flow_id)
@@ -192,7 +193,7 @@ def remove_all_flow_entries(tables: ConntrackState, flow_id: int) -> None:
     flow.client_packet_count = 0
     flow.backend_id_of_replaced_ipvs_entry = 0
     if flow.closed_by != NOT_CLOSED:
-        tables.port_search_cache_version += 1
+        forget_port_block(tables, flow)
         if flow.port:
             remove_from_hash_table(
                 tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id

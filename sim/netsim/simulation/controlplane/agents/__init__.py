@@ -4,8 +4,8 @@
    `service_bindings` sets up the overlay networks on the node.
 2. Creating and starting the container takes CPU time (`node_cpus`, `dockerd_cpu`), which is
    divided with max-min fairness (`fair_share`).
-3. While the container runs, `health` checks it, `memory` may kill it, and its own threads may use
-   the CPU (`cpu_bound_tasks`).
+3. The container's `process` starts up, serves and drains. Meanwhile `health` checks it, `memory`
+   may kill it, and its own threads may use the CPU (`cpu_bound_tasks`).
 4. `agent` stops the container. It reports each change of state to the managers.
 
 `standalone` handles containers that belong to no service, which the managers do not know about.

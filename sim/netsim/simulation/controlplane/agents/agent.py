@@ -15,7 +15,7 @@ from netsim.results.metrics.health_checks import explain_health_check_timeouts
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.health import HealthMonitor
 from netsim.simulation.controlplane.agents.memory import OomKiller
-from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.agents.process import MainProcess, MainProcesses
 from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from netsim.simulation.controlplane.agents.service_bindings import ServiceBindings
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
@@ -45,7 +45,7 @@ class Agents(SwarmComponent):
         tasks: TaskLifecycle,
         networkdb: NetworkDB,
         bindings: ServiceBindings,
-        cpus: NodeCpus,
+        processes: MainProcesses,
         oom_killer: OomKiller,
     ) -> None:
         super().__init__(context)
@@ -53,14 +53,14 @@ class Agents(SwarmComponent):
         self.allocator, self.blockers = tasks.allocator, tasks.blockers
         self.networkdb = networkdb
         self.bindings = bindings
-        self.cpus = cpus
+        self.processes, self.cpus = processes, processes.cpus
         self.oom_killer = oom_killer
         self.containers: list[dict[StoredTask, TaskContainer]] = [{} for _ in self.model.nodes]
         self.images: list[set[str]] = [set() for _ in self.model.nodes]
         self.final_states: dict[StoredTask, TaskState] = {}
         self.is_registry_up = True
         self.pulls = ImagePulls(context)
-        self.health = HealthMonitor(context, cpus, self._on_unhealthy)
+        self.health = HealthMonitor(context, processes, self._on_unhealthy)
 
     def adopt_initial_tasks(self, tasks: Iterable[StoredTask]) -> None:
         """Create running containers for tasks that exist when the simulation starts."""
@@ -71,7 +71,7 @@ class Agents(SwarmComponent):
             ) = True
             self.images[container.node].add(task.spec.image.name)
             self.health.monitor_initial_container(container)
-            self._on_process_start(container)
+            self._on_process_start(container, is_initial=True)
 
     def get_container(self, task: StoredTask) -> TaskContainer | None:
         """Return a task's container, or None if its node has none."""
@@ -190,15 +190,16 @@ class Agents(SwarmComponent):
             container.controller_process.interrupt()
         container.is_undisturbed_initial_container, container.controller_process = False, None
 
-    def _on_process_start(self, container: TaskContainer, startup_ps: int = 0) -> None:
-        """Account for the memory and CPU-bound threads of a container process that has started.
+    def _on_process_start(self, container: TaskContainer, *, is_initial: bool) -> None:
+        """Account for the memory of a container's process, and begin its startup.
 
         If the image sets `job_duration`, the process exits after that time, even if dockerd is
         down. For a process with CPU-bound threads, `job_duration` is CPU time, and the threads
-        start after `startup_ps`.
+        start after the startup.
         """
         task, node, spec = container.task, container.node, container.task.spec
         name, on_oom_kill = self.channel.task_names[task], partial(self._on_oom_kill, task)
+        process = container.process = MainProcess(name, node, spec)
         container.memory_accounting_entry = self.oom_killer.add_process(
             name, node, spec, on_oom_kill
         )
@@ -207,11 +208,29 @@ class Agents(SwarmComponent):
         run_ps = None
         if spec.image.job_duration is not None:
             run_ps = max(1, self.rng.draw_duration_ps(task.name, "run", spec.image.job_duration))
-        container.busy_threads_process = self.cpus.busy_threads[node].start_threads(
-            node, spec, run_ps, lambda: self.kill_task(task, TaskState.COMPLETE), startup_ps
-        )
-        if run_ps is not None and container.busy_threads_process is None:
-            self.env.process(self._complete_task_after(task, run_ps))
+            if not spec.work.background_threads:
+                self.env.process(self._complete_task_after(task, run_ps))
+        if spec.image.fails_after is not None:
+            self.env.call_later(spec.image.fails_after, partial(self._fail_startup, container))
+
+        def on_ready() -> None:
+            if not is_initial:
+                task.times.ready_ps = self.env.now_ps
+                self.channel.record_task_ready(task)
+            container.busy_threads_process = self.cpus.busy_threads[node].start_threads(
+                node, spec, run_ps, lambda: self.kill_task(task, TaskState.COMPLETE)
+            )
+
+        if is_initial:
+            on_ready()
+        else:
+            self.processes.start(process, on_ready, partial(self.channel.record_open_port, task))
+
+    def _fail_startup(self, container: TaskContainer) -> None:
+        if container.is_alive:
+            reason = message("cause.fails_to_start")
+            self.blockers.record_task_failure_cause(container.task, CauseCode.EXIT_CODE, reason)
+            self.kill_task(container.task)
 
     def _complete_task_after(self, task: StoredTask, run_ps: int) -> SimpyProcessGenerator:
         yield self.env.timeout_ps(run_ps)
@@ -251,6 +270,8 @@ class Agents(SwarmComponent):
     def _release_resources(self, container: TaskContainer) -> None:
         container.is_alive, times = False, container.task.times
         times.lost_ps = times.lost_ps or self.env.now_ps
+        if container.process is not None:
+            self.processes.end(container.process)
         self.oom_killer.remove_process(container.memory_accounting_entry)
         self.cpus.busy_threads[container.node].stop_threads(container.busy_threads_process)
 
@@ -273,7 +294,7 @@ class Agents(SwarmComponent):
             task.times.started_ps = self.env.now_ps
             self.networkdb.views.add_tasks([task])
             self.channel.record_task_start(task, self.allocator.format_addresses(task))
-            self._on_process_start(container, task.spec.image.startup_time)
+            self._on_process_start(container, is_initial=False)
             yield from self.health.wait_until_healthy(container)
         yield from self._supervise_container(container, announce=True)
 
@@ -391,17 +412,17 @@ class Agents(SwarmComponent):
 
         Returns True if the process exited within the grace period and did not need SIGKILL.
         """
-        task = container.task
-        grace_ps, shutdown_ps = task.spec.stop_grace_period, task.spec.image.shutdown_time
-        if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
-            self.channel.record_task_event(CommandKind.TASK_STOPPING, task)
-            if shutdown_ps > grace_ps:
-                self.blockers.report_forced_kill(task)
-        yield self.env.timeout_ps(
-            max(1, grace_ps if shutdown_ps is None else min(grace_ps, shutdown_ps))
-        )
+        task, spec = container.task, container.task.spec
+        assert container.process is not None
+        is_too_slow = (spec.image.shutdown_time or 0) > spec.stop_grace_period
+        if is_too_slow:
+            self.blockers.report_forced_kill(task)
+        has_exited = yield from self.processes.stop(container.process, spec.stop_grace_period)
+        if not has_exited and not is_too_slow and spec.image.shutdown_time is not None:
+            self.blockers.report_forced_kill(task)
+        task.times.was_killed = not has_exited
         self._on_process_exit(container)
-        return shutdown_ps is not None and shutdown_ps <= grace_ps
+        return has_exited
 
     def _remove_unused_networks(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Remove a stopped container's networks from its node if no other container uses them."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 import simpy
 
 from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry
+from netsim.simulation.controlplane.agents.process import MainProcess
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 
 
@@ -17,6 +18,7 @@ class TaskContainer:
     Attributes:
         task: The task that the container runs.
         node: The index of the container's node.
+        process: Its main process, once that has been started.
         last_healthy_check_at_ps: When a health check last succeeded.
         is_alive: Whether the container's process is running.
         is_attached_to_networks: Whether the container has endpoints on its networks.
@@ -35,6 +37,7 @@ class TaskContainer:
     task: StoredTask
     node: int
     last_healthy_check_at_ps: int
+    process: MainProcess | None = None
     is_alive: bool = False
     is_attached_to_networks: bool = False
     is_unhealthy: bool = False

@@ -1,5 +1,6 @@
-"""Shares a machine's cores among containers with CPU-bound threads (`work.background_threads`).
+"""Shares a machine's cores among containers with CPU-bound threads.
 
+Such threads come from `work.background_threads` and `image.startup_cpu`.
 Each container is a cgroup with the same weight (Docker's cpu-shares of 1024), and so is each
 virtual machine on a hypervisor. The kernel divides CPU time between groups first and between
 threads second (Documentation/scheduler/sched-design-CFS.rst, group scheduling). A container never
@@ -48,7 +49,6 @@ class CpuBoundThreadScheduler(MachineCpu):
         spec: ServiceSpec | ContainerSpec,
         cpu_time_ps: int | None = None,
         on_done: Callable[[], None] | None = None,
-        delay_ps: int = 0,
     ) -> simpy.Process | None:
         """Start the CPU-bound background threads of a container.
 
@@ -57,7 +57,6 @@ class CpuBoundThreadScheduler(MachineCpu):
             spec: The container's spec, which gives its number of threads and its CPU limit.
             cpu_time_ps: The CPU time that each thread needs; None if the threads never finish.
             on_done: Called when the threads have finished.
-            delay_ps: The time until the threads start.
 
         Returns:
             The process to pass to `stop_threads`, or None if the container has no busy threads.
@@ -68,7 +67,7 @@ class CpuBoundThreadScheduler(MachineCpu):
         work_ps = math.inf if cpu_time_ps is None else float(cpu_time_ps * threads)
         max_cores = min(threads, self.node_cores[node], spec.resources.limits.cpus or math.inf)
         job = FairShareJob(node, work_ps, float(max_cores))
-        return self.env.process(self._run_threads(job, on_done, delay_ps))
+        return self.env.process(self._run_threads(job, on_done))
 
     def stop_threads(self, process: simpy.Process | None) -> None:
         """Stop the CPU-bound threads of a container.
@@ -80,11 +79,9 @@ class CpuBoundThreadScheduler(MachineCpu):
             process.interrupt()
 
     def _run_threads(
-        self, job: FairShareJob, on_done: Callable[[], None] | None, delay_ps: int
+        self, job: FairShareJob, on_done: Callable[[], None] | None
     ) -> SimpyProcessGenerator:
         with suppress(simpy.Interrupt):
-            if delay_ps:
-                yield self.env.timeout_ps(delay_ps)
             yield from self.run_job(job)
             if on_done is not None:
                 on_done()

@@ -16,7 +16,7 @@ import simpy
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.agents.container import TaskContainer
-from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.agents.process import MainProcesses, Phase
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.dataplane.commands import CommandKind
@@ -33,11 +33,11 @@ class HealthMonitor(SwarmComponent):
     def __init__(
         self,
         context: SwarmContext,
-        cpus: NodeCpus,
+        processes: MainProcesses,
         on_unhealthy: Callable[[TaskContainer, Message], None],
     ) -> None:
         super().__init__(context)
-        self.cpus = cpus
+        self.processes, self.cpus = processes, processes.cpus
         self._on_unhealthy = on_unhealthy
 
     def monitor_initial_container(self, container: TaskContainer) -> None:
@@ -56,7 +56,7 @@ class HealthMonitor(SwarmComponent):
         Checks fail until the process has started up. Failures in the start period do not count.
         """
         task, check = container.task, container.task.spec.enabled_healthcheck
-        if check is None:
+        if check is None or (process := container.process) is None:
             return
         has_start_interval = self.context.engines[
             container.node
@@ -70,7 +70,7 @@ class HealthMonitor(SwarmComponent):
                     return
                 timer = self.env.timeout_ps(due_ps - self.env.now_ps)
                 yield self.env.any_of([timer, container.wait_for_change(self.env)])
-            if self.env.now_ps >= start_ps + task.spec.image.startup_time:
+            if process.phase == Phase.READY:
                 yield from self.cpus.run_dockerd_operation(
                     container.node, "check", self.constants.check_work_ps
                 )
@@ -79,10 +79,14 @@ class HealthMonitor(SwarmComponent):
             work_ps = self.constants.check_work_ps
             self.channel.record_node_event(CommandKind.DOCKERD_WORK, container.node, work_ps)
             failures += self.env.now_ps - start_ps >= check.start_period
+        if task.spec.image.fails_after is not None:
+            self._on_unhealthy(container, message("cause.unhealthy"))
+            return
+        elapsed_ps = self.env.now_ps - start_ps
         reason = message(
             "cause.slow_startup",
-            unhealthy_after_s=(self.env.now_ps - start_ps) / PS_PER_S,
-            startup_s=task.spec.image.startup_time / PS_PER_S,
+            unhealthy_after_s=elapsed_ps / PS_PER_S,
+            startup_s=self.processes.predict_startup_ps(process, elapsed_ps) / PS_PER_S,
         )
         self._on_unhealthy(container, reason)
 

@@ -17,7 +17,7 @@ from netsim.network.model.entities import DEFAULT_BRIDGE_NAME
 from netsim.results.records.recovery_steps import RecoveryStep, Repair
 from netsim.scenario.schema.services import ContainerSpec
 from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry, OomKiller
-from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
+from netsim.simulation.controlplane.agents.process import MainProcess, MainProcesses
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
@@ -39,6 +39,7 @@ class StandaloneContainer:
     """The state of a container that belongs to no Swarm service, as from `docker run`.
 
     Attributes:
+        process: Its main process.
         networks: The networks that the container is connected to.
         lost_power: Whether the node lost power while the container was running.
         restart_count: The number of restarts after failures.
@@ -54,6 +55,7 @@ class StandaloneContainer:
     spec: ContainerSpec
     started_at_ps: int
     networks: set[str]
+    process: MainProcess
     is_running: bool = True
     lost_power: bool = False
     restart_count: int = 0
@@ -70,12 +72,12 @@ class StandaloneContainers(SwarmComponent):
     def __init__(
         self,
         context: SwarmContext,
-        cpus: NodeCpus,
+        processes: MainProcesses,
         oom_killer: OomKiller,
         announce_endpoint: EndpointAnnouncer,
     ) -> None:
         super().__init__(context)
-        self.cpus = cpus
+        self.processes, self.cpus = processes, processes.cpus
         self.oom_killer = oom_killer
         self._announce_endpoint = announce_endpoint
         self.overlays = {
@@ -87,9 +89,16 @@ class StandaloneContainers(SwarmComponent):
         for task in self.model.containers.values():
             assert isinstance(task.spec, ContainerSpec)
             container = self.by_name[task.name] = StandaloneContainer(
-                task.name, task.node.index, task.spec, self.env.now_ps, set(task.spec.networks)
+                task.name,
+                task.node.index,
+                task.spec,
+                self.env.now_ps,
+                set(task.spec.networks),
+                MainProcess(task.name, task.node.index, task.spec),
             )
             self._on_process_start(container)
+            if container.is_running:
+                self._start_threads(container)
 
     def list_on_node(self, node: int) -> list[StandaloneContainer]:
         """Return a node's containers, whether or not they are running."""
@@ -133,11 +142,7 @@ class StandaloneContainers(SwarmComponent):
 
     def _stop(self, container: StandaloneContainer) -> SimpyProcessGenerator:
         container.restart_generation += 1
-        wait_ps, shutdown_ps = self.constants.stop_timeout_ps, container.spec.image.shutdown_time
-        if shutdown_ps is not None:  # Otherwise the process ignores SIGTERM.
-            self.channel.record_container_event(CommandKind.TASK_STOPPING, container.name)
-            wait_ps = min(wait_ps, shutdown_ps)
-        yield self.env.timeout_ps(max(1, wait_ps))
+        yield from self.processes.stop(container.process, self.constants.stop_timeout_ps)
         if container.is_running:
             self._on_exit(container)
 
@@ -179,8 +184,15 @@ class StandaloneContainers(SwarmComponent):
         container.memory_accounting_entry = self.oom_killer.add_process(
             name, node, spec, partial(self._on_oom_kill, name)
         )
-        if container.is_running:
-            container.busy_threads_process = self.cpus.busy_threads[node].start_threads(node, spec)
+        if container.is_running and spec.image.fails_after is not None:
+            self.env.call_later(spec.image.fails_after, partial(self._fail_startup, container))
+
+    def _fail_startup(self, container: StandaloneContainer) -> None:
+        self.kill(container.name)
+
+    def _start_threads(self, container: StandaloneContainer) -> None:
+        node, spec = container.node, container.spec
+        container.busy_threads_process = self.cpus.busy_threads[node].start_threads(node, spec)
 
     def _on_oom_kill(self, name: str, reason: Message) -> None:
         self.log("oom_kill", name, reason)
@@ -190,6 +202,7 @@ class StandaloneContainers(SwarmComponent):
     def _release_resources(self, container: StandaloneContainer) -> None:
         container.is_running = False
         container.restart_generation += 1
+        self.processes.end(container.process)
         self.oom_killer.remove_process(container.memory_accounting_entry)
         self.cpus.busy_threads[container.node].stop_threads(container.busy_threads_process)
 
@@ -223,13 +236,17 @@ class StandaloneContainers(SwarmComponent):
         for network in container.networks_to_rejoin:
             self._announce_endpoint(container.name, network, attached=True)
         container.networks_to_rejoin = []
-        startup_ps = container.spec.image.startup_time
-        self.channel.record_container_event(CommandKind.TASK_RESTARTED, container.name, startup_ps)
-        now_ps, setting = self.env.now_ps, f"containers.{container.name}.image.startup_time"
         steps = (
             RecoveryStep("restart_delay", due_ps - delay_ps, due_ps),
-            RecoveryStep("start", due_ps, now_ps),
-            RecoveryStep("readiness", now_ps, now_ps + startup_ps, setting),
+            RecoveryStep("start", due_ps, self.env.now_ps),
         )
-        self.context.repairs.append(Repair(steps, callee=container.name))
         self._on_process_start(container)
+        if container.is_running:
+            self.processes.start(container.process, partial(self._on_ready, container, steps))
+
+    def _on_ready(self, container: StandaloneContainer, steps: tuple[RecoveryStep, ...]) -> None:
+        self.channel.record_container_event(CommandKind.TASK_RESTARTED, container.name)
+        setting = f"containers.{container.name}.image.{container.spec.image.startup_key}"
+        readiness = RecoveryStep("readiness", container.started_at_ps, self.env.now_ps, setting)
+        self.context.repairs.append(Repair((*steps, readiness), callee=container.name))
+        self._start_threads(container)

@@ -38,9 +38,11 @@ class TaskTimes:
         assigned_ps: Its agent began to prepare it.
         pulled_ps: Its node had the image.
         started_ps: Its process started.
+        ready_ps: Its process finished its startup.
         lost_ps: It exited, lost power or was taken out of load balancing.
         stopped_ps: An orderly stop was complete.
         scaled_down_ps: Scaling down removed its slot.
+        was_killed: Whether an orderly stop ended with SIGKILL.
     """
 
     created_ps: int | None = None
@@ -48,9 +50,11 @@ class TaskTimes:
     assigned_ps: int | None = None
     pulled_ps: int | None = None
     started_ps: int | None = None
+    ready_ps: int | None = None
     lost_ps: int | None = None
     stopped_ps: int | None = None
     scaled_down_ps: int | None = None
+    was_killed: bool = False
 
 
 @dataclass(eq=False, slots=True)

@@ -11,6 +11,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import format_key_path
+from netsim.scenario.schema.services import EndpointSpec, estimate_startup_ps
 from netsim.scenario.schema.targets import get_replica_set_name
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.failures.history import TaskHistory, TaskLife
@@ -129,6 +130,9 @@ class Failure:
             cause = self._explain_missing_task()
             setting = self._find_client_setting(cause)
             return NamedFailure(self.workload, cause, queue, self.task, client_setting=setting)
+        is_starting = self.time_ps < self.life.listening_ps and self.life.stopped_ps == NEVER
+        if call.server and is_starting and row.reason in (Reason.WORKERS, Reason.BACKLOG):
+            return NamedFailure(self.workload, self._explain_startup(call.server.task.spec), None)
         cause = self._explain_shortage() or self._explain_network() or self._explain_call()
         nodes: tuple[str, ...] = ()
         if row.reason == Reason.BLOCKED:
@@ -182,9 +186,7 @@ class Failure:
             return _cause(CauseCode.FAILOVER, name, message("impact.failover", replica_set=name))
         if self.row.reason == Reason.PORT_CLOSED and call.server and life.stopped_ps == NEVER:
             if life.listening_ps > -NEVER:
-                startup_s = call.server.task.spec.image.startup_time / PS_PER_S
-                text = message("impact.not_ready", service=service, startup_s=startup_s)
-                return _cause(CauseCode.NOT_READY, service, text)
+                return self._explain_startup(call.server.task.spec)
             return self._explain_call()
         was_cut_off = is_established and self.was_in_flight and not life.lost_node
         is_unlisted = self.row.reason == Reason.NO_BACKEND
@@ -196,6 +198,11 @@ class Failure:
         if self.node and not (call.server and call.server.node == self.node != call.entry_node):
             return self._explain_lost_entry_node()
         return self._explain_outdated_caller() or self._explain_lost_task()
+
+    def _explain_startup(self, spec: EndpointSpec) -> Cause:
+        service, startup_s = self.call.callee, estimate_startup_ps(spec) / PS_PER_S
+        text = message("impact.not_ready", service=service, startup_s=startup_s)
+        return _cause(CauseCode.NOT_READY, service, text)
 
     def _explain_lost_entry_node(self) -> Cause:
         node, balancer = self.node, self.topology.model.outside.load_balancer

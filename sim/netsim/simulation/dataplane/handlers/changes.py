@@ -17,7 +17,7 @@ from netsim.simulation.dataplane.handlers.connection_pool import (
     close_pooled_connection,
     create_non_worker_thread,
 )
-from netsim.simulation.dataplane.handlers.cpu import create_thread, start_cpu_work
+from netsim.simulation.dataplane.handlers.cpu import STARTUP_STEP_PS, create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.failure_notes import (
     mark_attempt_finished,
 )
@@ -40,6 +40,7 @@ from netsim.simulation.dataplane.handlers.requests import (
     cancel_timeout,
     finish_request,
 )
+from netsim.simulation.dataplane.handlers.server import schedule_worker_start
 from netsim.simulation.dataplane.handlers.tcp_connection import close_connection, leave_accept_queue
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
 from netsim.simulation.dataplane.tables import (
@@ -47,9 +48,11 @@ from netsim.simulation.dataplane.tables import (
     NEVER,
     UNSET,
     AttemptKind,
+    ConnectionRow,
     RunState,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.failures import ServingPhase
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     ClientId,
@@ -71,6 +74,19 @@ def start_background_cpu_load_thread(run: RunState, server_id: ServerId) -> None
     start_cpu_work(
         run, thread_id, run.duration_ps - run.now_ps, Event.finish_background_work(thread_id)
     )
+
+
+@entry_point
+def start_startup_thread(run: RunState, server_id: ServerId) -> None:
+    """Start a CPU-bound thread that runs while its task's `is_using_startup_cpu` is set."""
+    thread_id = create_non_worker_thread(run, server_id)
+    start_cpu_work(run, thread_id, STARTUP_STEP_PS, Event.finish_background_work(thread_id, 1))
+
+
+@entry_point
+def start_workers(run: RunState, server_id: ServerId) -> None:
+    """Begin to serve the requests that arrived while a task was listening but still starting."""
+    schedule_worker_start(run, server_id)
 
 
 @entry_point
@@ -99,12 +115,95 @@ def stop_workers(run: RunState, server_id: ServerId) -> None:
         worker_id = worker.previously_created_worker_id
     server.first_idle_worker_id = NULL_ROW_INDEX
     server.active_request_count = 0
+    drop_worker_queue(run, server_id)
+
+
+def drop_worker_queue(run: RunState, server_id: ServerId) -> None:
+    """Drop everything that waits for one of a task's workers."""
+    server = run.servers[server_id]
     while server.waiting_attempts.head != NULL_ROW_INDEX:
         _, row_id, op = primitives.pop_linked_queue_front(run, server.waiting_attempts)
         primitives.count_drop_at_resource(run, server.resource_counters_id)
         if op == Event.start_request_processing.opcode:
             leave_accept_queue(run, run.connections[run.attempts[row_id].connection_id])
         primitives.release_operation_attempt_or_transfer(run, op, row_id)
+
+
+def is_open_to_server(conn: ConnectionRow, server_id: ServerId) -> bool:
+    """Return whether a row is a connection that both the client and the task have open."""
+    return (
+        conn.reference_count > 0
+        and not conn.is_closed
+        and conn.server_id == server_id
+        and conn.server_socket_state < ServerSocketState.RESET
+    )
+
+
+@entry_point
+@accesses_free_rows
+def count_open_connections(run: RunState, server_id: ServerId) -> int:
+    """Return how many connections a task has open."""
+    count = 0
+    for conn_id in ConnectionId.range(run.connections.rows):
+        count += is_open_to_server(run.connections[conn_id], server_id)
+    return count
+
+
+@entry_point
+@accesses_free_rows
+def reset_queued_requests(
+    run: RunState, server_id: ServerId, reserve_rows: int, max_finished: int
+) -> bool:
+    """Reset the connections whose requests wait for a worker of a stopping task.
+
+    Return False if it must be called again with more memory, like `break_server_connections`.
+    """
+    for conn_id in ConnectionId.range(run.connections.rows):
+        conn = run.connections[conn_id]
+        if (
+            is_open_to_server(conn, server_id)
+            and conn.attempt_id != NULL_ROW_INDEX
+            and run.attempts[conn.attempt_id].serving_phase == ServingPhase.QUEUED
+        ):
+            if are_tables_nearly_full(run, reserve_rows, max_finished):
+                return False
+            conn.server_socket_state = ServerSocketState.RESET
+            update_conntrack_on_server_reset(run, conn_id)
+            send_reset(run, conn_id, conn.entity_key)
+    drop_worker_queue(run, server_id)
+    return True
+
+
+@entry_point
+@accesses_free_rows
+def drain_connections(
+    run: RunState,
+    server_id: ServerId,
+    closes_idle: int,
+    closes_busy: int,
+    reserve_rows: int,
+    max_finished: int,
+) -> bool:
+    """Close the idle connections of a stopping task, or those that are busy after their response.
+
+    A request that is still on its way counts as busy, because HTTP clients repeat a request that
+    crosses the server's FIN (RFC 9112, section 9.3.1). Channels get a GOAWAY instead (see
+    `streams`), and sessions last until the exit.
+
+    Return False if it must be called again with more memory, like `break_server_connections`.
+    """
+    for conn_id in ConnectionId.range(run.connections.rows):
+        conn = run.connections[conn_id]
+        if not is_open_to_server(conn, server_id) or conn.is_shared or conn.carries_session:
+            continue
+        if are_tables_nearly_full(run, reserve_rows, max_finished):
+            return False
+        is_idle = conn.attempt_id == NULL_ROW_INDEX
+        if closes_busy or (is_idle and closes_idle):
+            conn.server_socket_state = ServerSocketState.CLOSING
+        if is_idle and closes_idle:
+            close_connection(run, conn_id)
+    return True
 
 
 @entry_point

@@ -52,6 +52,9 @@ from netsim.simulation.dataplane.tables.ids import (
 
 MAX_SOFTIRQ_TIME_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME in kernel/softirq.c: 2 ms.
 
+#: The CPU time after which a startup's thread checks whether it is still needed (5 ms).
+STARTUP_STEP_PS = Ps(5_000_000_000)
+
 
 def add_softirq_work(run: RunState, node_id: NodeId, core_index: int, cost_ps: Ps) -> Ps:
     """Queue softirq work on a CPU core, and return the time at which that work will start.
@@ -151,9 +154,15 @@ def start_cpu_work(run: RunState, thread_id: ThreadId, cost_ps: Ps, done: Operat
 
 
 @event()
-def finish_background_work(run: RunState, thread_id: ThreadId) -> None:
-    """End a task's background thread. While it runs, this event marks it as such a thread."""
-    primitives.free_row(run, run.threads, thread_id)
+def finish_background_work(run: RunState, thread_id: ThreadId, is_startup: int = 0) -> None:
+    """End a task's background thread. While it runs, this event marks it as such a thread.
+
+    The thread of a startup goes on until the control plane, which tracks its progress, ends it.
+    """
+    if is_startup and run.servers[run.threads[thread_id].server_id].is_using_startup_cpu:
+        start_cpu_work(run, thread_id, STARTUP_STEP_PS, Event.finish_background_work(thread_id, 1))
+    else:
+        primitives.free_row(run, run.threads, thread_id)
 
 
 @event()
@@ -259,7 +268,8 @@ def unthrottle_task(run: RunState, server_id: ServerId) -> None:
         thread = run.threads[thread_id]
         core_id = run_queue.get_core_id(run, node_id, thread.core_index)
         core = run.cores[core_id]
-        if has_exited(server.process_epoch):
+        # A standalone container counts as exited until its restart is complete.
+        if has_exited(server.process_epoch) and not server.is_using_startup_cpu:
             primitives.count_drop_at_resource(run, core.resource_counters_id)
             discard_cpu_work(run, thread_id)
         elif (

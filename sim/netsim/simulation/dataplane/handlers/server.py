@@ -152,6 +152,16 @@ def assign_worker_to_health_check(
     primitives.push_operation(run, Event.start_check_request(check_id, worker_id))
 
 
+def assign_worker_to_next_in_queue(run: RunState, server: ServerRow, worker_id: WorkerId) -> None:
+    """Hand a worker the request or health check that has waited longest at its server."""
+    queued_at_ps, attempt_id, op = primitives.pop_linked_queue_front(run, server.waiting_attempts)
+    if op == Event.start_check_request.opcode:
+        assign_worker_to_health_check(run, worker_id, queued_at_ps, attempt_id)
+    else:
+        assign_worker(run, worker_id, queued_at_ps, attempt_id, op)
+        primitives.release_attempt(run, attempt_id)
+
+
 def record_worker_wait(run: RunState, attempt_id: AttemptId) -> None:
     """Record how long a request has waited in the server's queue for a free worker thread."""
     worker_wait_started_at_ps = run.attempts[attempt_id].worker_wait_started_at_ps
@@ -177,18 +187,34 @@ def release_worker(run: RunState, server_id: ServerId, worker_id: WorkerId) -> N
     worker = run.workers[worker_id]
     primitives.record_busy_time(run, resource_counters_id, worker.busy_since_ps, run.now_ps)
     if server.waiting_attempts.head != NULL_ROW_INDEX:
-        worker_wait_started_at_ps, attempt_id, op = primitives.pop_linked_queue_front(
-            run, server.waiting_attempts
-        )
-        if op == Event.start_check_request.opcode:
-            assign_worker_to_health_check(run, worker_id, worker_wait_started_at_ps, attempt_id)
-        else:
-            assign_worker(run, worker_id, worker_wait_started_at_ps, attempt_id, op)
-            primitives.release_attempt(run, attempt_id)
+        assign_worker_to_next_in_queue(run, server, worker_id)
     else:
         worker.busy_since_ps = NEVER
         worker.next_free_id = server.first_idle_worker_id
         server.first_idle_worker_id = worker_id
+
+
+@event()
+def start_worker_for_queued_request(run: RunState, server_id: ServerId) -> None:
+    """Give new workers, one at a time, to the requests that have waited for a task's startup."""
+    server = run.servers[server_id]
+    if server.waiting_attempts.head == NULL_ROW_INDEX:
+        return
+    worker_id = take_idle_worker(run, server_id)
+    if worker_id != NULL_ROW_INDEX:
+        assign_worker_to_next_in_queue(run, server, worker_id)
+        schedule_worker_start(run, server_id)
+
+
+def schedule_worker_start(run: RunState, server_id: ServerId) -> None:
+    """Schedule `start_worker_for_queued_request` for the next instant."""
+    primitives.schedule_event(
+        run,
+        run.now_ps + 1,
+        SimultaneousEventPriority.CONTROL,
+        run.servers[server_id].entity_key,
+        Event.start_worker_for_queued_request(server_id),
+    )
 
 
 @event()

@@ -160,6 +160,7 @@ def move_connection_to_session(run: RunState, attempt_id: AttemptId, outcome: in
         return
     conn = run.connections[slot.connection_id]
     conn.attempt_id, conn.server_request_phase = NULL_ROW_INDEX, ServerRequestPhase.IDLE
+    conn.carries_session = 1
     primitives.append_queue_entry(run, session.hops, slot.connection_id)
     slot.connection_id = NULL_ROW_INDEX  # The session takes over the slot's reference.
     slot.number += is_from_client  # The number selects the external machine that connects next.

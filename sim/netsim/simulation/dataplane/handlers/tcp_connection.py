@@ -4,6 +4,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import (
     CLOSED_BY_CLIENT,
+    CLOSED_BY_CLIENT_WITH_REUSE,
     CLOSED_BY_SERVER,
     CLOSED_WITHOUT_TIME_WAIT,
     conntrack_state_at,
@@ -31,6 +32,7 @@ from netsim.simulation.dataplane.keys import (
     SimultaneousEventPriority,
     derive_key,
 )
+from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
 from netsim.simulation.dataplane.tables import (
     ConnectionRoutesRow,
     ConnectionRow,
@@ -124,6 +126,30 @@ def send_fin(run: RunState, conn_id: ConnectionId, side: int) -> None:
     forward_skb(run, skb_id, run.now_ps)
 
 
+def enter_time_wait(run: RunState, conn: ConnectionRow) -> int:
+    """Decide which side of a closing connection keeps TIME_WAIT. Return a `CLOSED_*` constant."""
+    client = run.clients[conn.client_id]
+    if conn.server_socket_state in (ServerSocketState.CLOSING, ServerSocketState.RESET):
+        return CLOSED_BY_SERVER
+    if (
+        client.socket.server_closes_first_probability
+        and conn.request_count > 0
+        and uniform(conn.entity_key, 0) * PROBABILITY_FIXED_POINT_SCALE
+        < client.socket.server_closes_first_probability
+    ):
+        return CLOSED_BY_SERVER
+    counter_id = client.socket.time_wait_counter_id
+    if (
+        counter_id != NULL_ROW_INDEX
+        and conn.handshake_rtt_ps > 0
+        and not try_enter_time_wait(
+            conntrack_state_at(run.conntrack_tables_address), counter_id, run.now_ps
+        )
+    ):
+        return CLOSED_WITHOUT_TIME_WAIT
+    return CLOSED_BY_CLIENT_WITH_REUSE if client.target.reuses_time_wait else CLOSED_BY_CLIENT
+
+
 def close_connection(run: RunState, conn_id: ConnectionId) -> None:
     """Mark a connection as closed, tell conntrack, and abort a response that is being written."""
     conn = run.connections[conn_id]
@@ -135,19 +161,7 @@ def close_connection(run: RunState, conn_id: ConnectionId) -> None:
     remove_connection_from_server_counts(run, conn)
     if conn.flow_id >= 0:
         tables = conntrack_state_at(run.conntrack_tables_address)
-        counter_id, closed_by = (
-            run.clients[conn.client_id].socket.time_wait_counter_id,
-            CLOSED_BY_CLIENT,
-        )
-        if conn.server_socket_state in (ServerSocketState.CLOSING, ServerSocketState.RESET):
-            closed_by = CLOSED_BY_SERVER
-        elif (
-            counter_id != NULL_ROW_INDEX
-            and conn.handshake_rtt_ps > 0
-            and not try_enter_time_wait(tables, counter_id, run.now_ps)
-        ):
-            closed_by = CLOSED_WITHOUT_TIME_WAIT
-        end_flow(tables, conn.flow_id, run.now_ps, closed_by)
+        end_flow(tables, conn.flow_id, run.now_ps, enter_time_wait(run, conn))
     transfer_id = conn.blocked_response_transfer_id
     if transfer_id != NULL_ROW_INDEX and run.transfers[transfer_id].blocks_server_worker:
         key = derive_key(run.transfers[transfer_id].entity_key, RandomKeyPurpose.ABORT, 0)

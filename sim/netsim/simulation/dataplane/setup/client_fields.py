@@ -7,6 +7,7 @@ from itertools import accumulate
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.units import parse_duration
+from netsim.network.linux.sysctl import reuses_time_wait_ports
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.dns import (
     UNLIMITED_RECORD_COUNT,
@@ -156,6 +157,9 @@ def build_reachability_fields(
         "uses_host_port": reach.kind == "host" and not balanced,
         "dns_address_list_id": names,
         "disconnect_flags": _DISCONNECT_FLAG_BY_FAILURE[reach.failure],
+        "reuses_time_wait": reuses_time_wait_ports(
+            topology.model.get_kernel_settings(client.node), is_loopback=reach.kind == "loopback"
+        ),
         "connects_to_node_address": uses_node_address(topology.model, reach),
     }
 

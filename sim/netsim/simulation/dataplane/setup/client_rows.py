@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.path.attachments import HOST_NETWORK_NAME
 from netsim.scenario.schema.connection import TCP_CONGESTION_ALGORITHMS
 from netsim.scenario.schema.targets import Target
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.client_fields import (
     add_backend_policy,
@@ -57,6 +59,8 @@ class ClientRowBuilder(TableRows):
             self._get_or_create_task_limits_row_id(source.name)
         if dns_lookup is not None and client.targets[1:]:
             self._clients_with_new_shared_names.append(client)
+        is_on_host_network = source is not None and HOST_NETWORK_NAME in source.task.networks
+        namespace = client.node if is_on_host_network else client.source
         row = self.client_ids[client] = self._reserve_client_id(client, client.networks[0])
         return self.clients.add(
             self._client_templates[key],
@@ -64,14 +68,14 @@ class ClientRowBuilder(TableRows):
             server_id=NULL_ROW_INDEX if source is None else self.server_ids[source.name],
             pool_client_id=self.client_ids[client.pool_owner or client],
             connection_manager_id=add_connection_manager(self, client, row),
-            ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(client.source),
+            ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(namespace),
             dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else add_dns_cost(self, dns_lookup),
             flow_hash_random_seed=client.flow_hash_random_seed,
             client_row_id_for_current_network=row,
             client_row_id_after_next_dns_lookup=row,
             backend_policy_id=add_backend_policy(self, client.spec),
             **build_proxy_fields(self, client),
-            **topology.flow_tables.build_client_kernel_fields(client.source, client.node),
+            **topology.flow_tables.build_client_kernel_fields(namespace, client.node),
             **build_reachability_fields(self, client, client.networks[0]),
         )
 
@@ -101,6 +105,9 @@ class ClientRowBuilder(TableRows):
             user_timeout_ps=encode_none_as_unset(policy.user_timeout),
             max_requests_per_connection=encode_none_as_unset(policy.requests if policy.pool else 1),
             idle_timeout_ps=encode_none_as_unset(policy.idle),
+            server_closes_first_probability=round(
+                (1 - spec.time_wait_share) * PROBABILITY_FIXED_POINT_SCALE
+            ),
             uses_tls=policy.tls,
             timeout_ps=encode_none_as_unset(spec.timeout),
             max_retries=spec.retries.max,

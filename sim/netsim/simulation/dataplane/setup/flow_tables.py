@@ -179,7 +179,10 @@ class ConntrackAndIpvsRegistry:
         self._past_changes: list[list[BackendChange]] = [[] for _ in model.nodes]
 
     def build_client_kernel_fields(self, source: str, node: str) -> dict[str, int]:
-        """Return the `ClientRow` fields that depend on the kernel of `source`'s node."""
+        """Return the `ClientRow` fields that depend on the kernel of `node`.
+
+        `source` is the task or node that owns the client's network namespace.
+        """
         kernel = self.model.get_kernel_settings(node)
         ports, max_sockets = sysctls.count_ephemeral_ports(kernel), kernel["tcp_max_tw_buckets"]
         # A limit above the number of ports protects no port, so such clients need no counter.

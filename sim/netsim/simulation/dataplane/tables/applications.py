@@ -63,7 +63,7 @@ class ServerRow(Row):
     is_refusing: int
     # A request on an open connection reads only the fields above.
     entity_key: int
-    max_workers: int
+    max_workers: int  # 0 while it listens but is still starting.
     listen_backlog: int
     accept_queue_length: int
     quota_id: QuotaId
@@ -71,6 +71,7 @@ class ServerRow(Row):
     worker_count: int
     newest_worker_id: WorkerId
     is_listening: int
+    is_using_startup_cpu: int
     is_unreachable: int  # Whether packets to its address get no reply at all.
     udp_buffer_bytes: int
     udp_buffered_bytes: int

@@ -123,6 +123,7 @@ class ClientTarget(Row, line=False):
     destination_hashes_offset: int  # For each ingress node, the key of its virtual service.
     disconnect_flags: int  # See `opcodes.DisconnectFlag`.
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
+    reuses_time_wait: int  # Whether tcp_tw_reuse applies to its connections.
 
 
 class DelayedConnectionCounts(Row, line=False):
@@ -146,6 +147,7 @@ class ClientSocket(Row, line=False):
     first_ephemeral_port: int
     ephemeral_port_count: int
     time_wait_counter_id: int  # A record of the flow tables, if tcp_max_tw_buckets can matter.
+    server_closes_first_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     syn_linear_timeouts: int  # The SYN retries before the timeout starts to double.
     congestion_algorithm: int
     connect_timeout_ps: Ps  # Or `UNSET`, to wait for all SYN retries.

@@ -207,6 +207,7 @@ class ConnectionRow(Row):
     client_congestion_state: CongestionState
     server_congestion_state: CongestionState
     is_in_accept_queue: int
+    carries_session: int
     held_bucket_id: BucketId  # The concurrency limit of its server in which it has a place.
     client_number: int  # See `call_limits.get_client_number`.
     drop_reason: int  # The `Reason` why it last lost a packet.
