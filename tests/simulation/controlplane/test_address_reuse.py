@@ -147,6 +147,7 @@ def simulate_reuse(
     def start_new_task() -> None:
         views.add_tasks([new])
         cluster.channel.record_task_start(new, cluster.model.tasks["web.1"].addresses)
+        cluster.channel.record_task_ready(new)
 
     steps = [
         (2.0, partial(cluster.channel.record_task_event, CommandKind.SANDBOX_REMOVED, old)),
