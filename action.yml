@@ -1,11 +1,17 @@
 name: netsim
 description: >-
-  Simulate a Docker Swarm scenario or stack file and check its thresholds. Writes a job summary,
-  annotations and SARIF, and can comment on a pull request with a comparison to its base.
+  Simulate a Docker Swarm scenario, stack file or sweep and check its thresholds. Writes a job
+  summary, annotations and SARIF, and can comment on a pull request with a comparison to its base.
 inputs:
   scenario:
     description: Path of the scenario, or of a stack file such as docker-stack.yml.
-    required: true
+    default: ""
+  sweep:
+    description: Path of a sweep file, instead of a scenario. It takes no baseline or base.
+    default: ""
+  fail-on:
+    description: Whether a sweep fails the step if "any" point fails, or only if "all" do.
+    default: any
   out:
     description: Directory for report.html, result.json, CSV tables, junit.xml and netsim.sarif.
     default: netsim-out
@@ -23,7 +29,7 @@ inputs:
       is also posted as a comment on the pull request.
     default: ""
   arguments:
-    description: Additional options for netsim run, such as "--precision 5% --max-time 10m".
+    description: Additional options for netsim run or sweep, such as "--precision 5% --max-time 10m".
     default: ""
   allow-inconclusive:
     description: If "true", an inconclusive result (exit code 98) does not fail the step.
@@ -51,6 +57,8 @@ runs:
       shell: bash
       env:
         NETSIM_SCENARIO: ${{ inputs.scenario }}
+        NETSIM_SWEEP: ${{ inputs.sweep }}
+        NETSIM_FAIL_ON: ${{ inputs.fail-on }}
         NETSIM_OUT: ${{ inputs.out }}
         NETSIM_BASELINE: ${{ inputs.baseline }}
         NETSIM_ARGUMENTS: ${{ inputs.arguments }}
@@ -60,8 +68,16 @@ runs:
         read -r -a extra_args <<< "$NETSIM_ARGUMENTS"
         if [ -n "$NETSIM_BASELINE" ]; then extra_args+=(--baseline "$NETSIM_BASELINE"); fi
         code=0
-        netsim run "$NETSIM_SCENARIO" --out "$NETSIM_OUT" --sarif "$NETSIM_OUT/netsim.sarif" \
-          "${extra_args[@]}" || code=$?
+        if [ -z "$NETSIM_SWEEP" ] && [ -n "$NETSIM_SCENARIO" ]; then
+          netsim run "$NETSIM_SCENARIO" --out "$NETSIM_OUT" --sarif "$NETSIM_OUT/netsim.sarif" \
+            "${extra_args[@]}" || code=$?
+        elif [ -n "$NETSIM_SWEEP" ] && [ -z "$NETSIM_SCENARIO$NETSIM_BASE$NETSIM_BASELINE" ]; then
+          netsim sweep "$NETSIM_SWEEP" --out "$NETSIM_OUT" --fail-on "$NETSIM_FAIL_ON" \
+            "${extra_args[@]}" || code=$?
+        else
+          echo "::error::Set either scenario, or sweep without base and baseline."
+          exit 2
+        fi
         if [ -n "$NETSIM_BASE" ]; then
           base_dir=$(mktemp -d)
           git worktree add --quiet --detach "$base_dir/tree" "$NETSIM_BASE"

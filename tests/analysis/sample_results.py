@@ -54,12 +54,22 @@ def make_sweep(*, with_thresholds: bool = True, with_prices: bool = True) -> Swe
                 "bottleneck.resource": "node-1/cpu",
             }
             status = "pass" if p99_s < 0.025 else "fail"
+            check = ThresholdResult(
+                text=SWEEP_THRESHOLD,
+                value=p99_s,
+                low=0.9 * p99_s,
+                high=1.1 * p99_s,
+                status=status,
+                limit=0.025,
+                unit="s",
+            )
             points.append(
                 SweepPoint(
                     point=len(points),
                     values={"nodes.node.count": str(nodes), "load.users.rate": f"{load_rps}/s"},
                     status="ok",
                     thresholds={SWEEP_THRESHOLD: status} if with_thresholds else {},
+                    unmet=(check,) if with_thresholds and status == "fail" else (),
                     metrics=metrics | ({"price_per_h": 0.1 * nodes} if with_prices else {}),
                 )
             )

@@ -57,6 +57,8 @@ def input_files(workspace: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
         (f"{COMPARE} {SLOWER} --fail-on regression", 99, "FAIL"),
         (f"{COMPARE} {SLOWER}", 0, "DONE"),
         ("sweep valid.yaml --jobs 1", 0, "DONE"),
+        ("sweep valid.yaml --jobs 1 --fail-on any", 99, "FAIL"),
+        ("sweep valid.yaml --jobs 1 --fail-on all", 0, "PASS"),
         ("sweep invalid.yaml --jobs 1", 3, "FAIL"),
     ],
 )

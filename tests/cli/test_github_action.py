@@ -27,7 +27,7 @@ load:
 
 
 def run_action(
-    environment: dict[str, str], arguments: str = "", base: str = ""
+    environment: dict[str, str], arguments: str = "", base: str = "", **inputs: str
 ) -> subprocess.CompletedProcess[str]:
     """Run the simulation step on `my shop.yaml`."""
     steps = yaml.safe_load((REPO_ROOT / "action.yml").read_text(encoding="utf-8"))["runs"]["steps"]
@@ -41,7 +41,7 @@ def run_action(
         "GITHUB_OUTPUT": str(Path("output").resolve()),
         "GITHUB_STEP_SUMMARY": str(Path("job.md").resolve()),
     }
-    return run_bash(f"set -o pipefail\n{step['run']}", environment | variables)
+    return run_bash(f"set -o pipefail\n{step['run']}", environment | variables | inputs)
 
 
 @pytest.mark.parametrize(
@@ -60,6 +60,23 @@ def test_action_reports_the_result_of_the_run(
     assert Path("out/netsim.sarif").exists()
     assert "## netsim" in Path("job.md").read_text()
     assert ("::error file=my shop.yaml,line=11" in result.stderr) == (exit_code == 99)
+
+
+@pytest.mark.parametrize(("fail_on", "exit_code"), [("any", 99), ("all", 0)])
+def test_action_gates_on_a_sweep(
+    shell_environment: dict[str, str], fail_on: str, exit_code: int
+) -> None:
+    Path("my shop.yaml").write_text(f"{SCENARIO}thresholds: [users.latency.p50 < 100ms]\n")
+    variants = "{fast: {}, slow: {services.web.work.io_wait: 300ms}}"
+    Path("sweep.yaml").write_text(f"sweep: {{scenario: my shop.yaml, variants: {variants}}}")
+
+    result = run_action(
+        shell_environment, NETSIM_SCENARIO="", NETSIM_SWEEP="sweep.yaml", NETSIM_FAIL_ON=fail_on
+    )
+
+    assert result.returncode == exit_code, result.stderr
+    assert Path("out/junit.xml").exists()
+    assert "users.latency.p50" in Path("job.md").read_text()
 
 
 def test_action_fails_on_a_regression_from_the_base(shell_environment: dict[str, str]) -> None:

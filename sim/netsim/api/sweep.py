@@ -9,13 +9,15 @@ from typing import TYPE_CHECKING, Any
 
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.analysis.sweep import run as analysis
-from netsim.analysis.sweep.result import SweepData
+from netsim.analysis.sweep.result import VARIANT_PARAMETER, SweepData
 from netsim.analysis.sweep.sensitivity import Sensitivity
 from netsim.api.json_document import JsonDocument
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.extras import require_extra
+from netsim.report.ci.junit import render_sweep_junit
 from netsim.report.html.sweep_page import render_sweep
-from netsim.report.messages import render
+from netsim.report.save import JUNIT_FILE
+from netsim.report.text.sweep import explain_point
 from netsim.results.io import REPORT_FILE, format_csv, write_text_files
 from netsim.scenario.overrides import Overrides
 
@@ -33,7 +35,7 @@ class Sweep(SweepData, JsonDocument):
 
         columns, rows = self._build_table()
         table = pd.DataFrame(rows, columns=columns)
-        for path in self.varied:
+        for path in set(self.varied) - {VARIANT_PARAMETER}:
             numbers = pd.to_numeric(table[path], errors="coerce")
             if not numbers.isna().any():
                 table[path] = numbers
@@ -44,7 +46,7 @@ class Sweep(SweepData, JsonDocument):
         return format_csv(*self._build_table())
 
     def save(self, directory: str | os.PathLike[str], *, parquet: bool = False) -> list[str]:
-        """Write `points.csv`, `sweep.json` and `report.html` to a directory.
+        """Write `points.csv`, `sweep.json`, `junit.xml` and `report.html` to a directory.
 
         Args:
             directory: It is created if needed.
@@ -57,7 +59,11 @@ class Sweep(SweepData, JsonDocument):
             OSError: A file cannot be written.
             MissingExtraError: `parquet` is true, but pyarrow is not installed.
         """
-        texts = {"points.csv": self.to_csv(), "sweep.json": self.to_json()}
+        texts = {
+            "points.csv": self.to_csv(),
+            "sweep.json": self.to_json(),
+            JUNIT_FILE: render_sweep_junit(self),
+        }
         paths = write_text_files(directory, texts | {REPORT_FILE: render_sweep(self)})
         if parquet:
             require_extra("parquet", "Parquet output")
@@ -71,7 +77,7 @@ class Sweep(SweepData, JsonDocument):
             [
                 point.point,
                 point.status,
-                render(point.reason) if point.reason else "",
+                explain_point(point),
                 point.result or "",
                 *point.values.values(),
                 *map(point.metrics.get, metrics),

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from enum import StrEnum
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from netsim.cli import options
+from netsim.cli.ci import write_summary
 from netsim.cli.errors import ExitCode, UsageError
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import (
@@ -18,6 +20,18 @@ from netsim.cli.output import (
 from netsim.cli.progress import show_progress
 
 SENSITIVITY_HELP_HEADING = "Sensitivity options"
+_EXIT_CODE_BY_STATUS = {
+    "pass": ExitCode.OK,
+    "inconclusive": ExitCode.INCONCLUSIVE,
+    "fail": ExitCode.FAIL,
+}
+
+
+class FailCondition(StrEnum):
+    """How many points must fail for a sweep to exit with code 99."""
+
+    ANY = "any"
+    ALL = "all"
 
 
 def run_sweep(
@@ -28,6 +42,15 @@ def run_sweep(
         ),
     ],
     *,
+    fail_on: Annotated[
+        FailCondition | None,
+        declare_option(
+            "--fail-on WHEN",
+            'Exit with code 99 if "any" point fails, or only if "all" do, and with code 98 if '
+            "that depends on inconclusive points. A point that cannot be simulated fails.",
+            "Sweep options",
+        ),
+    ] = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
     runs: options.RunsOption = None,
@@ -67,7 +90,8 @@ def run_sweep(
         ),
     ] = None,
     out: Annotated[
-        Path | None, options.declare_out_directory_option("report.html, points.csv and sweep.json")
+        Path | None,
+        options.declare_out_directory_option("report.html, points.csv, sweep.json and junit.xml"),
     ] = None,
     parquet: Annotated[
         bool,
@@ -77,6 +101,7 @@ def run_sweep(
             options.OUTPUT_HELP_HEADING,
         ),
     ] = False,
+    summary_file: options.SummaryOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
@@ -84,18 +109,19 @@ def run_sweep(
     """Simulate a scenario with many combinations of values and tabulate them.
 
     Each combination is a point. Results are cached, so an interrupted sweep continues where it
-    stopped. Exits with code 0 even if points fail their thresholds, and with code 3 if no point
-    could be simulated.
+    stopped. Without --fail-on, it exits with code 0 even if points fail their thresholds. It exits
+    with code 3 if no point could be simulated.
 
     Examples:
         netsim sweep sweep.yaml -o out
+        netsim sweep sweep.yaml --fail-on any --summary sweep.md
         netsim sweep sweep.yaml --sensitivity morris --metric users.latency.p99
     """
     from netsim.analysis.run import Execution
     from netsim.analysis.sweep.sensitivity import Sensitivity
     from netsim.api.sweep import sweep
     from netsim.core.extras import require_extra
-    from netsim.report.text.sweep import render_sweep_text
+    from netsim.report.text.sweep import render_sweep_markdown, render_sweep_text
 
     if method is None and (metric is not None or samples is not None):
         raise UsageError("--metric and --samples require --sensitivity morris or sobol")
@@ -116,16 +142,20 @@ def run_sweep(
             execution=Execution(jobs=jobs, dask_address=dask),
             progress=progress,
         )
+    gate = fail_on.value if fail_on else None
+    write_summary(lambda: render_sweep_markdown(result, gate), summary_file)
     report_path = None
     if out is not None:
         with convert_write_errors_to_usage_errors(out):
             report_path = result.save(out, parquet=parquet)[-1]
     print_result(
         result.to_json,
-        lambda: render_sweep_text(result, report_path, verbose=verbose),
+        lambda: render_sweep_text(result, report_path, fail_on=gate, verbose=verbose),
         output_format,
         quiet=quiet,
     )
     if result.interrupted:
         raise typer.Exit(ExitCode.INTERRUPTED)
-    raise typer.Exit(ExitCode.OK if result.simulated_points else ExitCode.INVALID_INPUT)
+    if not result.simulated_points:
+        raise typer.Exit(ExitCode.INVALID_INPUT)
+    raise typer.Exit(_EXIT_CODE_BY_STATUS[result.judge(gate)] if gate else ExitCode.OK)

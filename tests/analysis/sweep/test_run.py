@@ -57,7 +57,7 @@ def test_save_writes_tables_and_report(write_sweep: WriteSweep, tmp_path: Path) 
     paths = netsim.sweep(write_sweep(TWO_POINTS)).save(tmp_path / "out", parquet=True)
 
     names = [Path(path).name for path in paths if Path(path).exists()]
-    assert names == ["points.parquet", "points.csv", "sweep.json", "report.html"]
+    assert names == ["points.parquet", "points.csv", "sweep.json", "junit.xml", "report.html"]
 
 
 def test_points_share_their_random_numbers(write_sweep: WriteSweep) -> None:
@@ -110,6 +110,36 @@ def test_growing_backlog_fails_a_point_without_thresholds(write_sweep: WriteSwee
 
     assert [point.result for point in sweep.points] == ["pass", "pass", "fail", "pass"]
     assert find_cheapest_passing_point_per_load(sweep) == [sweep.points[0], sweep.points[3]]
+
+
+def test_failing_variant_names_its_unmet_threshold(write_sweep: WriteSweep) -> None:
+    variants = "variants: {fast: {}, slow: {services.web.work.io_wait: 2s}}, runs: 2"
+
+    fast, slow = netsim.sweep(write_sweep(variants)).points
+
+    assert (fast.values, fast.unmet) == ({"variant": "fast"}, ())
+    assert (slow.unmet[0].metric, slow.unmet[0].status) == ("users.latency.p50", "fail")
+
+
+@pytest.mark.slow
+def test_max_load_column_follows_the_utilization_law(write_sweep: WriteSweep) -> None:
+    vary = "vary: {services.web.work.workers: [3, 6]}, runs: 2, measure: max_load"
+
+    sweep = netsim.sweep(write_sweep(vary, WORKER_POOL_SCENARIO))
+
+    # The search stays a few percent below saturation.
+    assert list(sweep.frame["max_load"]) == pytest.approx([300, 600], rel=0.12)
+    assert "max_load.range_low" not in sweep.metric_names  # Workers, not CPUs, are the limit.
+
+
+@pytest.mark.slow
+def test_threshold_on_the_failure_matrix_decides_a_point(write_sweep: WriteSweep) -> None:
+    scenario = WORKER_POOL_SCENARIO + "thresholds: [failure_matrix.node.failed_requests < 1]\n"
+
+    (point,) = netsim.sweep(write_sweep("variants: {one-node: {}}, runs: 2", scenario)).points
+
+    assert point.result == "fail"
+    assert point.metrics["failure_matrix.outcome"] == "not_recovered"
 
 
 def test_sweep_over_faults_has_failover_metrics(write_sweep: WriteSweep) -> None:

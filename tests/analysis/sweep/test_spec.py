@@ -38,6 +38,7 @@ def test_schema_is_valid_and_has_every_key() -> None:
         "vary: {load.users.rate: {from: 1/s, to: 9/s, steps: 2, log: true}}",
         f"{VARY}, design: sobol, points: 8, seed: 3, runs: 2",
         f"{VARY}, where: services.web.replicas > 1",
+        "variants: {a: {}, b: null, c: {networks.n.encrypted: true}}, measure: [max_load]",
     ],
 )
 def test_reader_and_schema_accept_valid_file(write_sweep: WriteSweep, settings: str) -> None:
@@ -61,6 +62,10 @@ def test_reader_and_schema_accept_valid_file(write_sweep: WriteSweep, settings: 
         f"{VARY}, runs: 0",
         f"{VARY}, when: []",
         f"{VARY}, where: 3",
+        "runs: 2",
+        "variants: {}",
+        "variants: {a: [1]}",
+        f"{VARY}, measure: [speed]",
     ],
 )
 def test_reader_and_schema_reject_invalid_file(write_sweep: WriteSweep, settings: str) -> None:
@@ -97,6 +102,28 @@ def test_all_problems_are_reported_with_their_positions(write_sweep: WriteSweep)
     ]
 
 
+def test_wrong_and_conflicting_paths_of_variants_are_reported(write_sweep: WriteSweep) -> None:
+    variants = "variants: {a: {networks.n.encrypt: true}, b: {services.web.replicas: 3}}"
+
+    with pytest.raises(ScenarioError) as caught:
+        read_sweep_file(write_sweep(f"{VARY}, {variants}"))
+
+    assert [(p.code, p.path) for p in caught.value.problems] == [
+        ("UNKNOWN_KEY", "sweep.variants.a.networks.n.encrypt"),
+        ("BAD_VALUE", "sweep.variants.b.services.web.replicas"),
+    ]
+
+
+def test_every_variant_gets_the_same_samples(write_sweep: WriteSweep) -> None:
+    sampled = "vary: {load.users.rate: {from: 1/s, to: 99/s}}, design: lhs, points: 3"
+
+    spec = read_sweep_file(write_sweep(f"{sampled}, variants: {{a: {{}}, b: {{seed: 2}}}}"))
+
+    variants, rates = zip(*(p.values() for p in spec.list_parameter_combinations()), strict=True)
+    assert variants == tuple("aaabbb")
+    assert rates[:3] == rates[3:]
+
+
 @pytest.mark.parametrize(
     "file", sorted((REPO_ROOT / "scenarios" / "sweeps").glob("*.yaml")), ids=lambda file: file.stem
 )
@@ -105,4 +132,4 @@ def test_shipped_sweep_has_only_valid_points_and_current_keys(file: Path) -> Non
 
     assert matches_schema(file)
     for values in spec.list_parameter_combinations():
-        load(spec.scenario, values)
+        load(spec.scenario, spec.expand_variant(values))

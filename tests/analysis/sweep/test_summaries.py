@@ -10,8 +10,8 @@ from netsim.analysis.sweep.summaries import (
     build_heatmaps,
     build_load_curves,
     build_pareto_front,
+    find_values_shared_by_failures,
     get_metric_unit,
-    summarize_metrics_by_parameter,
 )
 from tests.analysis.sample_results import SWEEP_THRESHOLD, make_sweep
 
@@ -50,7 +50,6 @@ def test_only_passing_points_can_be_the_cheapest() -> None:
 def test_sweep_without_simulated_points_has_no_chart_data() -> None:
     sweep = make_sweep().model_copy(update={"points": make_sweep().points[-1:]})
 
-    assert summarize_metrics_by_parameter(sweep) == []
     assert build_load_curves(sweep) == []
     assert build_heatmaps(sweep) == []
     assert build_pareto_front(sweep) is None
@@ -66,16 +65,39 @@ def test_knee_maximizes_throughput_over_latency() -> None:
     assert curves[1].p99_s[1] == pytest.approx(4.6 / 250)
 
 
-def test_response_aggregates_the_points_that_share_a_value() -> None:
-    responses = {
-        (item.path, item.metric): item for item in summarize_metrics_by_parameter(make_sweep())
-    }
+def test_third_parameter_splits_the_heatmap_instead_of_being_averaged() -> None:
+    sweep = make_sweep()
+    points = [
+        p.model_copy(
+            update={
+                "values": p.values | {"variant": name},
+                "metrics": {"users.latency.p99": factor * (p.get_number("users.latency.p99") or 0)},
+            }
+        )
+        for name, factor in (("a", 1), ("b", 10))
+        for p in sweep.simulated_points
+    ]
 
-    response = responses["nodes.node.count", "bottleneck.utilization"]
+    heatmaps = build_heatmaps(
+        sweep.model_copy(update={"points": points, "varied": (*sweep.varied, "variant")})
+    )
 
-    assert response.values == ["2", "3", "4"]
-    assert response.means == pytest.approx([200 / 300, 200 / 450, 200 / 600])
-    assert (response.minimums[2], response.maximums[2]) == pytest.approx((1 / 6, 1 / 2))
+    assert [each.fixed for each in heatmaps] == [{"variant": "a"}, {"variant": "b"}]
+    assert [each.rows[0][0] for each in heatmaps] == pytest.approx([4.6 / 200, 46 / 200])
+
+
+@pytest.mark.parametrize(
+    ("failed", "shared"),
+    [((0, 1, 2), {"nodes.node.count": "2"}), ((1, 2), {}), ((2, 4), {}), ((), {})],
+)
+def test_values_are_blamed_only_if_they_separate_the_failures(
+    failed: tuple[int, ...], shared: dict[str, str]
+) -> None:
+    sweep = make_sweep().model_copy(update={"points": make_sweep().simulated_points})
+    for point in sweep.points:
+        point.thresholds[SWEEP_THRESHOLD] = "fail" if point.point in failed else "pass"
+
+    assert find_values_shared_by_failures(sweep) == shared
 
 
 def test_heatmap_has_a_cell_for_each_pair_of_values() -> None:

@@ -38,6 +38,13 @@ def test_sweep_table_and_csv_have_a_row_for_each_point() -> None:
     assert len(page.csv_downloads["points.csv"]) == 1 + len(make_sweep().points)
 
 
+def test_sweep_comparison_has_a_bar_for_each_point_and_metric() -> None:
+    page = ParsedPage(ANALYSIS_PAGES["sweep"]())
+
+    # The columns are p50, p99 and the utilization.
+    assert page.count(".bars .value") == 3 * len(make_sweep().simulated_points)
+
+
 def test_sweep_charts_its_sensitivity_ranking_first() -> None:
     effect = ParameterEffect(path="nodes.worker.count", effect=0.2, effect_half_width=0.1, sigma=0)
     ranking = SensitivityRanking(

@@ -18,7 +18,9 @@ def get_cache_directory() -> Path:
     return Path(get_cache_root()) / "points"
 
 
-def get_cache_file(scenario: Scenario, seed: int, runs: int, engine: str) -> Path:
+def get_cache_file(
+    scenario: Scenario, seed: int, runs: int, engine: str, measure: tuple[str, ...] = ()
+) -> Path:
     """Return the path of the file that caches the results of one sweep point.
 
     The file name is a hash of the arguments, the host profiles and netsim's code.
@@ -28,7 +30,7 @@ def get_cache_file(scenario: Scenario, seed: int, runs: int, engine: str) -> Pat
     digest.update(f"{seed} {runs} {engine} {files} {scenario.ignores_limits}".encode())
     # These change the verdict, but are not part of the dump.
     rules = scenario.has_implicit_thresholds, scenario.assumptions, scenario.ignore_rules
-    digest.update(repr(rules).encode())
+    digest.update(repr((rules, measure)).encode())
     key = digest.hexdigest()
     return get_cache_directory() / key[:2] / f"{key}.json"
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from netsim.analysis.sweep.axes import DEFAULT_RANGE_STEPS, MAX_SWEEP_POINTS, SAMPLING_DESIGNS
+from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS
 from netsim.analysis.sweep.spec import MAX_RUNS, MAX_SEED
 from netsim.scenario.json_schema import JSON_SCHEMA_DRAFT_URL
 
@@ -25,6 +26,7 @@ def _build_integer_schema(minimum: int, maximum: int, description: str) -> dict[
 def build_sweep_schema() -> dict[str, Any]:
     """Return the JSON Schema (draft-07) of sweep files."""
     scalar = {"type": ["string", "number"]}
+    measurement = {"enum": list(OPTIONAL_MEASUREMENTS)}
     range_keys = {
         "from": scalar | {"description": "Lower end of the range, such as 2, 100/s or 2ms."},
         "to": scalar | {"description": "Upper end of the range (inclusive), in the same unit."},
@@ -42,6 +44,17 @@ def build_sweep_schema() -> dict[str, Any]:
             "minItems": 1,
             "description": "Path of the scenario file, relative to the sweep file, or a list of "
             "stack files to merge.",
+        },
+        "variants": {
+            "type": "object",
+            "minProperties": 1,
+            "description": "Named alternatives, each with the scenario values that it sets, by "
+            "path. Every variant is simulated with every combination under vary.",
+            "additionalProperties": {"type": ["object", "null"]},
+        },
+        "measure": {
+            "anyOf": [measurement, {"type": "array", "items": measurement}],
+            "description": "Further columns, which take additional simulations at each point.",
         },
         "vary": {
             "type": "object",
@@ -74,7 +87,7 @@ def build_sweep_schema() -> dict[str, Any]:
             1, MAX_RUNS, "Runs per point. Default: the scenario's setting."
         ),
     }
-    root = _build_object_schema(
-        {"sweep": _build_object_schema(sweep_keys, "scenario", "vary")}, "sweep"
-    )
+    needs_points = {"anyOf": [{"required": ["vary"]}, {"required": ["variants"]}]}
+    sweep = _build_object_schema(sweep_keys, "scenario") | needs_points
+    root = _build_object_schema({"sweep": sweep}, "sweep")
     return {"$schema": JSON_SCHEMA_DRAFT_URL, "title": "netsim sweep", **root}

@@ -8,12 +8,16 @@ from pydantic import Field
 
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
-from netsim.results.schema.thresholds import Status
+from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.verdict import combine_statuses
 
 #: The metric with the hourly cost of all nodes. It exists only if every node group has a price.
 PRICE_METRIC = "price_per_h"
 UTILIZATION_METRIC = "bottleneck.utilization"
+MAX_LOAD_METRIC = "max_load"
+#: The parameter whose values are the names of the variants.
+VARIANT_PARAMETER = "variant"
+OPTIONAL_MEASUREMENTS = ("max_load", "failure_matrix")
 
 PointStatus = Literal["ok", "invalid", "limit", "error", "not run"]
 MetricValues = dict[str, int | float | str | None]
@@ -24,15 +28,17 @@ class SweepPoint(AnalysisModel):
 
     Attributes:
         point: Position in the design, counted from 0.
-        values: The value of each varied path, as YAML text.
+        values: The value of each varied path, as YAML text, and the name of the `variant`.
         status: "ok" (simulated), "invalid" (not a valid scenario), "limit" (exceeds a hard
             limit), "error" (the simulation failed) or "not run" (the sweep was interrupted).
         reason: Why the point is invalid, exceeds a limit or failed.
         thresholds: "pass", "fail" or "inconclusive" for each threshold that `netsim run` lists
             for this point, including the implicit ones.
+        unmet: The thresholds that fail or are inconclusive, with their measurements and reasons.
         sustained: Whether no implicit threshold fails. None if the point was not simulated.
         metrics: Values by metric path, such as `users.latency.p99` (seconds). The paths that end
-            in `.low` and `.high` hold the 95% confidence interval.
+            in `.low` and `.high` hold the 95% confidence interval. Those that end in `.range_low`
+            and `.range_high` hold the values with a faster or slower network stack.
         cached: Whether the results come from an earlier sweep.
     """
 
@@ -41,6 +47,7 @@ class SweepPoint(AnalysisModel):
     status: PointStatus = "not run"
     reason: Message | None = None
     thresholds: dict[str, Status] = {}
+    unmet: tuple[ThresholdResult, ...] = ()
     sustained: bool | None = None
     metrics: MetricValues = {}
     cached: bool = Field(default=False, exclude=True)
@@ -49,6 +56,13 @@ class SweepPoint(AnalysisModel):
     def result(self) -> str | None:
         """The overall result: "pass", "fail", "inconclusive", or None if nothing was checked."""
         return combine_statuses(self.thresholds.values()) if self.thresholds else None
+
+    @property
+    def gate_status(self) -> Status:
+        """How the point counts in CI. It fails if it cannot be simulated."""
+        if self.status == "ok":
+            return combine_statuses(self.thresholds.values())
+        return "inconclusive" if self.status == "not run" else "fail"
 
     @property
     def currency(self) -> str | None:
@@ -106,7 +120,8 @@ class SweepData(AnalysisModel):
     Attributes:
         scenario: File name of the scenario.
         design: "grid", "lhs", "sobol" or "morris".
-        varied: The scenario paths that the sweep varies.
+        varied: The scenario paths that the sweep varies, after "variant" if it has variants.
+        variants: The values that each variant sets, by path.
         interrupted: Whether some points were not run because of Ctrl-C.
         sensitivity: The ranking, if a sensitivity analysis was requested and completed.
         points: The points in the order of the design.
@@ -116,9 +131,25 @@ class SweepData(AnalysisModel):
     scenario: str
     design: str
     varied: tuple[str, ...]
+    variants: dict[str, dict[str, str]] = {}
     interrupted: bool = False
     sensitivity: SensitivityRanking | None = None
     points: tuple[SweepPoint, ...]
+
+    def judge(self, fail_on: Literal["any", "all"]) -> Status:
+        """Return the verdict of a gate that fails if any point fails, or only if all points do.
+
+        It is "inconclusive" if it depends on points that are inconclusive or were not run.
+        """
+        statuses = {point.gate_status for point in self.points}
+        if fail_on == "any":
+            return combine_statuses(statuses)
+        return "pass" if "pass" in statuses else "inconclusive" if statuses - {"fail"} else "fail"
+
+    @property
+    def changing_parameters(self) -> list[str]:
+        """The entries of `varied` that have more than one value."""
+        return [path for path in self.varied if len({p.values[path] for p in self.points}) > 1]
 
     @property
     def has_comparable_prices(self) -> bool:

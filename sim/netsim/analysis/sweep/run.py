@@ -45,6 +45,7 @@ class _PointSimulationArgs(NamedTuple):
     seed: int
     runs: int
     engine: str
+    measure: tuple[str, ...]
 
 
 def sweep(
@@ -74,18 +75,18 @@ def sweep(
     tasks, cache_files = {}, {}
     for index, point in enumerate(points):
         try:
-            scenario = load(spec.scenario, base.with_values(point.values))
+            scenario = load(spec.scenario, base.with_values(spec.expand_variant(point.values)))
         except ScenarioError as error:
             reason = describe_invalid_scenario(error)
             points[index] = point.model_copy(update={"status": "invalid", "reason": reason})
             continue
         settings = scenario.seed if seed is None else seed, runs or spec.runs or scenario.runs
-        cache_files[index] = get_cache_file(scenario, *settings, engine)
+        cache_files[index] = get_cache_file(scenario, *settings, engine, spec.measure)
         if cache and (stored := read_cached_point(cache_files[index])):
             update = {"point": index, "values": point.values, "cached": True}
             points[index] = stored.model_copy(update=update)
         else:
-            tasks[index] = _PointSimulationArgs(point, scenario, *settings, engine)
+            tasks[index] = _PointSimulationArgs(point, scenario, *settings, engine, spec.measure)
 
     with catch_first_ctrl_c() as interrupt:
         execution = execution or Execution(jobs=1)
@@ -101,6 +102,7 @@ def sweep(
         scenario=" ".join(path.name for path in spec.scenario),
         design=spec.design if sensitivity is None else sensitivity.method,
         varied=tuple(spec.axes),
+        variants=spec.variants,
         interrupted=any(point.status == "not run" for point in points),
         points=tuple(points),
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import os
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -14,12 +15,15 @@ from netsim.analysis.sweep.axes import (
     SAMPLING_DESIGNS,
     AxisError,
     SweepAxis,
+    ValueListSweepAxis,
     generate_parameter_combinations,
     parse_axis,
 )
 from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
+from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER
 from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.key_paths import select_override_path_problems
+from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
@@ -31,7 +35,17 @@ from netsim.scenario.problems import (
 )
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
-SWEEP_FILE_KEYS = ("scenario", "vary", "design", "points", "seed", "where", "runs")
+SWEEP_FILE_KEYS = (
+    "scenario",
+    "variants",
+    "measure",
+    "vary",
+    "design",
+    "points",
+    "seed",
+    "where",
+    "runs",
+)
 MAX_RUNS = 10_000
 MAX_SEED = 2**31 - 1
 
@@ -42,12 +56,14 @@ class SweepSpec:
 
     Attributes:
         scenario: Path of the scenario file, or paths of the stack files.
-        axes: The values of each varied path.
+        axes: The values of each varied path, and the names of the variants under "variant".
         design: "grid", "lhs" or "sobol".
         sample_count: Number of points to sample. A grid ignores it.
         seed: Random seed for sampling points. It does not affect the simulation.
         constraints: Conditions that every point must satisfy.
         runs: Runs per point, or None for the scenario's setting.
+        variants: The values that each named variant sets, by path, as YAML text.
+        measure: The optional measurements: "max_load" and "failure_matrix".
     """
 
     scenario: list[Path]
@@ -57,13 +73,21 @@ class SweepSpec:
     seed: int = 1
     constraints: list[SweepConstraint] = field(default_factory=list)
     runs: int | None = None
+    variants: dict[str, dict[str, str]] = field(default_factory=dict)
+    measure: tuple[str, ...] = ()
 
     def list_parameter_combinations(self) -> list[dict[str, str]]:
         """Return the combinations of parameter values to simulate, filtered by the constraints."""
-        points = generate_parameter_combinations(
-            self.axes, self.design, self.sample_count, self.seed
-        )
+        axes = {path: axis for path, axis in self.axes.items() if path != VARIANT_PARAMETER}
+        points = generate_parameter_combinations(axes, self.design, self.sample_count, self.seed)
+        if self.variants:  # Variants are comparable only if they all get the same samples.
+            points = [{VARIANT_PARAMETER: name} | p for name in self.variants for p in points]
         return [p for p in points if all(rule.is_satisfied_by(p) for rule in self.constraints)]
+
+    def expand_variant(self, values: Mapping[str, str]) -> dict[str, str]:
+        """Return the scenario values of a point, with its variant replaced by what that sets."""
+        varied = dict(values)
+        return self.variants.get(varied.pop(VARIANT_PARAMETER, ""), {}) | varied
 
 
 def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:
@@ -116,11 +140,15 @@ class _SweepReader:
                     hint,
                     of_key=True,
                 )
-        axes = self._read_axes()
+        varied = self._read_axes()
+        variants = self._read_variants(varied)
+        names_axis = {VARIANT_PARAMETER: ValueListSweepAxis(tuple(variants))} if variants else {}
+        axes = {**names_axis, **varied}
         design, sample_count = self._read_sampling_design(axes)
+        measure = self._read_measurements()
         seed = self._read_integer("seed", 0, MAX_SEED)
         runs = self._read_integer("runs", 1, MAX_RUNS)
-        constraints = self._read_constraints(axes)
+        constraints = self._read_constraints(varied)
         given = self._settings.get("scenario")
         names = given if given and isinstance(given, list) else [given]
         if not all(isinstance(name, str) for name in names):
@@ -129,9 +157,11 @@ class _SweepReader:
             )
             return None
         scenario = [directory / str(name) for name in names]
-        self._check_scenario(scenario, axes)
+        self._check_scenario(scenario, varied, variants)
         seed = 1 if seed is None else seed
-        return SweepSpec(scenario, axes, design, sample_count, seed, constraints, runs)
+        return SweepSpec(
+            scenario, axes, design, sample_count, seed, constraints, runs, variants, measure
+        )
 
     def _report_problem(
         self,
@@ -160,6 +190,8 @@ class _SweepReader:
 
     def _read_axes(self) -> dict[str, SweepAxis]:
         varied = self._settings.get("vary")
+        if varied is None and "variants" in self._settings:
+            return {}
         if not isinstance(varied, dict) or not varied:
             text = f"expected scenario paths with their values, got {format_yaml_value(varied)}"
             help = "for example, vary: {services.web.replicas: [2, 4, 8]}"
@@ -173,6 +205,38 @@ class _SweepReader:
                 self._report_problem(("vary", path), "BAD_VALUE", str(error), error.help)
         return axes
 
+    def _read_variants(self, axes: dict[str, SweepAxis]) -> dict[str, dict[str, str]]:
+        given = self._settings.get("variants", {})
+        help = "for example, variants: {plain: {}, encrypted: {networks.shop.encrypted: true}}"
+        if not isinstance(given, dict) or ("variants" in self._settings and not given):
+            text = f"expected names with the values that they set, got {format_yaml_value(given)}"
+            self._report_problem(("variants",), "WRONG_TYPE", text, help)
+            return {}
+        variants: dict[str, dict[str, str]] = {}
+        for name, values in given.items():
+            if not isinstance(values, dict | None):
+                text = f"expected scenario paths with a value each, got {format_yaml_value(values)}"
+                self._report_problem(("variants", name), "WRONG_TYPE", text, help)
+                continue
+            variants[name] = {
+                path: to_yaml_text(convert_float_releases_at_path(path, value))
+                for path, value in (values or {}).items()
+            }
+            for path in variants[name].keys() & axes.keys():
+                text = 'this path is also under "vary", which would replace its value'
+                where = ("variants", name, path)
+                self._report_problem(where, "BAD_VALUE", text, "remove one of them", of_key=True)
+        return variants
+
+    def _read_measurements(self) -> tuple[str, ...]:
+        given = self._settings.get("measure", [])
+        names = given if isinstance(given, list) else [given]
+        for name in names:
+            if name not in OPTIONAL_MEASUREMENTS:
+                text = f'expected "max_load" or "failure_matrix", got {format_yaml_value(name)}'
+                self._report_problem(("measure",), "BAD_VALUE", text)
+        return tuple(name for name in OPTIONAL_MEASUREMENTS if name in names)
+
     def _read_sampling_design(self, axes: dict[str, SweepAxis]) -> tuple[str, int]:
         """Return the sweep's sampling design (grid, lhs or sobol) and its number of samples."""
         design = self._settings.get("design", "grid")
@@ -181,6 +245,9 @@ class _SweepReader:
         if design not in SAMPLING_DESIGNS:
             text = f'expected "grid", "lhs" or "sobol", got {format_yaml_value(design)}'
             self._report_problem(("design",), "BAD_VALUE", text)
+        elif design != "grid" and "vary" not in self._settings:
+            text = f'the {design} design samples the values under "vary", but there are none'
+            self._report_problem(("design",), "BAD_VALUE", text, 'remove "design" and "points"')
         elif design != "grid" and self._settings.get("points") is None:
             help = 'add the number of points to sample, such as "points: 50"'
             self._report_problem((), "MISSING", f'the {design} design requires "points"', help)
@@ -211,18 +278,23 @@ class _SweepReader:
                 self._report_problem(path, "BAD_VALUE", str(error), column_offset=error.column - 1)
         return constraints
 
-    def _check_scenario(self, scenario: list[Path], axes: dict[str, SweepAxis]) -> None:
+    def _check_scenario(
+        self, scenario: list[Path], axes: dict[str, SweepAxis], variants: dict[str, dict[str, str]]
+    ) -> None:
         """Record a problem if the sweep's scenario is invalid or lacks a key to be varied."""
         try:
             load(scenario)
         except ScenarioError as error:
             self._problems += error.problems
             return
-        try:
-            load(scenario, {path: axis.get_value(0) for path, axis in axes.items()})
-        except ScenarioError as error:
-            for problem in select_override_path_problems(error):
-                # A sweep can only vary existing values, so the hint about --add does not apply.
-                help = (problem.help or "").partition("--add ")[0].strip() or None
-                path = ("vary", problem.path)
-                self._report_problem(path, problem.code, problem.message, help, of_key=True)
+        first = {path: axis.get_value(0) for path, axis in axes.items()}
+        for name, values in (variants or {"": {}}).items():
+            try:
+                load(scenario, values | first)
+            except ScenarioError as error:
+                for problem in select_override_path_problems(error):
+                    # A sweep can only change existing values, so the hint on --add does not apply.
+                    help = (problem.help or "").partition("--add ")[0].strip() or None
+                    section = ("variants", name) if problem.path in values else ("vary",)
+                    path = (*section, problem.path)
+                    self._report_problem(path, problem.code, problem.message, help, of_key=True)

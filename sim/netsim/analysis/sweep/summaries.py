@@ -1,20 +1,30 @@
-"""Views of a sweep's results for charts: responses, load curves, heatmaps and Pareto fronts."""
+"""Views of a sweep's results for charts: load curves, heatmaps and Pareto fronts.
+
+Every value in a view is that of one point. A mean of percentiles would not be a percentile.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
-from itertools import combinations
-from statistics import fmean
 
 from netsim.analysis.sweep.quantity import to_base_unit
-from netsim.analysis.sweep.result import PRICE_METRIC, UTILIZATION_METRIC, SweepData, SweepPoint
+from netsim.analysis.sweep.result import (
+    MAX_LOAD_METRIC,
+    PRICE_METRIC,
+    UTILIZATION_METRIC,
+    SweepData,
+    SweepPoint,
+)
 from netsim.core.grouping import group_by_key
 
 P99_METRIC_SUFFIX = ".latency.p99"
 _HEADLINE_METRIC_SUFFIXES = (P99_METRIC_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
 _UNIT_BY_METRIC_SUFFIX = {
+    MAX_LOAD_METRIC: "/s",
+    ".network_cpu": "s",
+    ".errors_for": "s",
     ".reached": "share",
     ".outage": "s",
     ".throughput": "/s",
@@ -26,19 +36,8 @@ _UNIT_BY_METRIC_SUFFIX = {
 # Charts become unreadable beyond these sizes.
 MAX_CHART_AXIS_VALUES = 50
 MAX_LOAD_CURVES = 6
-MAX_HEATMAPS = 3
-
-
-@dataclass(frozen=True, slots=True)
-class MetricByParameterValue:
-    """The mean, minimum and maximum of a metric for each value of one sweep parameter."""
-
-    path: str
-    metric: str
-    values: list[str]
-    means: list[float]
-    minimums: list[float]
-    maximums: list[float]
+MAX_HEATMAPS = 6
+MIN_HEATMAP_CELLS = 6
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +73,7 @@ class SweepLoadCurve:
 
 @dataclass(frozen=True, slots=True)
 class SweepHeatmap:
-    """The mean of a metric for each combination of the values of two sweep parameters.
+    """A metric for each combination of two sweep parameters, with all others `fixed`.
 
     `rows[y][x]` is None if that combination has no result.
     """
@@ -82,6 +81,7 @@ class SweepHeatmap:
     x_parameter_path: str
     y_parameter_path: str
     metric: str
+    fixed: dict[str, str]
     x_values: list[str]
     y_values: list[str]
     rows: list[list[float | None]]
@@ -122,40 +122,23 @@ def list_headline_metric_names(sweep: SweepData) -> list[str]:
 
 
 def _sort_distinct(values: Iterable[str]) -> list[str]:
-    """Sort distinct values: quantities by magnitude, then other text alphabetically."""
+    """Sort distinct values: quantities by magnitude, then other text in its order."""
     return sorted(
-        set(values), key=lambda text: (to_base_unit(text) is None, to_base_unit(text) or 0.0, text)
+        dict.fromkeys(values),
+        key=lambda text: (to_base_unit(text) is None, to_base_unit(text) or 0.0),
     )
 
 
-def _group_metric_by_parameters(
-    sweep: SweepData, metric: str, *paths: str
-) -> dict[tuple[str, ...], list[float]]:
-    """Group the values of a metric across a sweep by the values of some sweep parameters.
-
-    `paths` names those parameters. Sweep points that lack the metric are skipped.
-    """
-    return group_by_key(
-        (tuple(point.values[path] for path in paths), number)
-        for point in sweep.points
-        if (number := point.get_number(metric)) is not None
-    )
-
-
-def summarize_metrics_by_parameter(sweep: SweepData) -> list[MetricByParameterValue]:
-    """Summarize how latency, throughput, errors and utilization vary with each sweep parameter.
-
-    Parameters with more than `MAX_CHART_AXIS_VALUES` values are left out.
-    """
-    responses = []
-    for metric in list_headline_metric_names(sweep):
-        for path in sweep.varied:
-            groups = _group_metric_by_parameters(sweep, metric, path)
-            if 0 < len(groups) <= MAX_CHART_AXIS_VALUES:
-                values = _sort_distinct(value for (value,) in groups)
-                statistics = ([f(groups[value,]) for value in values] for f in (fmean, min, max))
-                responses.append(MetricByParameterValue(path, metric, values, *statistics))
-    return responses
+def find_values_shared_by_failures(sweep: SweepData) -> dict[str, str]:
+    """Return the parameter values that all failed points have, if no other point has them all."""
+    failed = [point for point in sweep.points if point.gate_status == "fail"]
+    shared = {
+        path: failed[0].values[path]
+        for path in sweep.changing_parameters
+        if len({point.values[path] for point in failed}) == 1
+    }
+    matching = sum(shared.items() <= point.values.items() for point in sweep.points)
+    return shared if matching == len(failed) else {}
 
 
 def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
@@ -165,7 +148,7 @@ def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
     workload is skipped if it would have more than `MAX_LOAD_CURVES` curves.
     """
     curves = []
-    changing = [path for path in sweep.varied if len({p.values[path] for p in sweep.points}) > 1]
+    changing = sweep.changing_parameters
     for path in changing:
         keys = path.split(".")
         if len(keys) != 3 or keys[0] != "load" or keys[2] not in ("rate", "users"):
@@ -203,26 +186,31 @@ def _build_load_curve(
 
 
 def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:
-    """Build heatmaps of the sweep's main metric, usually p99 latency, over pairs of parameters."""
+    """Build heatmaps of the main metric, usually p99, over the two parameters with most values.
+
+    There is one for each combination of the other parameters, or none if these are too many.
+    """
+    points, metrics = sweep.simulated_points, list_headline_metric_names(sweep)
+    values = {
+        path: _sort_distinct(point.values[path] for point in points)
+        for path in sweep.changing_parameters
+    }
+    if len(values) < 2 or not metrics:
+        return []
+    x_path, y_path, *others = sorted(values, key=lambda path: -len(values[path]))
+    xs, ys = values[x_path], values[y_path]
+    slices = group_by_key((tuple(p.values[path] for path in others), p) for p in points)
+    # Sampled designs rarely repeat a value and would leave most cells empty.
+    is_dense = MIN_HEATMAP_CELLS <= len(xs) * len(ys) <= 4 * len(points) / len(slices)
+    if not is_dense or len(xs) > MAX_CHART_AXIS_VALUES or len(slices) > MAX_HEATMAPS:
+        return []
     heatmaps = []
-    points = sweep.simulated_points
-    for metric in list_headline_metric_names(sweep)[:1]:
-        for x_parameter_path, y_parameter_path in combinations(sweep.varied, 2):
-            xs, ys = (
-                _sort_distinct(p.values[path] for p in points)
-                for path in (x_parameter_path, y_parameter_path)
-            )
-            # Sampled designs rarely repeat a value and would leave most cells empty.
-            is_dense = len(xs) * len(ys) <= 4 * len(points)
-            if is_dense and all(1 < len(values) <= MAX_CHART_AXIS_VALUES for values in (xs, ys)):
-                cells = _group_metric_by_parameters(
-                    sweep, metric, x_parameter_path, y_parameter_path
-                )
-                rows = [[fmean(cells[x, y]) if (x, y) in cells else None for x in xs] for y in ys]
-                heatmaps.append(
-                    SweepHeatmap(x_parameter_path, y_parameter_path, metric, xs, ys, rows)
-                )
-    return heatmaps[:MAX_HEATMAPS]
+    for key, members in slices.items():
+        cells = {(p.values[x_path], p.values[y_path]): p.get_number(metrics[0]) for p in members}
+        rows = [[cells.get((x, y)) for x in xs] for y in ys]
+        fixed = dict(zip(others, key, strict=True))
+        heatmaps.append(SweepHeatmap(x_path, y_path, metrics[0], fixed, xs, ys, rows))
+    return heatmaps
 
 
 def build_pareto_front(sweep: SweepData) -> ParetoFront | None:

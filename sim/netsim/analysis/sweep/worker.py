@@ -6,14 +6,19 @@ from collections.abc import Mapping
 
 from netsim.analysis.rejections import describe_first_exceeded_hard_limit
 from netsim.analysis.run import Execution, run
-from netsim.analysis.sweep.result import PRICE_METRIC, MetricValues, SweepPoint
+from netsim.analysis.sweep.result import MAX_LOAD_METRIC, PRICE_METRIC, MetricValues, SweepPoint
+from netsim.core.cause import CauseCode
 from netsim.core.errors import Interrupted
 from netsim.core.messages import message
 from netsim.core.metrics import WORKLOAD_METRICS
 from netsim.core.stats.intervals import Estimate, round_for_output
+from netsim.network.build import build_model
+from netsim.network.model.entities import Model
+from netsim.results.metrics.cost_range import estimate_network_cpu
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.results.schema.summary import Summary
+from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import RESULT_FIELD_BY_FAILOVER_METRIC
 
@@ -22,24 +27,36 @@ _METRIC_NAME_BY_RESULT_PATH = {metric.path: metric.name for metric in WORKLOAD_M
     "offered_per_s": "offered",
     **{field: name for name, field in RESULT_FIELD_BY_FAILOVER_METRIC.items()},
 }
+_CPU_BOTTLENECKS = (CauseCode.CPU, CauseCode.CPU_LIMIT, CauseCode.THREADS, CauseCode.RECEIVE_QUEUE)
 
 
 def simulate_point(
-    point: SweepPoint, scenario: Scenario, seed: int, runs: int, engine: str
+    point: SweepPoint,
+    scenario: Scenario,
+    seed: int,
+    runs: int,
+    engine: str,
+    measure: tuple[str, ...],
 ) -> SweepPoint:
     """Simulate one sweep point and return it with its results or its error, without raising.
 
+    `measure` lists the optional measurements. A threshold on the failure matrix turns that one on.
     After Ctrl-C, the point is returned unchanged.
     """
+    has_matrix = "failure_matrix" in measure or any(
+        text.lstrip().startswith("failure_matrix.") for text in scenario.thresholds
+    )
     try:
         if limit := describe_first_exceeded_hard_limit(scenario):
             return point.model_copy(update={"status": "limit", "reason": limit})
+        model = build_model(scenario)
         result = run(
-            scenario,
+            model,
             seed=seed,
             runs=runs,
             engine=engine,
-            advice="none",
+            advice="quick" if measure or has_matrix else "none",
+            failure_matrix=has_matrix,
             execution=Execution(jobs=1),
         )
     except Interrupted:
@@ -47,22 +64,31 @@ def simulate_point(
     except Exception as error:  # One failing point must not end a sweep that may take hours.
         reason = message("analysis.point_failed", error=f"{type(error).__name__}: {error}"[:300])
         return point.model_copy(update={"status": "error", "reason": reason})
-    if result.interrupted:
+    if result.interrupted or any(
+        w.code == "run_warning.advice_interrupted" for w in result.warnings
+    ):
         return point
     return SweepPoint(
         point=point.point,
         values=point.values,
         status="ok",
         thresholds={each.text: each.status for each in result.thresholds},
+        unmet=tuple(each for each in result.thresholds if each.status != "pass"),
         sustained=not any(each.implicit and each.status == "fail" for each in result.thresholds),
-        metrics=_collect_metrics(result),
+        metrics=_collect_metrics(model, result),
     )
 
 
-def _collect_metrics(result: ResultData) -> MetricValues:
+def _collect_metrics(model: Model, result: ResultData) -> MetricValues:
     metrics: MetricValues = {}
     for name, workload in result.workload_metrics.items():
         metrics |= _flatten_workload_metrics(name, workload)
+        for percentile, spread in workload.latency_range_s.items():
+            metrics |= _flatten_range(f"{name}.latency.{percentile}", spread)
+        if cpu := estimate_network_cpu(model, workload):
+            metrics[f"{name}.network_cpu"] = round_for_output(cpu.time_s)
+            metrics |= _flatten_range(f"{name}.network_cpu", cpu.range_s)
+    metrics |= _flatten_capacity(model, result) | _flatten_failure_matrix(result.summary)
     metrics["bottleneck.resource"] = result.bottleneck.resource
     metrics |= flatten_estimates("bottleneck", dict(result.bottleneck))
     for number, failover in enumerate(result.failovers, 1):
@@ -75,6 +101,43 @@ def _collect_metrics(result: ResultData) -> MetricValues:
     if result.price and result.price.currency:
         metrics["currency"] = result.price.currency
     return metrics
+
+
+def _flatten_range(name: str, spread: ValueRange, scale: float = 1.0) -> MetricValues:
+    return {f"{name}.range_{end}": round_for_output(scale * value) for end, value in spread}
+
+
+def _flatten_capacity(model: Model, result: ResultData) -> MetricValues:
+    if (capacity := result.summary.capacity) is None:
+        return {}
+    metrics: MetricValues = {
+        f"{MAX_LOAD_METRIC}{suffix}": round_for_output(value)
+        for suffix, value in (
+            ("", capacity.rps.value),
+            (".low", capacity.rps.low),
+            (".high", capacity.rps.high),
+        )
+    }
+    if capacity.cause and capacity.rps.value:
+        metrics[f"{MAX_LOAD_METRIC}.cause"] = capacity.cause.code.value
+        cpu = estimate_network_cpu(model, result.workload_metrics[result.summary.workload or ""])
+        if cpu and capacity.cause.code in _CPU_BOTTLENECKS:
+            metrics |= _flatten_range(MAX_LOAD_METRIC, cpu.capacity_factors, capacity.rps.value)
+    return metrics
+
+
+def _flatten_failure_matrix(summary: Summary) -> MetricValues:
+    """Return the figures of the worst row, and the number of cases that were left out."""
+    if not summary.failure_matrix:
+        return {}
+    worst = summary.failure_matrix[0]
+    figures = {"errors_for": worst.errors_for_s, "failed_requests": worst.failed_requests}
+    return {
+        "failure_matrix.worst": f"{worst.kind} {worst.target}",
+        "failure_matrix.outcome": worst.outcome,
+        "failure_matrix.skipped": len(summary.failure_matrix_skipped),
+        **flatten_estimates("failure_matrix", figures),
+    }
 
 
 def _flatten_workload_metrics(prefix: str, workload: WorkloadMetrics) -> MetricValues:

@@ -1,17 +1,30 @@
-"""Renders `junit.xml`, with one test case for each threshold."""
+"""Renders `junit.xml`, with one test case for each threshold of a run or point of a sweep."""
 
 from __future__ import annotations
 
 import re
 from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
 from xml.etree import ElementTree
 
+from netsim.analysis.sweep.result import SweepData
 from netsim.report.ci.annotations import to_relative_path
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
+from netsim.report.text.sweep import explain_point
+from netsim.report.text.sweep_labels import SweepLabels
 from netsim.results.result import ResultData
+from netsim.results.schema.thresholds import Status
 
 _INVALID_XML_CHARACTER_PATTERN = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+
+
+class _TestCase(NamedTuple):
+    name: str
+    status: Status
+    detail: str
+    location: dict[str, str]
 
 
 def render_junit(result: ResultData) -> str:
@@ -20,33 +33,51 @@ def render_junit(result: ResultData) -> str:
     A threshold whose outcome is inconclusive is reported as a skipped test.
     """
     result = copy_result_with_node_hostnames(result)
-    counts = Counter(threshold.status for threshold in result.thresholds)
-    suite = ElementTree.Element(
-        "testsuite",
-        name=result.name,
-        tests=str(len(result.thresholds)),
-        failures=str(counts["fail"]),
-        errors="0",
-        skipped=str(counts["inconclusive"]),
-        time=f"{result.manifest.wall_s:.3f}",
-    )
-    for threshold in result.thresholds:
-        case = ElementTree.SubElement(
-            suite, "testcase", classname=f"netsim.{result.name}", name=format_threshold(threshold)
+    cases = [
+        _TestCase(
+            format_threshold(each),
+            each.status,
+            format_measured_threshold_value(each),
+            {"file": to_relative_path(result.source), "line": str(each.line)}
+            if result.source is not None and each.line
+            else {},
         )
-        if result.source is not None and threshold.line:
-            # Some CI servers read the attributes, others the properties.
-            location = {"file": to_relative_path(result.source), "line": str(threshold.line)}
+        for each in result.thresholds
+    ]
+    return _render_suite(result.name, cases, time=f"{result.manifest.wall_s:.3f}")
+
+
+def render_sweep_junit(sweep: SweepData) -> str:
+    """Return a JUnit XML report with one test case for each point of a sweep."""
+    labels = SweepLabels(sweep)
+    cases = [
+        _TestCase(labels.describe(p.values), p.gate_status, explain_point(p) or p.status, {})
+        for p in sweep.points
+    ]
+    return _render_suite(sweep.scenario, cases)
+
+
+def _render_suite(name: str, cases: Sequence[_TestCase], **attributes: str) -> str:
+    counts = Counter(case.status for case in cases)
+    totals = {
+        "tests": str(len(cases)),
+        "failures": str(counts["fail"]),
+        "errors": "0",
+        "skipped": str(counts["inconclusive"]),
+    }
+    suite = ElementTree.Element("testsuite", {"name": name, **totals, **attributes})
+    for title, status, detail, location in cases:
+        case = ElementTree.SubElement(suite, "testcase", classname=f"netsim.{name}", name=title)
+        if location:  # Some CI servers read the attributes, others the properties.
             case.attrib.update(location)
             properties = ElementTree.SubElement(case, "properties")
-            for name, value in location.items():
-                ElementTree.SubElement(properties, "property", name=name, value=value)
-        measured = format_measured_threshold_value(threshold)
-        if threshold.status == "fail":
-            failure = ElementTree.SubElement(case, "failure", message=measured, type="threshold")
-            failure.text = f"{format_threshold(threshold)}: {measured}"
-        elif threshold.status == "inconclusive":
-            ElementTree.SubElement(case, "skipped", message=f"inconclusive: {measured}")
+            for key, value in location.items():
+                ElementTree.SubElement(properties, "property", name=key, value=value)
+        if status == "fail":
+            failure = ElementTree.SubElement(case, "failure", message=detail, type="threshold")
+            failure.text = f"{title}: {detail}"
+        elif status == "inconclusive":
+            ElementTree.SubElement(case, "skipped", message=f"inconclusive: {detail}")
     ElementTree.indent(suite)
     text = _INVALID_XML_CHARACTER_PATTERN.sub(
         "\ufffd", ElementTree.tostring(suite, encoding="unicode")

@@ -2,26 +2,32 @@
 
 from __future__ import annotations
 
+import textwrap
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from netsim.analysis.sweep import summaries
+from netsim.analysis.sweep.quantity import split_quantity
 from netsim.analysis.sweep.result import PRICE_METRIC, SensitivityRanking, SweepData
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.report.html import charts
 from netsim.report.html.charts import escape_label
 from netsim.report.html.page import render_page
+from netsim.report.html.sweep_bars import MAX_COMPARED_POINTS, compare_points
 from netsim.report.text import sweep as wording
+from netsim.report.text.sweep_labels import SweepLabels
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
 #: Larger heatmaps have no room for a value in each cell.
 _MAX_LABELED_HEATMAP_CELLS = 100
+_CATEGORY_LABEL_WIDTH = 14
 
 
 def render_sweep(sweep: SweepData) -> str:
     """Return the report of a sweep as a self-contained HTML document."""
-    figures = {}
+    figures, labels = {}, SweepLabels(sweep)
     if sweep.sensitivity:
         title = f"Influence of each parameter on {sweep.sensitivity.metric}"
         figures[title] = _build_sensitivity_chart(sweep.sensitivity)
@@ -29,20 +35,36 @@ def render_sweep(sweep: SweepData) -> str:
     for path in dict.fromkeys(curve.path for curve in curves):
         matching = [curve for curve in curves if curve.path == path]
         figures[f"p99 latency of {matching[0].workload} by load"] = _build_p99_vs_load_chart(
-            matching
+            matching, labels
         )
-    if front := summaries.build_pareto_front(sweep):
+    is_large = len(sweep.simulated_points) > MAX_COMPARED_POINTS
+    if (front := summaries.build_pareto_front(sweep)) and (
+        is_large or front.x_metric == PRICE_METRIC
+    ):
         x_label = "cost" if front.x_metric == PRICE_METRIC else "throughput"
-        figures[f"p99 latency by {x_label}"] = _build_pareto_chart(front)
-    for heatmap in summaries.build_heatmaps(sweep):
-        title = f"{heatmap.metric} by {heatmap.x_parameter_path} and {heatmap.y_parameter_path}"
-        figures[title] = _build_heatmap(heatmap)
-    for response in summaries.summarize_metrics_by_parameter(sweep):
-        if len(response.values) > 1 and any(response.maximums):
-            figures[f"{response.metric} by {response.path}"] = _build_metric_by_parameter_chart(
-                response
-            )
-    return render_page("sweep.html.j2", figures, sweep=sweep, wording=wording)
+        figures[f"p99 latency by {x_label}"] = _build_pareto_chart(front, labels)
+    heatmaps = summaries.build_heatmaps(sweep)
+    for heatmap in heatmaps:
+        highest = max(point.get_number(heatmap.metric) or 0.0 for point in sweep.points)
+        title = heatmap.metric + (f" with {labels.describe(heatmap.fixed)}" * bool(heatmap.fixed))
+        figures[title] = _build_heatmap(heatmap, labels, highest)
+    for metric in summaries.list_headline_metric_names(sweep)[:1] if is_large else ():
+        for path in () if heatmaps else sweep.changing_parameters:
+            title = f"{metric} of each point by {labels.names[path]}"
+            figures[title] = _build_scatter_plot(sweep, metric, path, labels)
+    return render_page(
+        "sweep.html.j2",
+        figures,
+        sweep=sweep,
+        wording=wording,
+        comparison=None if is_large else compare_points(sweep, labels),
+    )
+
+
+def _label_categories(labels: SweepLabels, path: str, values: Iterable[str]) -> list[str]:
+    """Return the labels of a parameter's values, wrapped so that they leave room for the plot."""
+    lines = (textwrap.wrap(labels.values[path][value], _CATEGORY_LABEL_WIDTH) for value in values)
+    return ["<br>".join(map(escape_label, each)) for each in lines]
 
 
 def _build_sensitivity_chart(ranking: SensitivityRanking) -> Figure:
@@ -55,7 +77,7 @@ def _build_sensitivity_chart(ranking: SensitivityRanking) -> Figure:
     return figure.update_xaxes(title_text=title)
 
 
-def _build_p99_vs_load_chart(curves: list[summaries.SweepLoadCurve]) -> Figure:
+def _build_p99_vs_load_chart(curves: list[summaries.SweepLoadCurve], labels: SweepLabels) -> Figure:
     x_title = "Concurrent users" if curves[0].unit == "users" else "Load (req/s)"
     figure = charts.create_figure(
         300,
@@ -63,9 +85,8 @@ def _build_p99_vs_load_chart(curves: list[summaries.SweepLoadCurve]) -> Figure:
         yaxis=charts.build_axis("s", values=[p99_s for curve in curves for p99_s in curve.p99_s]),
     )
     for curve in curves:
-        settings = ", ".join(f"{path}={value}" for path, value in curve.fixed.items())
         figure.add_scatter(
-            name=escape_label(settings or curve.workload),
+            name=escape_label(labels.describe(curve.fixed) or curve.workload),
             x=curve.loads,
             y=curve.p99_s,
             mode="lines+markers",
@@ -83,7 +104,7 @@ def _build_p99_vs_load_chart(curves: list[summaries.SweepLoadCurve]) -> Figure:
     return figure
 
 
-def _build_pareto_chart(front: summaries.ParetoFront) -> Figure:
+def _build_pareto_chart(front: summaries.ParetoFront, labels: SweepLabels) -> Figure:
     is_cost = front.x_metric == PRICE_METRIC
     x_title, x_scale = ("Cost per month", HOURS_PER_MONTH) if is_cost else ("Throughput (req/s)", 1)
     figure = charts.create_figure(
@@ -108,7 +129,7 @@ def _build_pareto_chart(front: summaries.ParetoFront) -> Figure:
             name=(status or "no thresholds").capitalize(),
             x=[each.x * x_scale for each in matching],
             y=[each.latency_s for each in matching],
-            text=[escape_label(", ".join(each.point.values.values())) for each in matching],
+            text=[escape_label(labels.describe(each.point.values)) for each in matching],
             mode="markers",
             marker={
                 "color": charts.STATUS_COLORS.get(status or "", charts.BLUE),
@@ -119,31 +140,34 @@ def _build_pareto_chart(front: summaries.ParetoFront) -> Figure:
     return figure
 
 
-def _build_heatmap(heatmap: summaries.SweepHeatmap) -> Figure:
+def _build_heatmap(heatmap: summaries.SweepHeatmap, labels: SweepLabels, highest: float) -> Figure:
     value_axis = charts.build_axis(summaries.get_metric_unit(heatmap.metric))
     has_labels = len(heatmap.x_values) * len(heatmap.y_values) <= _MAX_LABELED_HEATMAP_CELLS
     figure = charts.create_figure(
         max(260, 60 + 24 * len(heatmap.y_values)),
         xaxis={
             "type": "category",
-            "title_text": escape_label(heatmap.x_parameter_path),
+            "title_text": escape_label(labels.names[heatmap.x_parameter_path]),
             "showgrid": False,
         },
         yaxis={
             "type": "category",
-            "title_text": escape_label(heatmap.y_parameter_path),
+            "title_text": escape_label(labels.names[heatmap.y_parameter_path]),
             "showgrid": False,
         },
     )
     return figure.add_heatmap(
-        x=[escape_label(value) for value in heatmap.x_values],
-        y=[escape_label(value) for value in heatmap.y_values],
+        x=_label_categories(labels, heatmap.x_parameter_path, heatmap.x_values),
+        y=_label_categories(labels, heatmap.y_parameter_path, heatmap.y_values),
         z=heatmap.rows,
         text=[
             [wording.format_metric(heatmap.metric, cell) for cell in row] for row in heatmap.rows
         ],
         texttemplate="%{text}" if has_labels else "",
         hovertemplate="%{x}, %{y}: %{text}<extra></extra>",
+        zmin=0,
+        zmax=highest,
+        showscale=not has_labels,
         xgap=2,
         ygap=2,
         colorscale=charts.HEATMAP_COLORS,
@@ -152,21 +176,24 @@ def _build_heatmap(heatmap: summaries.SweepHeatmap) -> Figure:
     )
 
 
-def _build_metric_by_parameter_chart(response: summaries.MetricByParameterValue) -> Figure:
-    """Plot a bar with the mean of a metric for each value of one swept parameter.
-
-    Error bars show the metric's minimum and maximum over all values of the other parameters.
-    """
-    unit = summaries.get_metric_unit(response.metric)
+def _build_scatter_plot(sweep: SweepData, metric: str, path: str, labels: SweepLabels) -> Figure:
+    """Plot a metric of every point against the value of one parameter."""
+    points = sweep.simulated_points
+    texts, ys = [p.values[path] for p in points], [p.get_number(metric) for p in points]
+    quantities = [each for each in map(split_quantity, texts) if each]
+    units = {unit for _, unit in quantities}
+    is_numeric = len(quantities) == len(texts) and len(units) == 1
     figure = charts.create_figure(
-        220, xaxis_type="category", yaxis=charts.build_axis(unit, "req/s" if unit == "/s" else "")
+        240,
+        xaxis={"ticksuffix": escape_label(units.pop())} if is_numeric else {"type": "category"},
+        yaxis=charts.build_axis(summaries.get_metric_unit(metric), values=ys),
     )
-    return figure.add_bar(
-        name="Mean",
-        x=[escape_label(value) for value in response.values],
-        y=response.means,
-        width=0.5,
-        error_y=charts.build_error_bars(
-            zip(response.means, response.minimums, response.maximums, strict=True)
-        ),
+    return figure.add_scatter(
+        name=escape_label(metric),
+        x=[x for x, _ in quantities] if is_numeric else _label_categories(labels, path, texts),
+        y=ys,
+        text=[escape_label(labels.describe(point.values)) for point in points],
+        mode="markers",
+        marker_color=[charts.STATUS_COLORS[point.gate_status] for point in points],
+        marker_symbol=[charts.STATUS_SYMBOLS[point.gate_status] for point in points],
     )

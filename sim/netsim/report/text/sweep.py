@@ -1,11 +1,13 @@
-"""The wording of `netsim sweep`, for the terminal and the HTML report."""
+"""The wording of `netsim sweep`, for the terminal, Markdown, JUnit and the HTML report."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Sequence
+from typing import Literal
 
 from netsim.analysis.sweep.result import (
+    MAX_LOAD_METRIC,
     PRICE_METRIC,
     UTILIZATION_METRIC,
     SensitivityRanking,
@@ -13,16 +15,33 @@ from netsim.analysis.sweep.result import (
     SweepPoint,
 )
 from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
-from netsim.analysis.sweep.summaries import P99_METRIC_SUFFIX, get_metric_unit
-from netsim.core.formatting import format_count, format_percent, format_quantity
+from netsim.analysis.sweep.summaries import (
+    P99_METRIC_SUFFIX,
+    find_values_shared_by_failures,
+    get_metric_unit,
+)
+from netsim.core.criteria import BUSY_UTILIZATION
+from netsim.core.formatting import (
+    format_count,
+    format_percent,
+    format_quantity,
+    join_with_conjunction,
+)
+from netsim.core.grouping import group_by_key
 from netsim.core.prices import format_monthly_cost
+from netsim.core.stats.intervals import Estimate
+from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
+from netsim.report.presentation.phrases import format_max_load
+from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
 from netsim.report.text.layout import format_section
+from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
-    shorten_value,
+    format_notes,
 )
+from netsim.report.text.sweep_labels import SweepLabels
 
 #: Without `verbose`, the terminal shows at most this many points.
 MAX_TABLE_ROWS_SHOWN = 50
@@ -30,16 +49,33 @@ MAX_TABLE_ROWS_SHOWN = 50
 #: `_COLUMN_TITLE_BY_METRIC_SUFFIX`.
 MAX_COLUMNS_PER_METRIC_TYPE = 2
 _COLUMN_TITLE_BY_METRIC_SUFFIX = {
+    MAX_LOAD_METRIC: "max load",
     P99_METRIC_SUFFIX: "p99",
     ".errors": "errors",
     ".recovery_time": "recovery",
+    "failure_matrix.failed_requests": "worst failure",
 }
-_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX = {".latency.p50": "p50", ".throughput": "throughput"}
-_LABEL_BY_POINT_STATUS = {"invalid": "INVALID", "limit": "OVER LIMIT", "error": "ERROR"}
+_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX = {
+    ".latency.p50": "p50",
+    ".throughput": "throughput",
+    ".network_cpu": "network CPU",
+}
+_LABEL_BY_POINT_STATUS = {
+    "invalid": "INVALID",
+    "limit": "OVER LIMIT",
+    "error": "ERROR",
+    "not run": "NOT RUN",
+}
+
+FailOn = Literal["any", "all"] | None
 
 
 def render_sweep_text(
-    sweep: SweepData, report_path: str | None = None, *, verbose: bool = False
+    sweep: SweepData,
+    report_path: str | None = None,
+    *,
+    fail_on: FailOn = None,
+    verbose: bool = False,
 ) -> str:
     """Render the result of a parameter sweep for the terminal.
 
@@ -48,7 +84,7 @@ def render_sweep_text(
     columns, rows = build_table(sweep, verbose=verbose)
     # The points of a sensitivity analysis are only samples for its ranking.
     shown = rows if verbose else rows[: 0 if sweep.sensitivity else MAX_TABLE_ROWS_SHOWN]
-    metric_columns = range(len(sweep.varied), len(columns) - 1)
+    metric_columns = range(1 + len(sweep.varied), len(columns) - 1)
     sections = [
         format_section(
             "POINTS",
@@ -56,14 +92,64 @@ def render_sweep_text(
             f"  {len(rows) - len(shown)} more (-v lists them)"
             if 0 < len(shown) < len(rows)
             else "",
-        )
+        ),
+        format_notes(_list_reasons(sweep.points[: len(shown)]), "REASONS"),
     ]
     if (ranking := sweep.sensitivity) is not None:
         title = f"SENSITIVITY of {ranking.metric} ({ranking.method.capitalize()} method)"
         sections.append(format_section(title, build_sensitivity_table(ranking).format((1, 2))))
     return format_command_output(
-        describe_header(sweep), *sections, verdict=describe_verdict(sweep), report_path=report_path
+        describe_header(sweep),
+        *sections,
+        verdict=describe_verdict(sweep, fail_on),
+        report_path=report_path,
     )
+
+
+def render_sweep_markdown(sweep: SweepData, fail_on: FailOn = None) -> str:
+    """Render the verdict, the table and the reasons for the summary page of a CI job.
+
+    Of a large sweep, the points that do not pass are shown first.
+    """
+    word, sentence = describe_verdict(sweep, fail_on)
+    columns, rows = build_table(sweep)
+    is_passing = [point.gate_status == "pass" for point in sweep.points]
+    shown = sorted(sorted(range(len(rows)), key=is_passing.__getitem__)[:MAX_TABLE_ROWS_SHOWN])
+    reasons = _list_reasons([sweep.points[index] for index in shown])
+    paragraphs = [
+        f"## netsim sweep: {escape_markdown(describe_header(sweep))}",
+        f"**{word}** {escape_markdown(sentence)}",
+        format_markdown_table(columns, [rows[index] for index in shown]),
+        "\n".join(f"- {escape_markdown(reason)}" for reason in reasons),
+        f"points.csv has all {len(rows):,} points." if len(shown) < len(rows) else "",
+    ]
+    return "\n\n".join(filter(None, paragraphs)) + "\n"
+
+
+def _list_reasons(points: Sequence[SweepPoint]) -> list[str]:
+    numbers = group_by_key((explain_point(point), point.point) for point in points)
+    return [
+        f"Point{'s' * (len(each) > 1)} {join_with_conjunction(each)}: {reason}"
+        for reason, each in numbers.items()
+        if reason
+    ]
+
+
+def explain_point(point: SweepPoint) -> str:
+    """Return why a point does not pass, or an empty string if it does or was not run."""
+    if point.reason is not None:
+        return render(point.reason)
+    sentences = [
+        f"{format_threshold(each)} {'fails' if each.status == 'fail' else 'is undecided'}: "
+        f"{format_measured_threshold_value(each)}."
+        for each in point.unmet
+        if each.status == point.result
+    ]
+    utilization = point.get_number(UTILIZATION_METRIC) or 0.0
+    resource = render(resource_label(str(point.metrics.get("bottleneck.resource"))))
+    if sentences and utilization >= BUSY_UTILIZATION and resource not in "".join(sentences):
+        sentences.append(f"The {resource} is {format_percent(utilization, 2)} utilized.")
+    return " ".join(sentences)
 
 
 def format_metric(metric: str, value: float | None) -> str:
@@ -78,12 +164,17 @@ def describe_header(sweep: SweepData) -> str:
     return f"{sweep.scenario}: {format_count(len(sweep.points), 'point')} ({details})"
 
 
-def describe_verdict(sweep: SweepData) -> tuple[str, str]:
+def describe_verdict(sweep: SweepData, fail_on: FailOn = None) -> tuple[str, str]:
     """Return the verdict of a parameter sweep and a short summary of its results.
 
-    The verdict is normally DONE. It is FAIL if no parameter combination could be simulated, and
-    INTERRUPTED if the sweep was stopped early.
+    The verdict is DONE, or that of the gate `fail_on`. It is FAIL if no point could be simulated,
+    and INTERRUPTED if the sweep was stopped early.
     """
+    word, sentence = _summarize_points(sweep)
+    return sweep.judge(fail_on).upper() if fail_on and word == "DONE" else word, sentence
+
+
+def _summarize_points(sweep: SweepData) -> tuple[str, str]:
     total = format_count(len(sweep.points), "point")
     if sweep.interrupted:
         finished = sum(point.status != "not run" for point in sweep.points)
@@ -97,22 +188,22 @@ def describe_verdict(sweep: SweepData) -> tuple[str, str]:
     results = Counter(point.result for point in sweep.simulated_points)
     if set(results) == {None}:
         return "DONE", f"Simulated {results[None]} of {total}. The scenario has no thresholds."
-    sentence = f"{results['pass']} of {total} passed"
-    sentence += f", {results['inconclusive']} inconclusive." if results["inconclusive"] else "."
+    counts, labels = Counter(point.gate_status for point in sweep.points), SweepLabels(sweep)
+    sentence = f"{counts['pass']} of {total} passed"
+    sentence += f", {counts['fail']} failed" if counts["fail"] else ""
+    sentence += f", {counts['inconclusive']} inconclusive." if counts["inconclusive"] else "."
+    if shared := find_values_shared_by_failures(sweep):
+        sentence += f" It fails only with {labels.describe(shared)}."
     cheapest = find_cheapest_passing_point_per_load(sweep)
     if len(cheapest) == 1 and cheapest[0] is not None:
-        sentence += f" Cheapest: {_format_parameter_assignments(cheapest[0].values)}."
+        sentence += f" Cheapest: {labels.describe(cheapest[0].values)}."
     elif results["pass"] and cheapest:
         sentence += " The cheapest point for each load is marked."
     elif results["pass"] and any(PRICE_METRIC in point.metrics for point in sweep.points):
         sentence += " The cheapest is unknown: prices are missing or in different currencies."
-    elif results["pass"] > 1:
+    elif results["pass"] > 1 and any(path.startswith("nodes.") for path in sweep.varied):
         sentence += " Add prices to the node groups to see the cheapest."
     return "DONE", sentence
-
-
-def _format_parameter_assignments(values: Mapping[str, str]) -> str:
-    return ", ".join(f"{path}={shorten_value(value)}" for path, value in values.items())
 
 
 def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
@@ -122,24 +213,35 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
     """
     titles = _choose_metric_columns(sweep, verbose=verbose)
     cheapest = {point.point for point in find_cheapest_passing_point_per_load(sweep) if point}
+    labels = SweepLabels(sweep)
     rows = [
         (
-            *map(shorten_value, point.values.values()),
-            *(
-                format_monthly_cost(point.get_number(metric), point.currency)
-                if metric == PRICE_METRIC
-                else format_metric(metric, point.get_number(metric))
-                for metric in titles
-            ),
-            _describe_sweep_point_outcome(point, verbose=verbose)
+            str(point.point),
+            *(labels.values[path][value] for path, value in point.values.items()),
+            *(format_point_metric(point, metric) for metric in titles),
+            _LABEL_BY_POINT_STATUS.get(point.status, (point.result or "-").upper())
             + ("  <- cheapest" if point.point in cheapest else ""),
         )
         for point in sweep.points
     ]
-    # The first key (`services`, `nodes`, ...) is usually obvious and makes the table too wide.
-    short = [path.partition(".")[2] if path.count(".") > 1 else path for path in sweep.varied]
-    paths = short if len(set(short)) == len(short) else sweep.varied
-    return FormattedTable((*paths, *titles.values(), "Result"), rows)
+    return FormattedTable(("Point", *labels.names.values(), *titles.values(), "Result"), rows)
+
+
+def format_point_metric(point: SweepPoint, metric: str) -> str:
+    """Format one metric of a point for a table cell."""
+    value = point.get_number(metric)
+    if metric == PRICE_METRIC:
+        return format_monthly_cost(value, point.currency)
+    if metric == MAX_LOAD_METRIC and metric in point.metrics:
+        ends = (point.get_number(f"{metric}.{end}") for end in ("low", "high"))
+        return format_max_load(Estimate(value, *ends))
+    if metric == "failure_matrix.failed_requests" and metric in point.metrics:
+        is_lasting = point.metrics["failure_matrix.outcome"] == "not_recovered"
+        effect = "no recovery" if is_lasting else f"{round(value or 0):,} failed"
+        skipped = point.metrics["failure_matrix.skipped"]
+        note = f"; {skipped} not simulated" if skipped else ""
+        return f"{effect} ({point.metrics['failure_matrix.worst']}{note})"
+    return format_metric(metric, value)
 
 
 def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]:
@@ -147,27 +249,20 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
     known = [
         name
         for name in sweep.metric_names
-        if ".routes." not in name and any(p.get_number(name) is not None for p in sweep.points)
+        if name == MAX_LOAD_METRIC
+        or (".routes." not in name and any(p.get_number(name) is not None for p in sweep.points))
     ]
     titles = {PRICE_METRIC: "Cost/month"} if PRICE_METRIC in known else {}
     for suffix, title in (
         (_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX if verbose else {}) | _COLUMN_TITLE_BY_METRIC_SUFFIX
     ).items():
-        names = [name for name in known if name.endswith(suffix)]
+        names = [
+            name for name in known if name.endswith(suffix) and not name.startswith("services.")
+        ]
         for name in names[: None if verbose else MAX_COLUMNS_PER_METRIC_TYPE]:
-            alone = title if title[-1].isdigit() else title.capitalize()
+            alone = title if title[-1].isdigit() else title[0].upper() + title[1:]
             titles[name] = f"{name.removesuffix(suffix)} {title}" if len(names) > 1 else alone
     return titles | ({UTILIZATION_METRIC: "Utilization"} if UTILIZATION_METRIC in known else {})
-
-
-def _describe_sweep_point_outcome(point: SweepPoint, *, verbose: bool) -> str:
-    if point.reason is not None:
-        return f"{_LABEL_BY_POINT_STATUS[point.status]}: {render(point.reason)}"
-    if point.result is None:
-        return "-" if point.status == "ok" else "not run"
-    causes = [text for text, status in point.thresholds.items() if status == point.result != "pass"]
-    causes = causes if verbose or not point.sustained else []
-    return point.result.upper() + (f": {', '.join(causes)}" if causes else "")
 
 
 def build_sensitivity_table(ranking: SensitivityRanking) -> FormattedTable:

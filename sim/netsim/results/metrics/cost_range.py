@@ -74,12 +74,7 @@ def add_latency_and_throughput_ranges(
         resources: The metrics of the busiest resources by name.
         spread: The factors by which packet processing may be faster or slower.
     """
-    profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
-    cheap, expensive = {}, {}
-    for stage in STAGE_DESCRIPTIONS:
-        is_measured = all(profile.cost(stage).confidence == "high" for profile in profiles)
-        cheap[stage] = 1 / (spread.measured if is_measured else spread.faster)
-        expensive[stage] = spread.measured if is_measured else spread.slower
+    cheap, expensive = _list_stage_cost_factors(model, spread)
     updated = {}
     for name, workload in workloads.items():
         load = model.scenario.load[name]
@@ -96,6 +91,51 @@ def add_latency_and_throughput_ranges(
         }
         updated[name] = workload.model_copy(update=ranges)
     return updated
+
+
+class NetworkCpu(NamedTuple):
+    """The CPU time that the network stack takes along the path of a workload's median request.
+
+    Attributes:
+        time_s: That time, including the request's calls. Work off the path, such as ACKs and all
+            but the slowest of parallel calls, is not counted.
+        range_s: That time with the fastest and the slowest plausible network stack.
+        capacity_factors: The factors by which those stacks change a max load that CPUs limit. They
+            assume that the network has the same share of the CPU time on every node.
+    """
+
+    time_s: float
+    range_s: ValueRange
+    capacity_factors: ValueRange
+
+
+def estimate_network_cpu(model: Model, workload: WorkloadMetrics) -> NetworkCpu | None:
+    """Add up the network stages of a workload's latency breakdown. Return None if it has none."""
+    times_s = _get_latency_breakdown_s(workload, "p50") if "p50" in workload.attribution else {}
+    stages_s = {
+        name: time_s
+        for name, time_s in times_s.items()
+        if name in _LATENCY_COMPONENTS_USING_CPU and name != "app.work"
+    }
+    if not (time_s := sum(stages_s.values())):
+        return None
+    ends = _list_stage_cost_factors(model, load_network_stack_uncertainty())
+    low_s, high_s = (time_s * _compute_time_weighted_mean_factor(stages_s, each) for each in ends)
+    high, low = (1 / _compute_cpu_time_scale_factor(times_s, each) for each in ends)
+    return NetworkCpu(time_s, ValueRange(low=low_s, high=high_s), ValueRange(low=low, high=high))
+
+
+def _list_stage_cost_factors(
+    model: Model, spread: NetworkStackTimeUncertainty
+) -> tuple[dict[str, float], dict[str, float]]:
+    """Return the factor of each stage's cost in the fastest and in the slowest plausible stack."""
+    profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
+    cheap, expensive = {}, {}
+    for stage in STAGE_DESCRIPTIONS:
+        is_measured = all(profile.cost(stage).confidence == "high" for profile in profiles)
+        cheap[stage] = 1 / (spread.measured if is_measured else spread.faster)
+        expensive[stage] = spread.measured if is_measured else spread.slower
+    return cheap, expensive
 
 
 def _get_latency_breakdown_s(workload: WorkloadMetrics, percentile: str) -> dict[str, float]:
