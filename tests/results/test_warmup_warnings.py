@@ -71,3 +71,16 @@ def test_warnings_of_several_runs_that_differ_only_in_a_count_are_reported_once(
     records = [replace(make_run_record(run), warnings=[resets[run]]) for run in range(2)]
 
     assert make_result_from(records).warnings == resets[:1]
+
+
+def test_workloads_share_one_warning() -> None:
+    scenario = loads(SCENARIO_TEXT)
+    scenario = scenario.model_copy(update={"load": dict.fromkeys("ab", scenario.load["users"])})
+    runs = [
+        replace(run, workloads=dict.fromkeys("ab", run.workloads["users"]))
+        for run in make_runs(3, extra_ms=10)
+    ]
+
+    (warning,) = find_warmup_warnings(scenario, runs)
+
+    assert (warning.params["workload"], warning.params["others"]) == ("a", ("b",))

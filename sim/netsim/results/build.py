@@ -21,6 +21,7 @@ from netsim.results.metrics.cost_range import (
     load_network_stack_uncertainty,
 )
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
+from netsim.results.metrics.node_groups import compute_node_group_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.request_path import trace_request_paths
 from netsim.results.metrics.resource_columns import ColumnarResourceMetrics
@@ -101,6 +102,7 @@ def build_result(
         bottleneck=metrics.bottleneck,
         nodes=metrics.nodes,
         resources=busiest,
+        node_groups=compute_node_group_metrics(model, metrics.nodes),
         failure_domains=compute_failure_domain_metrics(model, metrics.resources, records),
         burst_credit=burst_credit,
         services={

@@ -24,6 +24,7 @@ from netsim.results.schema.resources import (
     Bottleneck,
     BurstCreditMetrics,
     FailureDomainMetrics,
+    NodeGroupMetrics,
     NodeMetrics,
     ResourceMetrics,
 )
@@ -70,6 +71,8 @@ class ResultData(ResultModel):
     """The metrics of each node, by name."""
     resource_metrics: dict[str, ResourceMetrics] = Field(alias="resources")
     """The metrics of the 200 busiest resources, by name. `resources.csv` has all of them."""
+    node_groups: list[NodeGroupMetrics] = []
+    """The metrics of each node group, for each zone in which it has nodes."""
     failure_domains: list[FailureDomainMetrics] = []
     """The metrics of each rack, site and shared hypervisor."""
     burst_credit: list[BurstCreditMetrics] = []

@@ -10,6 +10,7 @@ from statistics import fmean
 from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
+from netsim.results.metrics.node_groups import explain_busiest_nodes
 
 # A delay of this fraction of the requests shows in the p99 latency.
 MIN_DELAYED_FRACTION = 0.01
@@ -23,6 +24,7 @@ MIN_MESH_SHARE, MIN_BUSY_LINK_UTILIZATION = 0.1, 0.3
 def explain_slowdowns(trial: TrialMeasurements) -> tuple[Message, ...]:
     """Return what delayed requests or wasted capacity in the runs, as `slowdown.*` messages."""
     return (
+        *explain_busiest_nodes(trial.model, trial.metrics.nodes),
         *_explain_syn_retransmissions(trial),
         *_explain_imbalance(trial),
         *_explain_throttling(trial),
@@ -53,7 +55,9 @@ def _explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Message]:
 def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Message]:
     connections = trial.records[0].connections
     callers = group_by_key((each.callee, place) for place, each in connections.items())
-    for service, places in callers.items():
+    endpoints = trial.records[0].endpoints
+    cpu_ps = {name: each.sum_over_tasks("cpu_ps") for name, each in endpoints.items()}
+    for service, places in sorted(callers.items(), key=lambda item: -cpu_ps.get(item[0], 0)):
         place = max(places, key=lambda each: connections[each].requests)
         usage = connections[place]
         if usage.balancer and (share := _measure_excessive_task_share(trial, service)):

@@ -53,6 +53,8 @@ class ConnectionUsageEstimate(NamedTuple):
         keep_alive_connection_count: Connections that stay open, over all clients.
         client_count: Number of source IP addresses.
         key_path: The scenario key of the workload or call.
+        on_demand: For a call whose pool opens connections only when it needs them: the call, and
+            its rate per second over all clients. `keep_alive_connection_count` is then the maximum.
     """
 
     source: str
@@ -61,6 +63,7 @@ class ConnectionUsageEstimate(NamedTuple):
     keep_alive_connection_count: int
     client_count: int
     key_path: PathTuple
+    on_demand: tuple[CallSpec, float] | None = None
 
 
 def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
@@ -107,9 +110,16 @@ def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
             call.connection, rate, tasks
         )
         full_path = (*model.scenario.get_endpoint_path(caller), *call_path)
+        on_demand = None if call.connection.is_channel else (call, rate)
         demands.append(
             ConnectionUsageEstimate(
-                caller, call.to, new_connections_per_s, keep_alive, max(1, tasks), full_path
+                caller,
+                call.to,
+                new_connections_per_s,
+                keep_alive,
+                max(1, tasks),
+                full_path,
+                on_demand,
             )
         )
     return [*demands, *estimate_session_connections(model)]

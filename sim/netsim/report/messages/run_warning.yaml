@@ -7,7 +7,8 @@ followed_up: >-
   The runs ended too soon for a verdict, so the default checks are based on runs of
   {{ duration_s | duration }}. All figures refer to the original duration.
 short_warmup: >-
-  The warm-up of {{ warmup_s | duration }} is too short for {{ workload }}: its latency takes another
+  The warm-up of {{ warmup_s | duration }} is too short for {{ workload }}
+  {%- if others %} and {{ others | length | plural("other workload") }}: the{% else %}: its{% endif %} latency takes another
   {{ transient_s | duration }} to settle. Pass `--set warmup={{ "%g" | format(suggested_s) }}s`.
 measured_latency: >-
   The simulation contradicts a measurement: at {{ rps | rps }}, the p50 of "{{ workload }}" was

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from netsim.core.formatting import format_count, format_duration, format_rps
 from netsim.report.hostnames import copy_result_with_node_hostnames
-from netsim.report.messages import render
 from netsim.report.presentation import capacity
 from netsim.report.presentation.events import describe_events
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
@@ -64,7 +63,7 @@ def build_run_view(result: ResultData) -> RunView:
         bottleneck=capacity.describe_bottleneck(result),
         network_range_notes=list(capacity.list_network_uncertainty_notes(result)),
         capacity_notes=list(capacity.list_capacity_notes(result)),
-        slowdowns=list(map(render, summary.slowdowns)),
+        slowdowns=list(capacity.list_slowdowns(summary)),
         events=describe_events(result),
         matrix=describe_failure_matrix(result),
         recommendations=list_recommendations(result),

@@ -13,6 +13,7 @@ from netsim.core.formatting import (
     format_percent,
     join_with_conjunction,
 )
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
@@ -34,6 +35,7 @@ MIN_THROTTLED_FRACTION_SHOWN = 0.01
 # A range from uncertain network costs is shown if its ends differ by more than this factor.
 MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE = 1.25
 MAX_NETWORK_RANGES_SHOWN = 8
+MAX_SLOWDOWNS_PER_KIND = 2
 MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
@@ -131,6 +133,15 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         return None
     detail = f"{format_percent(busiest.utilization.value, 2)} utilized"
     return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
+
+
+def list_slowdowns(summary: Summary) -> Iterator[str]:
+    """Yield a sentence for the first slowdowns of each kind, and one that names the others."""
+    for same in group_by_key((each.code, each) for each in summary.slowdowns).values():
+        yield from map(render, same[:MAX_SLOWDOWNS_PER_KIND])
+        rest = (each.params for each in same[MAX_SLOWDOWNS_PER_KIND:])
+        if names := dict.fromkeys(each.get("service") or each.get("callee") for each in rest):
+            yield f"The same applies to {join_with_conjunction(names, limit=4)}."
 
 
 def list_network_uncertainty_notes(result: ResultData) -> Iterator[str]:

@@ -333,7 +333,7 @@ def _list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:
             format_percent(service.busiest_task_share),
             " / ".join(map(format_number, sorted(service.requests_by_task.values())[::-1][:8])),
         )
-        for name, service in result.services.items()
+        for name, service in sorted(result.services.items(), key=lambda x: -(x[1].cpu.value or 0))
         if service.replicas > 1 and service.busiest_task_share >= MIN_BUSIEST_TASK_SHARE_SHOWN
     ]
     return _truncate_table(

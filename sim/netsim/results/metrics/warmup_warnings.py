@@ -20,10 +20,11 @@ _SUGGESTED_WARMUP_STEP_PS = PS_PER_S // 10
 
 
 def find_warmup_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[Message]:
-    """Yield a warning for each workload that needs a longer warm-up.
+    """Yield one warning if workloads need a longer warm-up, with the figures of the slowest.
 
     Only a constant load has a steady state, and only until the first fault or operation.
     """
+    transients_ps = {}
     for name, load in scenario.load.items():
         has_ramp = load.rate is not None and len(load.rate.points) != 1
         if load.bulk is not None or load.start or has_ramp:
@@ -32,14 +33,18 @@ def find_warmup_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> It
             [run.workloads[name] for run in records], scenario.undisturbed_ps
         )
         if transient_ps:
-            steps = -(-(scenario.warmup_ps + transient_ps) // _SUGGESTED_WARMUP_STEP_PS)
-            yield message(
-                "run_warning.short_warmup",
-                workload=name,
-                warmup_s=scenario.warmup_ps / PS_PER_S,
-                transient_s=transient_ps / PS_PER_S,
-                suggested_s=steps * _SUGGESTED_WARMUP_STEP_PS / PS_PER_S,
-            )
+            transients_ps[name] = transient_ps
+    if transients_ps:
+        slowest, *others = sorted(transients_ps, key=lambda name: -transients_ps[name])
+        steps = -(-(scenario.warmup_ps + transients_ps[slowest]) // _SUGGESTED_WARMUP_STEP_PS)
+        yield message(
+            "run_warning.short_warmup",
+            workload=slowest,
+            others=others,
+            warmup_s=scenario.warmup_ps / PS_PER_S,
+            transient_s=transients_ps[slowest] / PS_PER_S,
+            suggested_s=steps * _SUGGESTED_WARMUP_STEP_PS / PS_PER_S,
+        )
 
 
 def measure_latency_settling_time_ps(runs: Sequence[WorkloadRecord], until_ps: int) -> int:

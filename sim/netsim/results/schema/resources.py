@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from netsim.core.stats.intervals import Estimate
+from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel, require_keys
 
 
@@ -71,6 +71,24 @@ class FailureDomainMetrics(ResultModel):
     """The busiest link that the nodes share. Null if they share none."""
     link_utilization: Estimate | None
     """The utilization of that link, from 0 to 1."""
+
+
+class NodeGroupMetrics(ResultModel):
+    """The load on the nodes of one group that are in the same zone."""
+
+    group: str
+    """The name of the node group."""
+    label: str | None
+    """The node label that defines the zones: the first that services are spread over, or else that
+    of the sites or racks. Null if the group's nodes have no such label."""
+    zone: str | None
+    """The value of that label."""
+    nodes: list[str]
+    """The nodes."""
+    tasks: int
+    """The number of tasks on those nodes at the start."""
+    cpu: RoundedFloat
+    """The mean of their CPU utilizations, from 0 to 1."""
 
 
 class BurstCreditMetrics(ResultModel):

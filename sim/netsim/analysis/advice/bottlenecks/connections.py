@@ -257,7 +257,7 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     """
     if not has_errors(trial, "refused"):
         return
-    demands = open_connections_per_task(trial.model)
+    demands = open_connections_per_task(trial.model, are_pools_full=True)
     for name in trial.scenario.endpoints:
         tasks = trial.model.tasks_of(name)
         if not tasks or (cap := find_connection_cap(trial.model, tasks[0])) is None:

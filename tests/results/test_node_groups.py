@@ -1,0 +1,68 @@
+"""The busiest zone or node group is named with its reason, and so are expected connections."""
+
+from __future__ import annotations
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.core.messages import Param
+from netsim.network.build import build_model
+from netsim.network.limits.open_files import open_connections_per_task
+from netsim.report.messages import render
+
+SCENARIO = """netsim: 1
+duration: 2s
+warmup: 500ms
+runs: 1
+nodes:
+  m: {role: manager, cores: 8}
+  app: {count: 8, cores: 1, labels: {zone: [a, b, c, a, b, c, a, b]}}
+services:
+  web:
+    replicas: 18
+    ports: ["80:80"]
+    work: {cpu: 5ms}
+    placement: {constraints: [node.role == worker], preferences: [{spread: node.labels.zone}]}
+load: {users: {from: outside, to: "web:80", rate: {constant: 600/s}}}
+"""
+
+
+def explain(overrides: dict[str, object]) -> dict[str, dict[str, Param]]:
+    slowdowns = netsim.run(loads(SCENARIO, overrides=overrides), advice="none").summary.slowdowns
+    assert all(map(render, slowdowns))
+    return {each.code: each.params for each in slowdowns}
+
+
+def test_undersized_zone_is_named_with_the_spread_preference() -> None:
+    found = explain({})["slowdown.busy_zone"]
+
+    assert (found["group"], found["zone"], found["reason"]) == ("app", "c", "spread")
+    # Each zone gets 200 req/s of 5 ms, on 2 or 3 CPUs. The network adds a few percent.
+    assert (found["share"], found["other_share"]) == pytest.approx((1 / 2, 1 / 3), rel=0.1)
+
+
+def test_equal_zones_are_not_named() -> None:
+    assert explain({"nodes.app.count": 9, "nodes.app.labels.zone": ["a", "b", "c"]}) == {}
+
+
+def test_group_of_small_nodes_is_named() -> None:
+    found = explain({"services.web.placement": {}})["slowdown.busy_group"]
+
+    assert (found["group"], found["reason"]) == ("app", "cores")
+
+
+@pytest.mark.parametrize(
+    ("io_wait", "min_size", "low", "high"),
+    [("500us", 0, 18, 18 * 4), ("500us", 10, 180, 180), ("5s", 0, 18 * 64, 18 * 64)],
+)
+def test_pools_count_with_the_connections_that_they_need(
+    io_wait: str, min_size: int, low: int, high: int
+) -> None:
+    """Each of 18 callers has 33 req/s x `io_wait` calls in progress, and a pool of 64."""
+    calls = [{"to": "db", "connection": {"pool": 64, "min_size": min_size}}]
+    text = SCENARIO.replace("services:", f"services:\n  db: {{work: {{io_wait: {io_wait}}}}}")
+
+    model = build_model(loads(text, overrides={"services.web.calls": calls}))
+
+    assert low <= open_connections_per_task(model)["db"] <= high
