@@ -158,3 +158,10 @@ engine-corrupt-snapshots:
   effect: Raft snapshots can be corrupted if the swarm's state is large
   severity: note
   source: "pull request 52441; release notes of 29.5.0"
+engine-slow-overlay-join:
+  title: Tasks start 30 s late on a node that joins several overlays
+  affected: [[20.10.0, 29.6.0]]
+  condition: several overlays
+  effect: when a node joins several overlay networks at once, as after a drain or a failover, its tasks can start 30, 60 or 90 s later than simulated
+  severity: note
+  source: "issues 51701, 47396 and 41524; pull request 52862 (07c6062e1f); release notes of 29.6.0"

@@ -231,8 +231,8 @@ limit:
     fix: Spread the tasks over more nodes.
   client-ports:
     title: Client runs out of ephemeral ports
-    why: Each connection to one destination needs its own source port, and a closed connection keeps it during TIME_WAIT.
-    fix: Use keep-alive connections, or widen net.ipv4.ip_local_port_range.
+    why: Each connection to one destination needs its own source port, and a closed connection keeps it during TIME_WAIT if the client closed first.
+    fix: Use keep-alive connections, set net.ipv4.tcp_tw_reuse=1, or widen net.ipv4.ip_local_port_range.
   connections:
     title: Server runs out of connections
     why: The pools of all calling tasks add up to more than the server accepts, such as max_connections in PostgreSQL.
@@ -271,7 +271,7 @@ limit:
     fix: Lower the MTU of the overlay network.
   neighbors:
     title: Neighbor table fills up
-    why: A node keeps a neighbor (ARP) entry for each container that it talks to. The kernel cannot add entries beyond gc_thresh3.
+    why: Each container keeps a neighbor (ARP) entry for each peer that it talks to, and a node for each remote container on its overlays. All network namespaces of a node share one table, and the kernel cannot add entries beyond gc_thresh3.
     fix: Raise net.ipv4.neigh.default.gc_thresh3, or attach fewer tasks to the network.
   nic.packets:
     title: NIC exceeds its packet rate
@@ -508,7 +508,7 @@ not_modeled:
     fix: Connect over IPv4, or publish the port in host mode.
   kernel-setting:
     title: Sysctl or ulimit
-    why: netsim uses the defaults of the node's host profile instead of the container's own kernel settings.
+    why: Of a container's own sysctls, netsim simulates only tcp_tw_reuse and ip_local_port_range. For the others, it uses the node's host profile.
     fix: Set the corresponding values in a host profile, if it has them.
   runtime-setting:
     title: Concurrency setting of the application

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.sysctl import ConfiguredValue
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import nodes_by_rack
 from netsim.network.model.gossip_load import steady_gossip_bps
@@ -149,6 +150,8 @@ def _list_host_profile_source_notes(model: Model) -> Iterator[Message]:
             profile=profile.name if name_counts[profile.name] == 1 else reference,
             description=profile.description,
         )
+        if isinstance(profile.kernel["tcp_keepalive_time"], ConfiguredValue):
+            yield message("modeling.keepalive_time", groups=sorted(groups))
 
 
 def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:

@@ -109,6 +109,16 @@ def _has_multi_node_overlay(model: Model) -> bool:
     )
 
 
+def _has_several_overlays(model: Model) -> bool:
+    used = {name for service in model.scenario.services.values() for name in service.networks}
+    overlays = [
+        name
+        for name in used & model.networks.keys()
+        if model.networks[name].driver.scope == "swarm"
+    ]
+    return len(model.nodes) > 1 and len(overlays) > 1
+
+
 def _is_near_open_file_limit(model: Model) -> bool:
     return any(
         used
@@ -129,6 +139,7 @@ USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
     "starts": lambda model: bool(model.scenario.services),
     "overlays of many services": _has_network_with_many_vips,
     "nodes that join": _has_multi_node_overlay,
+    "several overlays": _has_several_overlays,
     "tools that ask dockerd": _has_docker_api_client,
     "connections": _is_near_open_file_limit,
     "names without an answer": lambda model: any(

@@ -18,9 +18,10 @@ from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.importers.stack.draft import EXTERNAL_CLIENT_POOL_SIZE
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
+from netsim.network.limits.connections import check_ephemeral_port_exhaustion
 from netsim.results.schema.summary import AssumedInput, CapacityRange
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.call_graph import transform_calls, transform_endpoints
+from netsim.scenario.call_graph import iter_endpoint_calls, transform_calls, transform_endpoints
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
@@ -52,7 +53,8 @@ def estimate_capacity_range(
 ) -> tuple[CapacityRange | None, MaxRpsRangeByAssumption]:
     """Estimate how much the maximum load depends on the inputs that netsim had to assume.
 
-    Assumed inputs, such as a CPU time per request, are varied across their plausible ranges.
+    Assumed inputs, such as a CPU time per request, are varied across their plausible ranges. So
+    is the share of connections that a caller such as nginx closes first, which is a race.
 
     Args:
         tester: Simulates a scenario at a given load and checks its thresholds.
@@ -67,7 +69,7 @@ def estimate_capacity_range(
     """
     variable = [each for each in scenario.assumptions if each.low != each.high]
     capacity = search.max_load_factor.value
-    if not variable or not capacity:
+    if not capacity or not (variable or _may_run_out_of_ports(scenario, capacity)):
         return None, {}
     before = _predict_max_utilization(scenario)
 
@@ -75,7 +77,7 @@ def estimate_capacity_range(
         """Return the scenario with these inputs at their worst (`end` 0) or best (1) values."""
         values = {each: _get_worst_and_best_values(each)[end] for each in assumptions}
         variant = replace_assumed_values(scenario, values) or scenario
-        return _add_pools_to_avoid_port_exhaustion(variant) if end else variant
+        return _add_pools_to_avoid_port_exhaustion(variant) if end and variable else variant
 
     def predict(variant: Scenario) -> float:
         after = _predict_max_utilization(variant)
@@ -97,7 +99,8 @@ def estimate_capacity_range(
 
     def estimate_end(end: int) -> list[float]:
         """Return the maximum loads with all influential inputs at one `end`, and with each."""
-        variant = vary(influential or variable, end)  # Minor inputs leave some uncertainty too.
+        # Minor inputs leave some uncertainty too.
+        variant = _decide_closing_races(vary(influential or variable, end), share=1 - end)
         together = _simulate_to_refine_max_load(tester, variant, predict(variant))
         is_confirmed = abs(together / predict(variant) - 1) <= MAX_CONFIRMED_PREDICTION_ERROR
 
@@ -163,6 +166,29 @@ def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
 def _predict_max_utilization(scenario: Scenario) -> float:
     resources = compute_demand(build_model(scenario, audit=True)).resources
     return resources[0].utilization if resources else 0.0
+
+
+def _decide_closing_races(scenario: Scenario, share: float) -> Scenario:
+    """Return a copy in which callers that race to close a connection win `share` of the races."""
+
+    def decide(_: PathTuple, call: CallSpec) -> CallSpec:
+        is_race = 0 < call.time_wait_share < 1
+        return call.model_copy(update={"closes_first": share}) if is_race else call
+
+    return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, decide))
+
+
+def _may_run_out_of_ports(scenario: Scenario, factor: float) -> bool:
+    """Return whether ports limit `factor` times the load if a caller wins all races to close."""
+    if not any(0 < call.time_wait_share < 1 for _, _, call in iter_endpoint_calls(scenario)):
+        return False
+    limits = check_ephemeral_port_exhaustion(
+        build_model(_decide_closing_races(scenario, 1), audit=True)
+    )
+    return any(
+        limit.key_path[0] != "load" and limit.max and limit.used * factor > limit.max
+        for limit in limits
+    )
 
 
 def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:

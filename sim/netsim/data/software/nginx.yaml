@@ -15,7 +15,8 @@ calls.closes_first:
   value: 25%
   source: >-
     measured (low confidence): both sides close after the response, and nginx was first for 0% to
-    24% of the connections to HAProxy, Node.js and gunicorn. Scheduling decides this race
+    24% of the connections to HAProxy, Node.js and gunicorn. Scheduling decides this race, and one
+    test with Node.js gave 95%, so the max load is reported for 0% and 100% too
 calls.timeout:
   value: 60s
   source: >-

@@ -8,9 +8,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network
 from typing import Any
+
+from pydantic import ValidationError
 
 from netsim.core.messages import message
 from netsim.core.units import UnitError
@@ -35,6 +38,7 @@ from netsim.importers.stack.storage import (
 )
 from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.schema.services import MAX_OPEN_FILES, MIN_OPEN_FILES, parse_constraint
+from netsim.scenario.schema.sysctls import Sysctls
 from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
@@ -128,6 +132,8 @@ class StackTranslator:
             yield "resources", locate("deploy", "resources").to_entry(resources)
         if (nofile := read_open_file_limit(service)) is not None:
             yield "ulimits", _make_mapping_entry(locate("ulimits"), {"nofile": nofile})
+        if sysctls := dict(_read_sysctls(service)):
+            yield "sysctls", _make_mapping_entry(locate("sysctls"), sysctls)
         if software := identify_software_from_settings(service):
             yield "software", service.node.to_entry(software)
         if options := read_service_options(self.stack, service).values:
@@ -359,6 +365,15 @@ def _parse_subnet(text: str) -> str | None:
     except ValueError:
         return None
     return str(subnet) if "/" in text and subnet.prefixlen <= 30 else None
+
+
+def _read_sysctls(service: StackService) -> Iterator[tuple[str, Scalar]]:
+    """Yield the names and values of the service's sysctls that are simulated."""
+    for key, node in service.get_mapping_at_path("sysctls").items():
+        with suppress(ValidationError):  # Any other is reported as not modeled.
+            yield from (
+                (k, v) for k, v in Sysctls.model_validate({key: node.value}) if v is not None
+            )
 
 
 def read_open_file_limit(service: StackService) -> int | None:

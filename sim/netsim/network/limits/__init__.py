@@ -19,6 +19,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     hypervisors,
     max_connections,
     memory,
+    neighbors,
     nic_rates,
     node_loss,
     open_files,

@@ -9,7 +9,7 @@ reach if responses took no time.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from netsim.core.messages import message
@@ -21,6 +21,7 @@ from netsim.network.linux.sysctl import (
     count_ephemeral_ports,
     load_conntrack_entry_bytes,
     load_conntrack_timeouts_ps,
+    reuses_time_wait_ports,
 )
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
@@ -304,45 +305,60 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     A port is in use while its connection is open or in TIME_WAIT. Ports in TIME_WAIT are not
     counted if tcp_max_tw_buckets is too low for them to fill the range, as on nodes with little
     memory. The status is "near" once half of the ports are in use, because connect() then becomes
-    slow.
+    slow, or if they would run out if the client closed all of its connections first.
     """
-    hold_s = load_conntrack_timeouts_ps()["client_time_wait"] / PS_PER_S
-    addresses = {flow.key_path: flow.address_count for flow in list_flows(model)}
+    flows = {flow.key_path: flow for flow in list_flows(model)}
     for demand in estimate_connection_usage(model):
+        flow = flows.get(demand.key_path)
         # A client has the whole range of ports for each destination address.
-        range_count = demand.client_count * addresses.get(demand.key_path, 1)
+        range_count = demand.client_count * (flow.address_count if flow else 1)
         keep_alive = demand.keep_alive_connection_count / range_count
-        tasks = model.tasks_of(demand.source)
-        kernel = max(
-            map(model.get_kernel_settings, [task.node.name for task in tasks] or [demand.source]),
-            key=lambda kernel: kernel["tcp_max_tw_buckets"],
-        )
-        maximum = count_ephemeral_ports(kernel)
-        time_wait = demand.new_connections_per_s * hold_s / range_count
+        kernel = _get_client_kernel(model, demand.source)
+        # With docker-proxy, the limit is that of its own connection, which is not on loopback.
+        kind = flow.reachability.kind if flow else ""
+        is_reused = reuses_time_wait_ports(kernel, is_loopback=kind == "loopback")
+        hold_ps = load_conntrack_timeouts_ps()[
+            "time_wait_reuse" if is_reused else "client_time_wait"
+        ]
+        maximum, share = count_ephemeral_ports(kernel), flow.client.time_wait_share if flow else 1
+        closed = demand.new_connections_per_s * hold_ps / PS_PER_S / range_count
         if kernel["tcp_max_tw_buckets"] + keep_alive < maximum:
-            time_wait = 0  # No rate of new connections can use up the ports.
-        if time_wait == 0 and keep_alive < MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
+            closed = 0  # No rate of new connections can use up the ports.
+        if closed == 0 and keep_alive < MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
             continue
+        used, is_pooled = round(closed * share + keep_alive), keep_alive > closed
+        owner = f"docker-proxy on {demand.source}" if kind == "proxy" else demand.source
+        fix = message("limit.fix_proxy_ports") if kind == "proxy" else None
         yield make_limit(
             "client-ports",
-            f"{demand.source} -> {demand.destination}",
-            round(time_wait + keep_alive),
+            f"{owner} -> {demand.destination}",
+            used,
             maximum,
             demand.key_path,
             message(
                 "limit.client_ports",
                 source=demand.source,
+                is_docker_proxy=kind == "proxy",
                 destination=str(demand.destination),
-                used=round(time_wait + keep_alive),
+                used=used,
                 max=maximum,
-                hold_s=None if keep_alive > time_wait else hold_s,
+                hold_s=None if is_pooled else hold_ps / PS_PER_S,
+                race=(share, round(closed)) if share < 1 else None,
                 search_s=maximum / 2 * load_tcp_constants().port_probe_ps / PS_PER_S,
             ),
             message("limit.fix_pool_ports")
-            if keep_alive > time_wait
-            else message("limit.fix_time_wait_ports"),
-            near_fraction=0.5,
+            if is_pooled
+            else fix or message("limit.fix_time_wait_ports"),
+            near_fraction=min(0.5, share or 1),
         )
+
+
+def _get_client_kernel(model: Model, source: str) -> Mapping[str, float]:
+    """Return the sysctls of the sender that can keep the most sockets in TIME_WAIT."""
+    names = [task.name for task in model.tasks_of(source)] or [source]
+    return max(
+        map(model.get_namespace_settings, names), key=lambda kernel: kernel["tcp_max_tw_buckets"]
+    )
 
 
 @limit_rule

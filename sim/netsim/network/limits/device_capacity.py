@@ -125,19 +125,15 @@ def check_neighbor_and_fdb_table_sizes(model: Model) -> Iterator[Limit]:
             remote = Counter({node: total - local for node, local in by_node.items()})
             fdb_entries.update(remote)
             node, used = remote.most_common(1)[0]
+            configured = round(model.get_kernel_settings(node)["gc_thresh3"])
+            maximum = max(configured, VxlanTunnel.max_neighbor_entries)
             yield make_limit(
                 "neighbors",
                 f"{name} on {node}",
                 used,
-                VxlanTunnel.max_neighbor_entries,
+                maximum,
                 scenario_key_path_of_network(model, name),
-                message(
-                    "limit.neighbors",
-                    network=name,
-                    node=node,
-                    used=used,
-                    max=VxlanTunnel.max_neighbor_entries,
-                ),
+                message("limit.neighbors", network=name, node=node, used=used, max=maximum),
                 message("limit.fix_overlay_size"),
             )
     for node, used in fdb_entries.most_common(1):

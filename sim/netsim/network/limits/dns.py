@@ -89,14 +89,15 @@ def check_nat_resets_on_late_packets(model: Model) -> Iterator[Limit]:
         if tasks and is_large and is_masqueraded(model, tasks[0].name, Target(OUTSIDE_ENDPOINT)):
             node = tasks[0].node
             kernel = node.profile.kernel["version"]
+            is_reset = marks_late_duplicates_invalid(node.profile.kernel)
             yield make_limit(
                 "invalid-packets",
                 f"{name} on {node.name}",
                 0,
-                None if marks_late_duplicates_invalid(kernel) else 1,
+                None if is_reset else 1,
                 ("load", name),
                 message("limit.late_packets", workload=name, node=node.name, kernel=str(kernel))
-                if marks_late_duplicates_invalid(kernel)
+                if is_reset
                 else message("limit.late_packets_accepted", node=node.name, kernel=str(kernel)),
                 message("limit.fix_late_packets"),
             )

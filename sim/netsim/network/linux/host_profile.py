@@ -31,6 +31,7 @@ from netsim.scenario.problems import (
     shorten_text,
     suggest_valid_names,
 )
+from netsim.scenario.schema.sysctls import shorten_sysctl_names
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
 PS_PER_TIME_UNIT = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
@@ -262,6 +263,7 @@ class _ProfileParser:
         The kernel version is applied first, because it changes the defaults of some sysctls.
         """
         values = dict(base)
+        given = shorten_sysctl_names(given) if isinstance(given, dict) else given
         if self.check_mapping(given, ("kernel",), VALID_RANGE_BY_KERNEL_SETTING):
             for name, value in sorted(given.items(), key=lambda item: item[0] != "version"):
                 if name == "version":

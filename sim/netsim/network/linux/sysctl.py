@@ -28,6 +28,9 @@ VALID_RANGE_BY_KERNEL_SETTING: dict[str, tuple[float, float]] = {
     "tcp_max_tw_buckets": (0, 1 << 31),
     "tcp_tw_reuse": (0, 2),
     "tcp_syn_linear_timeouts": (0, 127),
+    "tcp_keepalive_time": (1, 1 << 31),
+    "nf_conntrack_tcp_be_liberal": (0, 1),
+    "gc_thresh3": (1, 1 << 31),
     "netdev_max_backlog": (1, 1 << 31),
     "rmem_default": (0, 1 << 31),
 }
@@ -163,13 +166,14 @@ def drops_syn_on_port_reuse(version: float) -> bool:
     return parse_kernel_version(version) < (5, 9)
 
 
-def marks_late_duplicates_invalid(version: float) -> bool:
-    """Return whether a kernel version's conntrack treats very late TCP packets as invalid.
+def marks_late_duplicates_invalid(kernel: Mapping[str, float]) -> bool:
+    """Return whether a kernel's conntrack treats very late TCP packets as invalid.
 
     A packet is very late if it is more than one TCP window behind. Such packets pass since Linux
     6.1 ("netfilter: conntrack: ignore overly delayed tcp packets", 6e250dcbff1d).
     """
-    return parse_kernel_version(version) < (6, 1)
+    is_old = parse_kernel_version(kernel["version"]) < (6, 1)
+    return is_old and not kernel["nf_conntrack_tcp_be_liberal"]
 
 
 def keeps_orphaned_ipvs_entries(version: float) -> bool:

@@ -210,6 +210,15 @@ class Model:
             else load_default_kernel_settings()
         )
 
+    def get_namespace_settings(self, source: str) -> Mapping[str, float]:
+        """Return the sysctls that apply to the sockets of a task, a node or an external host."""
+        if (task := self.tasks.get(source)) is None:
+            return self.get_kernel_settings(source)
+        kernel, own = task.node.profile.kernel, task.spec.sysctls
+        if not own.model_fields_set or "host" in task.networks:
+            return kernel
+        return {**kernel, **{name: value for name, value in own if value is not None}}
+
     def tasks_of(self, name: str) -> list[Task]:
         """Return the tasks of a service or container, or an empty list for any other name."""
         if name in self.services:

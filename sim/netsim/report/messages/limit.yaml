@@ -97,14 +97,19 @@ snat_ports: >-
   {%- if used > max %} New connections fail when no port is free.{% endif %}
 fix_snat_ports: Add entry nodes or replicas, use keep-alive connections, or upgrade to Linux 6.5 or later.
 client_ports: >-
-  Each {{ "external client" if source == "outside" else "task of " ~ source }} needs
+  {% if is_docker_proxy %}docker-proxy on {{ source }} opens a second connection for each one to
+  localhost. It{% else %}Each {{ "external client" if source == "outside" else "task of " ~ source }}{% endif %} needs
   {{ used | plural("ephemeral port") }} for {{ destination }} and has {{ max | number }}.
   {% if hold_s is none %}Every pooled connection holds a port.
   {%- else %}A closed connection keeps its port for {{ hold_s | duration }} (TIME_WAIT).{% endif %}
+  {%- if race %} Only the side that closes first keeps it, which is a race. The client is assumed to win
+  {{ race[0] | percent }} of the time, and needs from 0 to {{ race[1] | number }} ports.{% endif %}
   {%- if used > max / 2 %} With more than half of the ports in use, each connect() searches for up to
   {{ search_s | duration }} of CPU time.{% endif %}
 fix_pool_ports: Use a smaller connection pool, or widen net.ipv4.ip_local_port_range.
-fix_time_wait_ports: Use keep-alive connections, or spread the load over more clients.
+fix_time_wait_ports: >-
+  Use keep-alive connections, set net.ipv4.tcp_tw_reuse=1 for the client, or spread the load over more clients.
+fix_proxy_ports: Use keep-alive connections, or put the container on the host network, which needs no proxy.
 masquerade_ports: >-
   The containers on {{ node }} need {{ used | plural("NAT port") }} for {{ destination }}. They share
   the node's IP address, which has {{ max | number }}.
@@ -161,6 +166,10 @@ arp: >-
   {%- if used > max %} ARP requests never reach the {{ (used - max) | plural("oldest container") }}.
   {%- endif %}
 fix_arp: Raise net.core.netdev_max_backlog, or split the network into smaller ones.
+shared_neighbors: >-
+  The containers on {{ node }} need {{ used | plural("neighbor entry", "neighbor entries") }}, one for each
+  peer of each container. All network namespaces share one table, which has room for {{ max | number }}.
+fix_shared_neighbors: Raise net.ipv4.neigh.default.gc_thresh3 on the node, or spread the containers over more nodes.
 neighbors: >-
   {{ node }} needs {{ used | plural("neighbor entry", "neighbor entries") }} for network
   {{ network }} and has room for {{ max | number }}.

@@ -48,6 +48,9 @@ docker_release: The nodes run Docker Engine {{ releases }}.
 unmeasured_release: >-
   Docker Engine {{ releases | listed }} has not been measured for netsim. Its behavior is taken from its source
   code, and its timings from the nearest earlier measured release ({{ measured | join(", ") }}).
+keepalive_time: >-
+  The tcp_keepalive_time of {{ groups | listed }} is not simulated, because it affects only sockets that
+  enable keepalive. Give those clients `connection.keepalive`.
 software_preset: >-
   {{ endpoint }} is simulated as {{ software }}{{ ", judging by its image name" if not is_explicit }}, with
   these defaults: {% for key, value in settings %}{{ key }}: {{ value }}{{ ", " if not loop.last }}{% endfor %}

@@ -13,6 +13,7 @@ from netsim.scenario.schema.client import UrlRouteName
 from netsim.scenario.schema.distributions import RandomDuration
 from netsim.scenario.schema.networks import PublishedPortSpec
 from netsim.scenario.schema.software import OptionValue, PresetName
+from netsim.scenario.schema.sysctls import Sysctls
 from netsim.scenario.schema.types import (
     NONEMPTY_STRING_SCHEMA,
     ContainerRestartPolicy,
@@ -461,6 +462,10 @@ class ServiceSpec(SchemaModel):
     placement: Placement = Field(
         default=Placement.defaults(), description="Rules for the nodes on which tasks may run."
     )
+    sysctls: Sysctls = Field(
+        default=Sysctls.defaults(),
+        description="Kernel settings of its network namespace. Ignored on the host network.",
+    )
     resources: Resources = Field(
         default=Resources.defaults(), description="Resource limits and reservations per task."
     )
@@ -587,6 +592,10 @@ class ContainerSpec(SchemaModel):
     )
     ports: tuple[PublishedPortSpec, ...] = Field(
         default=(), description="Ports to publish on the container's node."
+    )
+    sysctls: Sysctls = Field(
+        default=Sysctls.defaults(),
+        description="Kernel settings of its network namespace. Ignored on the host network.",
     )
     resources: Resources = Field(default=Resources.defaults(), description="Resource limits.")
     ulimits: Ulimits = Field(default=Ulimits.defaults(), description="Process limits.")

@@ -158,7 +158,8 @@ def build_reachability_fields(
         "dns_address_list_id": names,
         "disconnect_flags": _DISCONNECT_FLAG_BY_FAILURE[reach.failure],
         "reuses_time_wait": reuses_time_wait_ports(
-            topology.model.get_kernel_settings(client.node), is_loopback=reach.kind == "loopback"
+            topology.model.get_namespace_settings(client.source),
+            is_loopback=reach.kind == "loopback",
         ),
         "connects_to_node_address": uses_node_address(topology.model, reach),
     }

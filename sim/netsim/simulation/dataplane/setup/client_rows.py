@@ -75,7 +75,7 @@ class ClientRowBuilder(TableRows):
             client_row_id_after_next_dns_lookup=row,
             backend_policy_id=add_backend_policy(self, client.spec),
             **build_proxy_fields(self, client),
-            **topology.flow_tables.build_client_kernel_fields(namespace, client.node),
+            **topology.flow_tables.build_client_kernel_fields(namespace),
             **build_reachability_fields(self, client, client.networks[0]),
         )
 

@@ -178,12 +178,9 @@ class ConntrackAndIpvsRegistry:
         # By node: the changes so far, for the lists of callers that start there later.
         self._past_changes: list[list[BackendChange]] = [[] for _ in model.nodes]
 
-    def build_client_kernel_fields(self, source: str, node: str) -> dict[str, int]:
-        """Return the `ClientRow` fields that depend on the kernel of `node`.
-
-        `source` is the task or node that owns the client's network namespace.
-        """
-        kernel = self.model.get_kernel_settings(node)
+    def build_client_kernel_fields(self, source: str) -> dict[str, int]:
+        """Return the `ClientRow` fields for the network namespace of a task or node, `source`."""
+        kernel = self.model.get_namespace_settings(source)
         ports, max_sockets = sysctls.count_ephemeral_ports(kernel), kernel["tcp_max_tw_buckets"]
         # A limit above the number of ports protects no port, so such clients need no counter.
         if max_sockets < ports and source not in self._time_wait_counter_ids:

@@ -181,7 +181,7 @@ def add_nodes(builder: TableRows) -> None:
             conntrack_buckets=int(kernel["nf_conntrack_buckets"]),
             conntrack_max=int(kernel["nf_conntrack_max"]),
             can_reuse_time_wait_nat_ports=can_evict_closing_nat_entries(kernel["version"]),
-            marks_late_duplicates_invalid=marks_late_duplicates_invalid(kernel["version"]),
+            marks_late_duplicates_invalid=marks_late_duplicates_invalid(kernel),
             **builder.templates.build_node_row_routing_fields(node),
         )
         all_rings += rings
