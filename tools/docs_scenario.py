@@ -117,6 +117,7 @@ containers:
             "Resources": "Resources",
             "ResourceAmounts": "Resource amounts",
             "Ulimits": "Ulimits",
+            "Sysctls": "Sysctls",
             "MemoryUse": "Memory use",
             "Healthcheck": "Health check",
             "RestartPolicy": "Restart policy",

@@ -111,12 +111,8 @@ def _has_multi_node_overlay(model: Model) -> bool:
 
 def _has_several_overlays(model: Model) -> bool:
     used = {name for service in model.scenario.services.values() for name in service.networks}
-    overlays = [
-        name
-        for name in used & model.networks.keys()
-        if model.networks[name].driver.scope == "swarm"
-    ]
-    return len(model.nodes) > 1 and len(overlays) > 1
+    scopes = [network.driver.scope for name, network in model.networks.items() if name in used]
+    return len(model.nodes) > 1 and scopes.count("swarm") > 1
 
 
 def _is_near_open_file_limit(model: Model) -> bool:

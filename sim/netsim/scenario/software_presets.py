@@ -258,7 +258,8 @@ def describe_preset_entry(key: str, entry: Mapping[str, Any], value: Any) -> Pre
     """
     if "after_last_request" in entry and value not in ("never", "0s"):
         value = f"{entry['after_last_request']} after the last request"
-    return PresetValue(key, str(value).replace("'", "").lower(), entry["source"])
+    text = str(value).replace("'", "").lower()
+    return PresetValue(key, text, entry["source"], entry.get("is_assumed", False))
 
 
 def _apply_to_call(

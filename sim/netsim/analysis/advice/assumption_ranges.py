@@ -145,7 +145,23 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
             at_low_per_s=effects[each][0] if each in effects else None,
             at_high_per_s=effects[each][1] if each in effects else None,
         )
-        for each in dict.fromkeys((*effects, *scenario.assumptions))
+        for each in dict.fromkeys((*effects, *scenario.assumptions, *_list_startups(scenario)))
+    ]
+
+
+def _list_startups(scenario: Scenario) -> list[Assumption]:
+    """Return the startups that a preset assumes because the program's real one is not known."""
+    return [
+        Assumption(
+            (*scenario.get_endpoint_path(preset.endpoint), *each.key.split(".")),
+            each.value,
+            each.value,
+            each.value,
+            each.source,
+        )
+        for preset in scenario.applied_presets
+        for each in preset.values
+        if each.is_assumed and not scenario.endpoints[preset.endpoint].image.startup_time
     ]
 
 

@@ -2,6 +2,7 @@ description: a custom application
 role: app
 image.startup_cpu:
   formula: "'2s' if is_imported else none"
+  is_assumed: true
   source: >-
     assumed for an imported service (low confidence). Minimal applications took from 0.02 s
     (PHP-FPM) to 1.8 s (npm start), and real ones load more code or run migrations first

@@ -7,6 +7,7 @@ flag_variables: [JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS, JAVA_OPTS, CATALINA_OPTS]
 open_files: 524288  # -XX:+MaxFDLimit, which is on by default, raises the soft limit.
 image.startup_cpu:
   formula: "'10s' if is_imported else none"
+  is_assumed: true
   is_cpu_bound: true
   source: >-
     estimated (low confidence). Class loading and compilation keep a CPU busy during the whole

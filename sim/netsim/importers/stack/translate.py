@@ -25,7 +25,12 @@ from netsim.importers.stack.conventions import (
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.merge import ZERO_DURATION_PATTERN
-from netsim.importers.stack.normalize import get_list_items, get_mapping_entries, make_mapping_node
+from netsim.importers.stack.normalize import (
+    get_list_items,
+    get_mapping_entries,
+    make_mapping_node,
+    normalize_key_value_pairs,
+)
 from netsim.importers.stack.programs import (
     identify_service,
     identify_software_from_settings,
@@ -369,11 +374,12 @@ def _parse_subnet(text: str) -> str | None:
 
 def _read_sysctls(service: StackService) -> Iterator[tuple[str, Scalar]]:
     """Yield the names and values of the service's sysctls that are simulated."""
-    for key, node in service.get_mapping_at_path("sysctls").items():
+    given = service.get_yaml_node_at_path("sysctls")
+    for key, entry in get_mapping_entries(given and normalize_key_value_pairs(given)).items():
+        text = format_scalar(entry.value.value)
         with suppress(ValidationError):  # Any other is reported as not modeled.
-            yield from (
-                (k, v) for k, v in Sysctls.model_validate({key: node.value}) if v is not None
-            )
+            sysctls = Sysctls.model_validate({key: int(text) if text.isdecimal() else text})
+            yield from ((name, value) for name, value in sysctls if value is not None)
 
 
 def read_open_file_limit(service: StackService) -> int | None:

@@ -52,6 +52,7 @@ class PresetValue(NamedTuple):
     key: str
     value: str
     source: str
+    is_assumed: bool = False  # Whether it stands in for a value that only the user knows.
 
 
 class AppliedPreset(NamedTuple):
