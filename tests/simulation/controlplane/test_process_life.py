@@ -73,7 +73,7 @@ def test_startup_under_load_is_throttled_by_the_limit(tmp_path: Path) -> None:
     )
 
     readiness = next(phase for phase in event.phases if phase.kind == "readiness")
-    assert readiness.duration_s == pytest.approx(1 / 0.1, rel=0.1)
+    assert readiness.end_s - readiness.start_s == pytest.approx(1 / 0.1, rel=0.1)
 
 
 @pytest.mark.parametrize(
