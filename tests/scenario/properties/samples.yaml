@@ -15,6 +15,7 @@ requests:
       work: {cpu: 1ms}
       ipvs: {persistence: 10s}
       ulimits: {}
+      sysctls: {}
       placement: {}
       resources: {limits: {cpus: 1}}
       calls: [{to: db, connection: {}, dns: {}}]
