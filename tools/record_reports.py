@@ -30,6 +30,7 @@ README_FILE = Path("README.md")
 README_SCREENSHOT = Path("docs/images/first-screen.png")
 #: Matches the content of the README's first `text` block, which is the sample output.
 SAMPLE_OUTPUT = re.compile(r"(?<=^```text\n).*?(?=^```$)", re.DOTALL | re.MULTILINE)
+EXCERPT_LINES_BY_SECTION = {"THRESHOLDS": 3, "CAPACITY": 4, "FAILURE": 5}
 REPORTS_DIRECTORY = Path("reports")
 SCREENSHOT_FILE = "screenshot.png"
 BROWSER_NAMES = ("chromium", "chromium-browser", "google-chrome")
@@ -65,6 +66,17 @@ def run_example(name: str, directory: Path) -> str:
     env = {key: value for key, value in os.environ.items() if not key.startswith("GITHUB_")}
     env["COLUMNS"] = "100"
     return subprocess.check_output(command, cwd=directory, env=env, encoding="utf-8")
+
+
+def shorten_output(output: str) -> str:
+    """Return the README's excerpt: the first lines of the main sections, and the verdict."""
+    header, *sections, verdict = output.split("\n\n")
+    excerpts = [
+        "\n".join(lines[:count] + ["  ..."] * (len(lines) > count))
+        for lines in map(str.splitlines, sections)
+        if (count := EXCERPT_LINES_BY_SECTION.get(lines[0].split()[0]))
+    ]
+    return "\n\n".join([header, *excerpts, verdict])
 
 
 def take_screenshot(browser: str, page: Path, image: Path) -> None:
@@ -109,7 +121,7 @@ def record_reports() -> None:
             html = link_plotly_from_cdn(report.read_text(encoding="utf-8"))
         (directory / REPORT_FILE).write_text(html, encoding="utf-8")
         if name == README_EXAMPLE:
-            update_readme(output, directory / SCREENSHOT_FILE)
+            update_readme(shorten_output(output), directory / SCREENSHOT_FILE)
         index += INDEX_ENTRY.format(
             name=name, question=question, screenshot=SCREENSHOT_FILE, report=REPORT_FILE
         )

@@ -1,4 +1,4 @@
-"""Opens the page of `netsim serve` in Chromium, and records its screenshot for the README.
+"""Opens the page of `netsim serve` in Chromium, and records its screenshot for the documentation.
 
 Usage, from the root of the repository: `python -m tools.what_if_page`
 """

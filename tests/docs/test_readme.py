@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from tests.helpers import NETSIM_IMPORT_DIR, REPO_ROOT
-from tools.record_reports import README_EXAMPLE, run_example
+from tools.record_reports import README_EXAMPLE, run_example, shorten_output
 
 
 def read_blocks(language: str) -> list[str]:
@@ -37,31 +37,33 @@ def user_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.slow
 def test_sample_output_is_current(tmp_path: Path) -> None:
-    output = run_example(README_EXAMPLE, tmp_path)
+    output = shorten_output(run_example(README_EXAMPLE, tmp_path))
     assert read_blocks("text")[0] == output, "run `python -m tools.record_reports`"
 
 
-@pytest.mark.parametrize("index", [0, 1])
 @pytest.mark.slow
-def test_python_example_prints_the_output_shown(index: int) -> None:
-    example = read_blocks("python")[index]
+def test_python_example_prints_the_output_shown() -> None:
+    (example,) = read_blocks("python")
     output = subprocess.check_output([sys.executable, "-c", example], cwd=REPO_ROOT, text=True)
-    assert read_blocks("text")[1 + index] == output
+    assert read_blocks("text")[-1] == output
 
 
 @pytest.mark.slow
 def test_stack_file_steps_succeed(tmp_path: Path) -> None:
-    stack, edits = read_blocks("yaml")
-    estimate, generate, _needs_a_swarm, questions = read_blocks("bash")
+    stack, edits, sweep = read_blocks("yaml")
+    generate, *questions = read_blocks("bash")
     (tmp_path / "docker-stack.yml").write_text(stack)
-    run_commands(estimate + generate, tmp_path)
+    run_commands(generate, tmp_path)
     scenario = tmp_path / "swarm.yaml"
     edited = yaml.safe_load(scenario.read_text()) | yaml.safe_load(edits)
     scenario.write_text(yaml.safe_dump(edited))
-    run_commands(questions, tmp_path)
+    (tmp_path / "sweep.yaml").write_text(sweep)
+    run_commands("".join(questions), tmp_path)
 
 
-@pytest.mark.parametrize("page", ["README.md", "CHANGELOG.md", "reports/README.md"])
+@pytest.mark.parametrize(
+    "page", ["README.md", "CHANGELOG.md", "reports/README.md", "findings/README.md"]
+)
 def test_relative_links_point_to_existing_files(page: str) -> None:
     path = REPO_ROOT / page
     targets = re.findall(r"\]\((?!https?:)([^)#]+)", path.read_text(encoding="utf-8"))
