@@ -24,15 +24,27 @@ LIST_LAYOUT_PROBLEMS = """
 (() => {
   const problems = [];
   for (const each of document.querySelectorAll("details:has(.timeline)")) each.open = true;
-  for (const each of document.querySelectorAll(".matrix .scroll, .timeline"))
-    if (each.scrollWidth > each.clientWidth + 1) problems.push(`clipped: ${each.innerText}`);
+  for (const each of document.querySelectorAll(".scroll:has(table), .timeline, .panel, .tile"))
+    if (each.scrollWidth > each.clientWidth + 1)
+      problems.push(`clipped: ${each.innerText.slice(0, 80)}`);
   if (document.documentElement.scrollWidth > innerWidth) problems.push("horizontal overflow");
   for (const chart of document.querySelectorAll(".chart")) {
+    if (!chart.checkVisibility()) continue;
     const frame = chart.getBoundingClientRect();
     if (!chart.querySelector(".main-svg")) problems.push(`not drawn: ${chart.ariaLabel}`);
+    const placed = [];
     for (const label of chart.querySelectorAll(".main-svg text")) {
       const box = label.getBoundingClientRect();
-      const overhang = Math.max(frame.left - box.left, box.right - frame.right);
+      const overhang = Math.max(
+        frame.left - box.left, box.right - frame.right,
+        frame.top - box.top, box.bottom - frame.bottom);
+      if (!box.width || label.getAttribute("transform")?.match(/rotate\\(-?[1-8]/)) continue;
+      for (const [text, other] of placed) {
+        const x = Math.min(box.right, other.right) - Math.max(box.left, other.left);
+        const y = Math.min(box.bottom, other.bottom) - Math.max(box.top, other.top);
+        if (x > 2 && y > 4) problems.push(`overlap: ${label.textContent} and ${text}`);
+      }
+      placed.push([label.textContent, box]);
       if (box.width && overhang > 1)
         problems.push(`clipped in ${chart.ariaLabel}: ${label.textContent}`);
     }
@@ -107,6 +119,29 @@ def test_copy_button_writes_the_command_to_the_clipboard(tab: ChromiumTab) -> No
     )
 
     assert copied == build_run_view(simulate("steady")).recommendations[0].command
+
+
+@pytest.mark.slow
+def test_long_table_can_be_filtered_and_sorted(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("large")), DESKTOP_SIZE)
+
+    folded, filtered, names = tab.evaluate(
+        """(() => {
+          const panel = document.querySelector("#nodes .panel:has(table)");
+          const filter = panel.querySelector(".filter");
+          const shown = () => [...panel.querySelectorAll("tbody th")]
+            .filter(cell => cell.checkVisibility()).map(cell => cell.textContent);
+          const folded = shown().length;
+          panel.querySelector("thead button").click();
+          const names = shown();
+          filter.value = "manager-";
+          filter.oninput();
+          return [folded, shown(), names];
+        })()"""
+    )
+
+    assert (folded, filtered) == (15, ["manager-1"])
+    assert names[:3] == ["manager-1", "worker-1", "worker-2"]
 
 
 @pytest.mark.slow

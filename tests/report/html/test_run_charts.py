@@ -13,7 +13,7 @@ from netsim.report.html.network_layers import (
     sum_latency_by_network_layer,
 )
 from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
-from netsim.report.html.service_map import lay_out_service_map
+from netsim.report.html.service_map import MAX_BOXES, lay_out_service_map
 from netsim.report.html.utilization import (
     build_node_table_rows,
     build_service_table_rows,
@@ -153,6 +153,29 @@ def test_service_map_places_each_service_right_of_its_callers(
     layout = lay_out_service_map(setup.model_copy(update={"services": services}))
 
     assert {box.name: box.column for box in layout.boxes if not box.is_workload} == columns
+
+
+def test_large_service_map_keeps_the_busiest_service_with_its_callers() -> None:
+    setup = simulate("steady").setup
+    names = [f"s{number}" for number in range(400)]
+    callees = {"web": names, **{name: [] for name in names}}
+    services = [
+        setup.services[0].model_copy(update={"name": n, "callees": callees[n]}) for n in callees
+    ]
+
+    layout = lay_out_service_map(setup.model_copy(update={"services": services}), names[::-1])
+
+    assert len(layout.boxes) == MAX_BOXES
+    assert {"users", "web", "s399"} <= {box.name for box in layout.boxes}
+
+
+def test_service_of_the_bottleneck_is_marked_and_listed_first() -> None:
+    rows = build_service_table_rows(simulate("steady"))
+
+    assert [(name, row.is_bottleneck) for name, row in rows.items()] == [
+        ("web", True),
+        ("db", False),
+    ]
 
 
 def test_service_row_shows_workers_only_if_they_are_limited() -> None:

@@ -97,7 +97,7 @@ def test_service_map_and_table_show_every_service() -> None:
 
     assert page.get_texts(".service-map .name") == ["users", "web", "db"]
     assert page.count(".service-map .call") == 2
-    assert page.get_texts("#services tbody th") == ["web", "db"]
+    assert page.get_texts("#services tbody th") == ["web bottleneck", "db"]
 
 
 def test_request_path_shows_the_layers_of_the_routing_mesh() -> None:

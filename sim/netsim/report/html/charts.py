@@ -83,13 +83,19 @@ def _merge_properties(old: Any, new: Any) -> Any:
     return new
 
 
-def build_axis(unit: str, title: str = "", values: Iterable[float | None] = ()) -> dict[str, Any]:
+def build_axis(
+    unit: str,
+    title: str = "",
+    values: Iterable[float | None] = (),
+    max_linear_ratio: float = _MAX_VALUE_RATIO_FOR_LINEAR_AXIS,
+) -> dict[str, Any]:
     """Build the Plotly properties of a numeric axis.
 
     Args:
         unit: A unit of `format_quantity`, which selects the tick format.
         title: The title of the axis.
         values: The plotted values. If they span a wide range, the axis is logarithmic.
+        max_linear_ratio: The ratio of the largest to the smallest value that counts as wide.
 
     Returns:
         The properties. A linear axis includes zero.
@@ -102,7 +108,7 @@ def build_axis(unit: str, title: str = "", values: Iterable[float | None] = ()) 
         "ticksuffix": suffix,
     }
     positive = [value for value in values if value and value > 0]
-    if not positive or max(positive) <= _MAX_VALUE_RATIO_FOR_LINEAR_AXIS * min(positive):
+    if not positive or max(positive) <= max_linear_ratio * min(positive):
         return axis | {"rangemode": "tozero"}
     exponents = range(
         math.floor(math.log10(min(positive))), math.ceil(math.log10(max(positive))) + 1
@@ -133,7 +139,13 @@ def build_error_bars(
 
 def add_threshold_line(figure: Figure, limit: float, label: str) -> None:
     """Add a dashed horizontal line at `limit`, labeled at its left end."""
-    figure.update_yaxes(autorangeoptions_include=1.15 * limit)  # Leave room for the label.
+    # The range covers the traces so far and the line, with room for its label.
+    values = [limit, *(y for trace in figure.data for y in trace.y if y)]
+    if figure.layout.yaxis.type == "log":
+        low, high = math.log10(min(filter(None, values))), math.log10(max(values))
+        figure.update_yaxes(range=[low - 0.06 * (high - low), high + 0.12 * (high - low)])
+    else:
+        figure.update_yaxes(range=[0, 1.12 * max(values)])
     figure.add_shape(
         type="line",
         xref="paper",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING
 
 from netsim.analysis.compare.result import ComparisonData, MetricChange
@@ -37,6 +38,9 @@ def render_comparison(comparison: ComparisonData) -> str:
                 components_s, "s"
             )
     judged = [change for change in comparison.differences if change.can_be_regression]
+    limited = {each.metric for each in after.thresholds if not each.implicit}
+    # A metric with a threshold comes first, and the default percentile before the other ones.
+    judged.sort(key=lambda change: (not _is_limited(change, limited), "p99" not in change.metric))
     return render_page(
         "compare.html.j2",
         figures,
@@ -44,6 +48,10 @@ def render_comparison(comparison: ComparisonData) -> str:
         wording=wording,
         tiles=[_build_metric_change_tile(change) for change in judged[:_MAX_STAT_TILES]],
     )
+
+
+def _is_limited(change: MetricChange, patterns: set[str]) -> bool:
+    return any(fnmatchcase(change.metric, pattern) for pattern in patterns)
 
 
 def _build_metric_change_tile(change: MetricChange) -> tuple[str, str, str, str]:

@@ -22,8 +22,10 @@ def render_plan(plan: PlanData) -> str:
         text: build_metric_vs_load_or_nodes_chart(plan, index)
         for index, text in enumerate(plan.thresholds)
     }
-    if plan.candidates:
-        figures = {"Cost against maximum load": build_cost_vs_max_load_chart(plan)}
+    if plan.candidates:  # If none passes, no max load was measured, and the table says it all.
+        has_answer = any(each.status == "pass" for each in plan.candidates)
+        title = "Cost against maximum load"
+        figures = {title: build_cost_vs_max_load_chart(plan)} if has_answer else {}
     return render_page("plan.html.j2", figures, plan=plan, wording=wording)
 
 
@@ -78,7 +80,7 @@ def build_metric_vs_load_or_nodes_chart(plan: PlanData, threshold_index: int) ->
     figure = charts.create_figure(
         300,
         xaxis=charts.build_axis("", _AXIS_TITLES[plan.summary.unit]) | {"rangemode": "normal"},
-        yaxis=charts.build_axis(unit, values=values if all(values) else ()),
+        yaxis=charts.build_axis(unit, values=values if all(values) else (), max_linear_ratio=8),
         showlegend=True,
     )
     for status, color in charts.STATUS_COLORS.items():

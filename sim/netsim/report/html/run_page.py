@@ -10,7 +10,7 @@ from netsim.report.html import run_charts, utilization
 from netsim.report.html.network_layers import group_hops_by_node
 from netsim.report.html.page import encode_csv_uri, render_page
 from netsim.report.html.service_map import lay_out_service_map
-from netsim.report.html.tiles import list_run_tiles
+from netsim.report.html.tiles import list_run_tiles, sort_workloads_by_importance
 from netsim.report.presentation import build_run_view
 from netsim.report.text.run_sections import list_service_tables, list_session_tables
 from netsim.results.result import ResultData
@@ -34,15 +34,16 @@ def render_run(result: ResultData) -> str:
         (name, metrics.cpu.value, metrics.nic_tx.value, metrics.nic_rx.value, metrics.tasks)
         for name, metrics in result.node_metrics.items()
     ]
+    services = utilization.build_service_table_rows(result)
     return render_page(
         "run/page.html.j2",
         dict(_build_figures(result)),
         result=result,
         view=view,
         tiles=list(list_run_tiles(result, view)),
-        charted_workloads=list(run_charts.select_workloads_to_chart(result)),
-        services=utilization.build_service_table_rows(result),
-        service_map=lay_out_service_map(result.setup),
+        charted_workloads=list(sort_workloads_by_importance(result)),
+        services=services,
+        service_map=lay_out_service_map(result.setup, list(services)),
         service_tables=[*list_session_tables(result), *list_service_tables(result)],
         links=utilization.list_busy_links(result),
         nodes=utilization.build_node_table_rows(result),
@@ -53,12 +54,12 @@ def render_run(result: ResultData) -> str:
 
 def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
     """Yield each chart of a run's HTML report, with the name by which the templates refer to it."""
-    names = ["curve", "distribution", "resources", "heatmap"]
+    names = ["curve", "distribution", "resources"]
     if has_changes_over_time(result):
         names += ["throughput", "errors", "latency"]
     for name in names:
         yield name, run_charts.FIGURE_BUILDERS[name](result)
-    for name, workload in run_charts.select_workloads_to_chart(result).items():
+    for name, workload in result.workload_metrics.items():
         if workload.speed_bps is None:  # A bulk transfer spends all its time in the network.
             yield f"attribution/{name}", run_charts.build_latency_breakdown(workload)
         yield f"network/{name}", run_charts.build_network_breakdown(workload)

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from netsim.core.grouping import group_by_key
 from netsim.results.schema.setup import Setup
+
+#: A larger map is unreadable.
+MAX_BOXES = 24
 
 
 class ServiceMapBox(NamedTuple):
@@ -33,14 +37,20 @@ class ServiceMap(NamedTuple):
 _ServiceMapBoxKey = tuple[str, bool]
 
 
-def lay_out_service_map(setup: Setup) -> ServiceMap:
-    """Place the workloads and services of a scenario on a grid, centering each column."""
+def lay_out_service_map(setup: Setup, priority: Sequence[str] = ()) -> ServiceMap:
+    """Place the workloads and services of a scenario on a grid, centering each column.
+
+    If they are more than `MAX_BOXES`, the map has only the first services in `priority`, each with
+    a shortest chain of calls that leads to it.
+    """
     callees = {(load.name, True): [load.service] for load in setup.loads}
     callees |= {(service.name, False): service.callees for service in setup.services}
     graph = {
         caller: [(name, False) for name in names if (name, False) in callees]
         for caller, names in callees.items()
     }
+    if len(graph) > MAX_BOXES:
+        graph = _select_chains(graph, priority)
     columns = _assign_columns(graph)
     row_count = max(map(len, columns.values()), default=0)
     boxes = {
@@ -50,6 +60,25 @@ def lay_out_service_map(setup: Setup) -> ServiceMap:
     }
     calls = [(boxes[caller], boxes[callee]) for caller in graph for callee in graph[caller]]
     return ServiceMap(list(boxes.values()), calls, len(columns), row_count)
+
+
+def _select_chains(
+    graph: dict[_ServiceMapBoxKey, list[_ServiceMapBoxKey]], priority: Sequence[str]
+) -> dict[_ServiceMapBoxKey, list[_ServiceMapBoxKey]]:
+    chains = {key: [key] for key in graph if key[1]}
+    queue = list(chains)
+    for caller in queue:  # Breadth first, from the workloads.
+        for callee in graph[caller]:
+            if callee not in chains:
+                chains[callee] = [*chains[caller], callee]
+                queue.append(callee)
+    kept: set[_ServiceMapBoxKey] = set()
+    for name in priority:
+        chain = chains.get((name, False), [(name, False)])
+        if kept and len(kept.union(chain)) > MAX_BOXES:
+            break
+        kept.update(chain)
+    return {key: [each for each in graph[key] if each in kept] for key in graph if key in kept}
 
 
 def _assign_columns(

@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from typing import NamedTuple
 
 from netsim.core.formatting import format_percent
+from netsim.core.messages import Message
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.results.result import ResultData
@@ -16,6 +17,7 @@ from netsim.scenario.schema.work import UNLIMITED_WORKERS
 MAX_BUSIEST_RESOURCES = 8
 #: Resources with a lower utilization count as idle.
 IDLE_UTILIZATION_THRESHOLD = 0.01
+_LABEL_BY_TASK_LIMIT = {"workers": "workers", "threads": "threads", "cpu_limit": "CPU limit"}
 
 
 class ServiceRow(NamedTuple):
@@ -24,11 +26,17 @@ class ServiceRow(NamedTuple):
     `nodes` names the nodes that run the service's tasks. `workers` holds the metrics of the worker
     pool of its busiest task, and is None if the number of concurrent requests is unlimited. If the
     scenario has no load, `nodes` is empty and `workers` is None.
+
+    `busiest` has the label and the utilization of the tightest limit of any of its tasks, and
+    `node_cpu` the utilization of the busiest of its nodes.
     """
 
     setup: ServiceSetup
     nodes: set[str]
     workers: ResourceMetrics | None
+    busiest: tuple[str, float] | None = None
+    node_cpu: float | None = None
+    is_bottleneck: bool = False
 
 
 class NodeUtilizationRow(NamedTuple):
@@ -54,15 +62,53 @@ def format_resource_label(name: str) -> str:
 
 
 def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
-    """Build the rows of the report's service table, keyed by service name in scenario order."""
+    """Build the rows of the report's service table, by name: bottlenecks, then the busiest."""
     pools = _group_worker_pools_by_service(result)
-    rows = {}
+    rows, limits, bottlenecks = {}, _find_tightest_task_limits(result), _list_bottlenecks(result)
     for service in result.setup.services:
         node_by_pool = pools[service.name]
         is_limited = node_by_pool and service.workers < UNLIMITED_WORKERS
         busiest = result.all_resources[next(iter(node_by_pool))] if is_limited else None
-        rows[service.name] = ServiceRow(service, set(node_by_pool.values()), busiest)
-    return rows
+        nodes = set(node_by_pool.values())
+        cpus = (result.node_metrics[n].cpu.value or 0.0 for n in nodes if n in result.node_metrics)
+        rows[service.name] = ServiceRow(
+            service,
+            nodes,
+            busiest,
+            limits.get(service.name),
+            max(cpus, default=None),
+            service.name in bottlenecks,
+        )
+
+    def rank(name: str) -> tuple[bool, float, float]:
+        row, measured = rows[name], result.services.get(name)
+        cpus = (measured.cpu.value or 0.0) / max(1, measured.replicas) if measured else 0.0
+        return row.is_bottleneck, round(row.busiest[1], 2) if row.busiest else 0.0, cpus
+
+    return {name: rows[name] for name in sorted(rows, key=rank, reverse=True)}
+
+
+def _find_tightest_task_limits(result: ResultData) -> dict[str, tuple[str, float]]:
+    """Return the label and the utilization of each service's most utilized per-task limit."""
+    unlimited = {each.name for each in result.setup.services if each.workers >= UNLIMITED_WORKERS}
+    limits: dict[str, tuple[str, float]] = {}
+    for name, kind, busy in result.all_resources.iter_rows("resource", "kind", "utilization"):
+        task = name.rpartition("/")[0]
+        service = task.rpartition(".")[0] or task
+        if kind in _LABEL_BY_TASK_LIMIT and not (kind == "workers" and service in unlimited):
+            limits.setdefault(service, (_LABEL_BY_TASK_LIMIT[kind], busy or 0.0))
+    return limits
+
+
+def _list_bottlenecks(result: ResultData) -> set[object]:
+    """Return the names that the cause of the max load mentions, including those of services."""
+    cause = result.summary.capacity and result.summary.capacity.cause
+    if not cause:
+        return set()
+    limits = cause.message.params.get("limits")
+    parts = limits if isinstance(limits, tuple) else (cause.message,)
+    params = [part.params for part in parts if isinstance(part, Message)]
+    return {cause.where, *(each.get("service") for each in params)}
 
 
 def build_node_table_rows(result: ResultData) -> list[NodeUtilizationRow]:

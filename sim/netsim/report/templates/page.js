@@ -13,6 +13,7 @@ function size(chart) {
 }
 
 function drawChart(chart) {
+  if (chart.layout) return;
   const { data, layout } = JSON.parse(chart.dataset.figure);
   layout.font.color = textColor();
   // On a touch screen, dragging over a chart must scroll the page.
@@ -36,6 +37,7 @@ function shareZoom(source, change) {
 // are drawn one per task, which keeps the page responsive.
 async function drawCharts() {
   for (const chart of charts) {
+    if (!chart.checkVisibility()) continue;
     if (chart.getBoundingClientRect().top > innerHeight) await new Promise((r) => setTimeout(r));
     drawChart(chart);
   }
@@ -43,6 +45,10 @@ async function drawCharts() {
 }
 
 matchMedia("screen and (prefers-color-scheme: dark)").addEventListener("change", () => {
-  for (const chart of charts) Plotly.relayout(chart, { "font.color": textColor() });
+  for (const chart of charts) if (chart.layout) Plotly.relayout(chart, { "font.color": textColor() });
 });
+// The charts in a closed section are drawn when it is opened.
+addEventListener("toggle", ({ target }) => {
+  if (target.open) target.querySelectorAll(".chart").forEach(drawChart);
+}, true);
 drawCharts();
