@@ -11,7 +11,7 @@ import pytest
 import netsim
 from benchmarks.early_stopping import MEAN_LATENCY_S, count_covering_intervals, load_single_queue
 from netsim.analysis import early_stopping
-from netsim.analysis.early_stopping import build_early_stopping_rules
+from netsim.analysis.early_stopping import build_verdict_rules
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from tests.helpers import SECOND_PS
@@ -27,7 +27,7 @@ load: {users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 50
 
 
 def list_planned_durations_s(overrides: dict[str, str]) -> list[float]:
-    rules = build_early_stopping_rules(build_model(loads(BUSY, overrides=overrides)))
+    rules = build_verdict_rules(build_model(loads(BUSY, overrides=overrides)), may_add_runs=False)
     return [rule.model.scenario.duration / SECOND_PS for rule in rules]
 
 
@@ -40,6 +40,27 @@ def test_busy_steady_scenario_tries_growing_windows_before_its_full_duration() -
 def test_window_has_enough_requests_to_decide_a_tiny_error_rate() -> None:
     window_s = list_planned_durations_s({"thresholds": "['users.errors < 0.001%']"})[0]
     assert 4 * 10_000 * window_s >= 3 / 0.00001
+
+
+@pytest.mark.parametrize(
+    ("overrides", "max_window_s"),
+    [
+        ({"load.users.connection.idle": "60s"}, 2),
+        # 50 req/s need 7.4 s for the 368 requests that bound a p99.
+        (
+            {
+                "load": "{users: {from: outside, to: 'web:80', rate: 100000/s}, "
+                "admin: {from: outside, to: 'web:80', rate: 50/s}}",
+                "thresholds": "['*.latency.p99 < 1s']",
+                "duration": "120s",
+            },
+            8,
+        ),
+    ],
+    ids=["idle timeout", "small workload"],
+)
+def test_short_runs_survive_a_detail(overrides: dict[str, str], max_window_s: int) -> None:
+    assert list_planned_durations_s(overrides)[0] <= max_window_s
 
 
 @pytest.mark.parametrize(
@@ -61,6 +82,7 @@ def test_scenario_is_never_cut_short(overrides: dict[str, str]) -> None:
     [
         {"load.users.start": "1s"},
         {"load.users.connection": "new"},
+        {"load.users.connection.idle": "100ms"},
         {"services.web.calls": "[{to: db, connection: {pool: 4, max_age: 30s}}]"},
         {"services.web.healthcheck": "{timeout: 10ms}"},
         {"thresholds": "['users.failed < 10']"},

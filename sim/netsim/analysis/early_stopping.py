@@ -1,9 +1,9 @@
-"""Simulates only as much of a large scenario as its answer needs.
+"""Simulates a scenario until its verdict is decided, instead of a fixed number of times.
 
 A busy swarm handles more requests in a second than a small one in minutes. If nothing in it depends
 on time, a few short runs give the same steady state as the full ones. They are tried first, and are
 kept only if they show a settled system and decide every threshold. Otherwise the scenario is
-simulated as it is written, and only its last runs may be left out.
+simulated as it is written. A small scenario gets more runs if these are likely to decide it.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 
 from pydantic import BaseModel
 
+from netsim.analysis.experiment.run_length import count_needed_requests
 from netsim.analysis.experiment.steady_state import get_peak_rates
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
@@ -22,6 +23,7 @@ from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
 from netsim.results.records.run_record import RunRecord
 from netsim.results.thresholds.judge import judge
+from netsim.results.thresholds.verdict import combine_statuses
 from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
@@ -35,9 +37,14 @@ MIN_EVENTS_FOR_EARLY_STOP = 25e6
 #: The half-width of the confidence intervals, as a fraction of the value, that is precise enough.
 EARLY_STOP_PRECISION = 0.1
 SHORT_RUN_COUNT, MIN_FULL_RUNS_BEFORE_EARLY_STOP = 4, 3
-#: A short run measures at least this long, this many events, and this many requests of each
+#: A short run measures at least this long, this many events, and this many requests of the busiest
 #: workload, which puts 40 of them above the p99. Its warm-up is half as long as that period.
 MIN_SHORT_RUN_DURATION_S, MIN_SIM_EVENTS_PER_SHORT_RUN, MIN_REQUESTS_PER_SHORT_RUN = 1, 5e5, 4000
+#: An undecided verdict gets this multiple of the runs that it seems to need, as the value may move,
+#: and up to this multiple of the usual number of runs.
+SPARE_RUNS_FACTOR, MAX_RUNS_FACTOR = 2, 4
+#: With a shorter idle timeout, closed connections may use up the ports over minutes.
+MIN_TIME_INVARIANT_IDLE_PS = 10 * PS_PER_S
 SHORT_RUN_DURATION_GROWTH_FACTOR = 4
 #: Short runs are tried only if they cost at most this fraction of the full ones.
 MAX_SHORT_RUN_COST_FRACTION = 0.3
@@ -62,96 +69,90 @@ TIME_INVARIANT_STATISTICS = ("", "mean", "p50", "p90", "p95", "p99")
 
 
 @dataclass(slots=True, kw_only=True)
-class EarlyStoppingRule(StoppingRule):
-    """A rule that ends a simulation after its first few runs if more would not change the verdict.
+class VerdictRule(StoppingRule):
+    """A rule that adds runs, up to `max_runs`, until no threshold is inconclusive.
 
-    No threshold may be inconclusive, and the confidence intervals must be narrow enough.
+    A `target_precision` applies to the busiest workload. If it is met, `stop_reason` is "decided".
 
     Attributes:
         model: The model to simulate. For short runs, its scenario has their duration and warm-up.
-        is_short: Whether the runs are shorter than the scenario asks for. If short runs are not
-            conclusive, the caller must discard them. If full-length runs are not conclusive, the
-            rule continues up to the scenario's number of runs.
+        is_short: Whether the runs are shorter than the scenario asks for. The caller must discard
+            them unless they end with a `stop_reason`.
     """
 
     model: Model
-    is_short: bool
+    is_short: bool = False
 
     def plan_more_runs_if_needed(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
-        """Check the finished runs in `records`, and return whether this rule needs more.
-
-        If the runs are conclusive and precise enough, this sets `stop_reason` to "decided".
-        """
-        if self.target_precision is None:
+        """Check the finished runs in `records`, and return whether this rule needs more."""
+        metrics, runs = compute_run_metrics(self.model, records, brief=True), len(records)
+        checks = [each for each in judge(metrics) if not each.metric.startswith("failure_matrix.")]
+        needed = [runs + (c.more_runs or math.inf) for c in checks if c.status == "inconclusive"]
+        if self.is_short and not _has_reached_steady_state(metrics):
             return False
-        self._check_precision(scenario, records)
-        if self.least_precise_metric and self.least_precise_metric[1] <= self.target_precision:
-            metrics = compute_run_metrics(self.model, records)
-            if _are_thresholds_decided(metrics) and (
-                not self.is_short or _has_reached_steady_state(metrics)
-            ):
-                self.stop_reason = "decided"
-                return False
-        self.planned_runs, self.target_precision = scenario.runs, None
-        return not self.is_short
+        if not self.target_precision:
+            # A failure is final, and a value at its limit stays undecided.
+            is_open = combine_statuses(each.status for each in checks) == "inconclusive"
+            if is_open and runs == scenario.runs and max(needed) <= self.max_runs:
+                self.planned_runs = min(self.max_runs, math.ceil(SPARE_RUNS_FACTOR * max(needed)))
+            return self.planned_runs > runs
+        busiest = max(scenario.load, key=lambda name: metrics.workloads[name].sent, default="")
+        loads = {name: load for name, load in scenario.load.items() if load.bulk or name == busiest}
+        self._check_precision(scenario.with_workloads(loads), records)
+        half_width = self.least_precise_metric[1] if self.least_precise_metric else math.inf
+        if half_width <= self.target_precision and not needed:
+            self.stop_reason = "decided"
+        elif self.is_short:  # More of them cost less than starting again with longer ones.
+            self.planned_runs = min(self.max_runs, 2 * runs)
+        else:
+            self.planned_runs, self.target_precision = scenario.runs, None
+        return self.planned_runs > runs
 
 
-def build_early_stopping_rules(model: Model) -> list[EarlyStoppingRule]:
-    """Return the rules for ending a large simulation early, the one with the shortest runs first.
+def build_verdict_rules(model: Model, *, may_add_runs: bool) -> list[VerdictRule]:
+    """Return the rules that simulate a scenario until its verdict is decided.
 
     The caller simulates with each rule in turn until one sets its `stop_reason`. The last rule
-    uses full-length runs. The list is empty if the scenario is small, sets its number of runs or
-    its precision, or has events whose timing varies from run to run.
+    uses full-length runs. The list is empty if the scenario's own number of runs applies.
     """
     scenario = model.scenario
-    events = estimate_workload_size(model)["event"]
-    if (
-        events * scenario.runs < MIN_EVENTS_FOR_EARLY_STOP
-        or "runs" in scenario.model_fields_set
-        or scenario.precision is not None
-        or scenario.has_task_changes
-    ):
+    if "runs" in scenario.model_fields_set or scenario.precision is not None:
         return []
-    windows = _iter_short_scenarios(scenario, events) if _is_time_invariant(scenario) else ()
-    models = [*(replace(model, scenario=each) for each in windows), model]
-    return [
-        EarlyStoppingRule(
-            MIN_FULL_RUNS_BEFORE_EARLY_STOP if each is model else SHORT_RUN_COUNT,
-            EARLY_STOP_PRECISION,
-            model=each,
-            is_short=each is not model,
-        )
-        for each in models
-    ]
+    events = estimate_workload_size(model)["event"]
+    if events * scenario.runs < MIN_EVENTS_FOR_EARLY_STOP:
+        most = min(MAX_RUNS_FACTOR * scenario.runs, int(MIN_EVENTS_FOR_EARLY_STOP / (events or 1)))
+        return [VerdictRule(scenario.runs, max_runs=most, model=model)] if may_add_runs else []
+    # The timing of events varies from run to run, and sessions need the whole warm-up to connect.
+    if scenario.has_task_changes or scenario.sessions:
+        return []
+    full = VerdictRule(MIN_FULL_RUNS_BEFORE_EARLY_STOP, EARLY_STOP_PRECISION, 0, model=model)
+    return [*(_iter_short_rules(model, events) if _is_time_invariant(scenario) else ()), full]
 
 
-def _iter_short_scenarios(scenario: Scenario, events_per_run: float) -> Iterator[Scenario]:
-    """Yield shortened copies of the scenario, each four times as long as the one before.
+def _iter_short_rules(model: Model, events_per_run: float) -> Iterator[VerdictRule]:
+    """Yield rules for short runs, each four times as long as the one before, while they pay off.
 
-    This stops when their runs would cost more than 30% of the full-length runs. `events_per_run` is
-    the estimated number of simulated events in one full-length run.
+    `events_per_run` is the estimated number of simulated events in one full-length run.
     """
-    rates = get_peak_rates(scenario)
+    scenario, rates = model.scenario, get_peak_rates(model.scenario)
     full_s = (scenario.duration + scenario.warmup_ps) / PS_PER_S
-    # Without failures in n requests, the error rate is below 3 / n with 95% confidence.
-    requests = [
-        3 / max(each.limit, 1e-12) / SHORT_RUN_COUNT
-        for each in parse_thresholds(scenario)
-        if each.metric == "errors"
-    ]
     window_s = math.ceil(
         max(
             MIN_SHORT_RUN_DURATION_S,
             MIN_SIM_EVENTS_PER_SHORT_RUN * full_s / events_per_run,
-            max([MIN_REQUESTS_PER_SHORT_RUN, *requests]) / min(rates.values()),
+            MIN_REQUESTS_PER_SHORT_RUN / max(rates.values()),
+            *(count_needed_requests(scenario, k, SHORT_RUN_COUNT) / r for k, r in rates.items()),
             # The warm-up uses each connection twice.
             *(4 * scenario.load[name].connection.size / rate for name, rate in rates.items()),
         )
     )
-    while SHORT_RUN_COUNT * 1.5 * window_s <= MAX_SHORT_RUN_COST_FRACTION * scenario.runs * full_s:
+    budget_s = MAX_SHORT_RUN_COST_FRACTION * scenario.runs * full_s
+    while (most := int(budget_s / (1.5 * window_s))) >= SHORT_RUN_COUNT:
         window_ps = window_s * PS_PER_S
-        warmup_ps = min(window_ps // 2, scenario.warmup_ps)
-        yield scenario.model_copy(update={"duration": window_ps, "warmup": warmup_ps})
+        length = {"duration": window_ps, "warmup": min(window_ps // 2, scenario.warmup_ps)}
+        short = replace(model, scenario=scenario.model_copy(update=length))
+        most = min(most, MAX_RUNS_FACTOR * SHORT_RUN_COUNT)
+        yield VerdictRule(SHORT_RUN_COUNT, EARLY_STOP_PRECISION, most, model=short, is_short=True)
         window_s *= SHORT_RUN_DURATION_GROWTH_FACTOR
 
 
@@ -182,7 +183,9 @@ def _is_time_invariant(scenario: Scenario) -> bool:
         # Closed connections use up ports and conntrack entries over minutes.
         and all(
             policy.pool
-            and dict(policy.replace(pool=None, tls=False)) == dict(ConnectionPolicy.defaults())
+            and (policy.idle or math.inf) >= MIN_TIME_INVARIANT_IDLE_PS
+            and dict(policy.replace(pool=None, tls=False, idle=None))
+            == dict(ConnectionPolicy.defaults())
             for policy in (*(load.connection for load in loads), *(c.connection for c in calls))
         )
         and all(
@@ -195,13 +198,6 @@ def _is_time_invariant(scenario: Scenario) -> bool:
         and all(check.timeout >= PS_PER_S for check in checks)
         # A rarely used connection may stay idle until IPVS forgets it.
         and scenario.warmup_ps + scenario.duration <= load_conntrack_timeouts_ps()["idle"]
-    )
-
-
-def _are_thresholds_decided(metrics: RunMetrics) -> bool:
-    return all(
-        each.status != "inconclusive" or each.metric.startswith("failure_matrix.")
-        for each in judge(metrics)
     )
 
 

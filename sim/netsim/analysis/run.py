@@ -16,8 +16,11 @@ from netsim.analysis.advice.advise import (
     CompletedSimulation,
     build_capacity_and_advice_summary,
 )
-from netsim.analysis.early_stopping import build_early_stopping_rules
+from netsim.analysis.early_stopping import build_verdict_rules
+from netsim.analysis.experiment.run_length import find_feedback_period_ps
+from netsim.analysis.experiment.steady_state import has_constant_load
 from netsim.analysis.failure_matrix.build import count_useful_worker_processes, start_failure_matrix
+from netsim.analysis.first_estimate import FirstEstimate, estimate_capacity
 from netsim.analysis.follow_up import follow_up
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.progress import ProgressTracker
@@ -37,13 +40,14 @@ from netsim.results.thresholds.evaluate import (
     check_threshold_resources,
     reevaluate_matrix_thresholds,
 )
+from netsim.results.thresholds.saturation import judge_peak_load
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import (
     catch_first_ctrl_c,
     run_replications,
     select_and_compile_engine,
 )
-from netsim.simulation.runner.stopping import StoppingRule, build_stopping_rule
+from netsim.simulation.runner.stopping import build_stopping_rule
 from netsim.simulation.runner.threads import ThreadPool
 
 
@@ -58,7 +62,7 @@ class Stopping:
             throughput, mean latency and p99 latency, as a fraction of the value.
         max_runs: The maximum number of runs.
         max_time_s: The wall-clock time after which no more runs are started.
-        allow_early_stop: Whether a large scenario may get fewer or shorter runs if these decide all
+        allow_early_stop: Whether a scenario may get fewer, shorter or more runs to decide its
             thresholds. This never happens if the number of runs, a precision or a baseline is set.
     """
 
@@ -100,12 +104,14 @@ class ProgressCallbacks:
         on_forecast: Receives the estimated total time in seconds before the first run starts.
         on_partial_result: Receives the result so far: once after the runs, and again with its
             `summary.capacity` as soon as that is known. Later steps only add to the summary.
+        on_estimate: Receives the demand model's figures before anything is simulated.
     """
 
     on_progress: Callable[[float], None] | None = None
     on_compile: Callable[[float, float], None] | None = None
     on_forecast: Callable[[float], None] | None = None
     on_partial_result: Callable[[ResultData], None] | None = None
+    on_estimate: Callable[[FirstEstimate], None] | None = None
 
 
 def resolve_advice_level(name: str | None) -> AdviceLevel:
@@ -157,16 +163,17 @@ def run(
         scenario, runs, stopping.precision, stopping.max_runs, stopping.max_time_s
     )
     check_threshold_resources(model)
+    if progress.on_estimate and level != "none" and (estimate := estimate_capacity(model)):
+        progress.on_estimate(estimate)
     local_jobs = None if execution.dask_address else execution.jobs
     work, cost = select_and_compile_engine(
         model, engine, seed, rule.planned_runs, local_jobs, progress.on_compile
     )
 
     is_fixed = runs or stopping.precision or baseline or not stopping.allow_early_stop
-    is_fixed = is_fixed or bool(scenario.sessions)  # They need the whole warm-up to connect.
-    early_stops = [] if is_fixed or work.engine == "flow" else build_early_stopping_rules(model)
-    attempts: list[tuple[Model, StoppingRule]] = [(each.model, each) for each in early_stops]
-    attempts = attempts or [(model, rule)]
+    is_fixed = is_fixed or work.engine == "flow"
+    rules = [] if is_fixed else build_verdict_rules(model, may_add_runs=level != "none")
+    attempts = [(each.model, each) for each in rules] or [(model, rule)]
     has_matrix = failure_matrix and level != "none"
     tracker = ProgressTracker(
         scenario, cost, progress.on_progress, advice=level != "none", matrix=has_matrix
@@ -183,7 +190,7 @@ def run(
                 break
     scenario, wall_s = model.scenario, time.perf_counter() - started_at_s
     overrides = scenario.overrides
-    is_cut_short = early_stops and (interrupted or rule.stop_reason)
+    is_cut_short = rules and rule.target_precision and (interrupted or rule.stop_reason)
     command = RunCommand(
         file=scenario.source,
         merged_files=scenario.merged_files,
@@ -280,7 +287,10 @@ def _analyze(
     with catch_first_ctrl_c() as flag, ExitStack() as stack:
         if processes:
             start_matrix(processes=processes)
-        show(None)
+        # The search may still question the verdict on a load that varies, or that could collapse.
+        is_final = has_constant_load(completed.scenario)
+        if is_final and not find_feedback_period_ps(completed.scenario, completed.records[0]):
+            show(None)
         summary = build_capacity_and_advice_summary(
             completed,
             "none" if is_interrupted else level,
@@ -307,10 +317,13 @@ def _complete_result(
     """Return the result of the runs with its summary, further warnings and final verdict."""
     scenario = model.scenario
     measured_model = add_response_time_to_think_time(model, result.workload_metrics)
+    checks = reevaluate_matrix_thresholds(scenario, result.thresholds, summary)
+    if result.status == "pass":
+        checks = [*checks, *judge_peak_load(scenario, summary)]
     update = {
         "findings": collect_findings(measured_model, [*warnings, *result.warnings]),
         "summary": summary.model_copy(update={"not_modeled": scenario.not_modeled}),
-        "thresholds": reevaluate_matrix_thresholds(scenario, result.thresholds, summary),
+        "thresholds": checks,
     }
     return result.model_copy(update=update).with_verdict()
 

@@ -18,6 +18,7 @@ from netsim.cli.errors import print_stderr
 from netsim.core.formatting import format_number
 
 if TYPE_CHECKING:
+    from netsim.analysis.first_estimate import FirstEstimate
     from netsim.analysis.plan.result import PlanPoint
     from netsim.analysis.run import ProgressCallbacks
     from netsim.results.result import ResultData
@@ -108,19 +109,27 @@ def show_progress(
     `render_partial` returns the text to print for a partial result, with or without a terminal.
     """
     from netsim.analysis.run import ProgressCallbacks
+    from netsim.report.text.estimate import render_estimate
+
+    def print_above_bar(text: str, *, err: bool = False) -> None:
+        if live is not None:
+            live.stop()  # Erases the bar, which is drawn again below the text.
+        typer.echo(text, err=err)
+        if live is not None:
+            live.start()
 
     def print_partial(result: ResultData) -> None:
         if render_partial and (text := render_partial(result)):
-            if live is not None:
-                live.stop()  # Erases the bar, which is drawn again below the text.
-            typer.echo(text)
-            if live is not None:
-                live.start()
+            print_above_bar(text)
+
+    def print_estimate(estimate: FirstEstimate) -> None:
+        print_above_bar(render_estimate(estimate) + "\n", err=True)
 
     live = None
     callbacks = ProgressCallbacks(
         on_compile=None if quiet else CompileProgress(),
         on_partial_result=render_partial and print_partial,
+        on_estimate=None if quiet or not render_partial else print_estimate,
     )
     if quiet or not is_interactive():
         yield callbacks

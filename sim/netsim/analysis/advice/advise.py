@@ -476,6 +476,11 @@ class _SummaryBuilder:
             cause=cause,
             utilization=utilization,
             limit=explain_limit(search),
+            unmet_at_peak=tuple(
+                each.metric
+                for each in search.outcome_by_load_factor[1.0].checks
+                if each.status == "fail"
+            ),
         )
 
     def _build_recommendation(

@@ -90,7 +90,7 @@ class RunLength:
         """Derive the length from a scenario in its steady state and from one of its runs."""
         names = list_non_bulk_transfer_workloads(scenario)
         rates = {name: rps for name in names if (rps := measure_rps(record, name))}
-        needed_s = [_count_needed_requests(scenario, name) / rps for name, rps in rates.items()]
+        needed_s = [count_needed_requests(scenario, name) / rps for name, rps in rates.items()]
         needed_ps = PS_PER_S * max([MIN_REQUESTS / (sum(rates.values()) or 1), *needed_s])
         events_per_ps = max(1, record.events) / (record.duration_ps + scenario.warmup_ps)
         events = min(max(needed_ps * events_per_ps, MIN_EVENTS), EXPENSIVE_EVENTS)
@@ -140,13 +140,13 @@ class RunLength:
         return scenario.model_copy(update=length)
 
 
-def _count_needed_requests(scenario: Scenario, workload: str) -> float:
-    """Return how many requests of a workload a run needs to measure what its thresholds limit."""
+def count_needed_requests(scenario: Scenario, workload: str, runs: int = 1) -> float:
+    """Return the requests of a workload that each of `runs` runs needs for its thresholds."""
     counts: list[float] = [MIN_REQUESTS_PER_WORKLOAD]
     for each in parse_thresholds(scenario):
         if each.kind == "workload" and workload in each.filter_matching_names([workload]):
             if (quantile := LATENCY_QUANTILES.get(each.detail, 1)) < 1:
                 counts.append(min_samples_for_quantile_ci(quantile))
             elif each.metric == "errors" and each.limit:
-                counts.append(3 / each.limit)  # The rule of three for a run without errors.
+                counts.append(3 / each.limit / runs)  # The rule of three, if none of them fails.
     return max(counts)

@@ -14,8 +14,13 @@ rollout: the {{ "update" if verb == "update" else "scaling" }} of {{ service }} 
 reachable: all tasks are reachable
 # Listed only if it is in doubt.
 headroom: enough CPU within the measurement's uncertainty
+# Listed only if the capacity search contradicts the runs.
+peak: the peak load can be sustained
 
 # Why they are not met.
+fails_if_lasting: >-
+  these runs passed, but the capacity search found that this load fails if it lasts
+  {%- if reason %}: {{ reason }}{% endif %}
 still_failing: >-
   {% if error_rate %}{{ error_rate | percent }} of the requests still fail
   {%- else %}requests are still backed up{% endif %} at the end of the run, after

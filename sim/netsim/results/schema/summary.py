@@ -31,6 +31,8 @@ class Capacity(ResultModel):
     """Utilization of the bottleneck at the current load; 1 is saturated."""
     limit: Message | None = None
     """The threshold or condition that fails first above the maximum load."""
+    unmet_at_peak: tuple[str, ...] = ()
+    """The metrics of the checks that fail if the current peak load lasts."""
 
 
 class CurvePoint(ResultModel):

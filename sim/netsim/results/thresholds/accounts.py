@@ -60,8 +60,8 @@ def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     return keep_worst(verdicts)
 
 
-def judge_unseen_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
-    """Check the error rate of jobs or asynchronous calls, whose failures reach no workload."""
+def judge_calm_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
+    """Check the error rate at a place before the first event and after the last recovery."""
     verdicts = []
     for period in metrics.calm_periods:
         rate = estimate_mean(_measure_error_rate(a, period) for a in metrics.list_accounts(place))

@@ -25,7 +25,7 @@ from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.thresholds import Status, ThresholdResult
-from netsim.results.thresholds.accounts import judge_backlog, judge_unseen_errors
+from netsim.results.thresholds.accounts import judge_backlog, judge_calm_errors
 from netsim.results.thresholds.recovery import judge_recovery
 from netsim.results.thresholds.saturation import judge_capacity, judge_cpu_credits
 from netsim.results.thresholds.verdict import (
@@ -74,7 +74,7 @@ def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[Th
     }
     for place, may_fail in may_fail_by_place.items():
         yield from judge_backlog(place, metrics)
-        yield from () if may_fail else judge_unseen_errors(place, metrics)
+        yield from () if may_fail else judge_calm_errors(place, metrics)
     yield from judge_cpu_credits(metrics)
     yield from _list_exceeded_limits(metrics.model, findings)
     for name in sorted(split_endpoints_by_load(scenario)[0]):
@@ -108,6 +108,12 @@ def _judge_workload(name: str, metrics: RunMetrics) -> list[ThresholdResult]:
         verdicts.append(judge_default_error_rate(name, rate, scenario, len(metrics.records)))
     if has_events and all(each.status != "fail" for each in verdicts):
         verdicts += filter(None, [judge_recovery(name, metrics, metrics.failovers)])
+    is_repaired = has_events and all(each.outcome == "recovered" for each in metrics.failovers)
+    if is_repaired and not is_replaced and all(each.status == "pass" for each in verdicts):
+        # Each run may be within its noise of the usual error rate, and their mean still too high.
+        later = judge_calm_errors(Place("workload", name), metrics)
+        if later := [each for each in later if (each.value or 0) > MAX_ERROR_RATE]:
+            verdicts = [*later, *(each for each in verdicts if each.text != later[0].text)]
     has_failed = any(each.status == "fail" for each in verdicts)
     if load.rate and not (has_failed and has_events):
         backlog = judge_backlog(Place("workload", name), metrics)

@@ -16,6 +16,7 @@ from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
@@ -24,6 +25,7 @@ from netsim.results.thresholds.verdict import (
     keep_worst,
 )
 from netsim.scenario.open_load import keep_lasting_load, split_endpoints_by_load
+from netsim.scenario.schema.root import Scenario
 
 #: With fewer runs, the t interval of a utilization would reach 100% from almost any value.
 MIN_RUNS_FOR_INTERVAL = 3
@@ -117,6 +119,23 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                     margin=compute_margin(mean, "<", SATURATED_UTILIZATION),
                 )
                 break
+
+
+def judge_peak_load(scenario: Scenario, summary: Summary) -> Iterator[ThresholdResult]:
+    """Yield an inconclusive verdict if the capacity search found that the current load fails.
+
+    The runs may then have passed by being too short or too few. A peak that ends may leave a backlog
+    and slow requests behind without harm, but errors can be a collapse that only some runs show.
+    The max load says nothing about a swarm that operations change.
+    """
+    unmet = summary.capacity.unmet_at_peak if summary.capacity else ()
+    rates = [load.rate for load in scenario.load.values() if load.rate]
+    if any(rate.points[-1][1] < rate.peak_per_s for rate in rates):
+        unmet = tuple(each for each in unmet if each.endswith((".errors", "healthy")))
+    is_judged = scenario.has_implicit_thresholds and not scenario.is_load_assumed
+    if unmet and is_judged and not any(each.scale or each.update for each in scenario.operations):
+        reason = message("implicit.fails_if_lasting", reason=summary.overload_reason)
+        yield build_condition_verdict("peak", message("implicit.peak"), reason, "inconclusive")
 
 
 def judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:

@@ -1,0 +1,22 @@
+"""The estimate that `netsim run` prints before it simulates."""
+
+from __future__ import annotations
+
+from netsim.analysis.first_estimate import FirstEstimate
+from netsim.core.formatting import format_percent, format_rps
+from netsim.network.model.resource_labels import resource_label
+from netsim.report.messages import render
+from netsim.report.text.layout import wrap
+
+
+def render_estimate(estimate: FirstEstimate) -> str:
+    """Return one paragraph with the expected bottleneck and the bound on the load."""
+    name = "/".join(estimate.hostnames.get(x, x) for x in estimate.busiest.name.split("/"))
+    text = (
+        f"at {format_rps(estimate.load_rps)}, the busiest resource is the "
+        f"{render(resource_label(name))}, about {format_percent(estimate.busiest.utilization, 2)} "
+        "utilized if requests are balanced evenly."
+    )
+    if estimate.bound_rps:
+        text += f" The max load is at most {format_rps(estimate.bound_rps)}."
+    return wrap(f"Estimate before simulating: {text}", "")

@@ -1,0 +1,61 @@
+"""The verdict of a default run agrees with its own max load, and is decided if runs can do that."""
+
+from __future__ import annotations
+
+import math
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+
+pytestmark = pytest.mark.slow
+
+QUEUE = """netsim: 1
+duration: 60s
+nodes: {node: {count: 2, role: manager, cores: 2}}
+services: {web: {ports: ['80:80'], work: {io_wait: {exponential: {mean: 50ms}}, workers: 1}}}
+load: {users: {from: outside, to: 'web:80', rate: 10/s}}
+"""
+
+
+def run(*, runs: int | None = None, **overrides: object) -> netsim.Result:
+    scenario = loads(QUEUE, overrides={key.replace("__", "."): v for key, v in overrides.items()})
+    return netsim.run(scenario, runs=runs, advice="quick", failure_matrix=False)
+
+
+def test_load_that_has_only_just_risen_above_the_capacity_does_not_pass() -> None:
+    """The worker serves 20 req/s, and the last second of the run has 30."""
+    rate = "{poisson: [[0s, 5/s], [59s, 5/s], [60s, 30/s]]}"
+    result = run(load__users__rate=rate)
+
+    assert result.status == "inconclusive"
+    assert [each.metric for each in result.thresholds if each.status != "pass"] == ["peak"]
+
+
+def test_burst_that_a_queue_absorbs_passes() -> None:
+    result = run(load__users__rate="{poisson: [[0s, 5/s], [5s, 5/s], [6s, 30/s], [7s, 5/s]]}")
+
+    assert (result.status, result.summary.load_status) == ("pass", "overloaded")
+
+
+def test_runs_are_added_until_a_close_threshold_is_decided() -> None:
+    """The response time of M/M/1 is exponential, here with a mean of 100 ms."""
+    thresholds = f"['users.latency.p95 < {1.15 * 100 * math.log(20):.0f}ms']"
+    result = run(thresholds=thresholds)
+
+    assert run(thresholds=thresholds, runs=5).status == "inconclusive"
+    assert result.status == "pass"
+    assert 5 < result.manifest.runs == result.manifest.command.runs <= 20
+
+
+def test_errors_after_a_recovery_count() -> None:
+    """At 10 req/s, exp(-3.2) or 4% of the responses take longer than the timeout."""
+    overrides = {
+        "load.users.rate": "{poisson: [[0s, 1/s], [5s, 1/s], [6s, 10/s]]}",
+        "load.users.timeout": "320ms",
+        "faults": "[{at: 1s, link: node-2, delay: 1ms, for: 1s}]",
+    }
+    result = netsim.run(loads(QUEUE, overrides=overrides), advice="none")
+
+    assert result.status != "pass"
