@@ -42,25 +42,21 @@ def test_window_has_enough_requests_to_decide_a_tiny_error_rate() -> None:
     assert 4 * 10_000 * window_s >= 3 / 0.00001
 
 
-@pytest.mark.parametrize(
-    ("overrides", "max_window_s"),
-    [
-        ({"load.users.connection.idle": "60s"}, 2),
-        # 50 req/s need 7.4 s for the 368 requests that bound a p99.
-        (
-            {
-                "load": "{users: {from: outside, to: 'web:80', rate: 100000/s}, "
-                "admin: {from: outside, to: 'web:80', rate: 50/s}}",
-                "thresholds": "['*.latency.p99 < 1s']",
-                "duration": "120s",
-            },
-            8,
-        ),
-    ],
-    ids=["idle timeout", "small workload"],
-)
-def test_short_runs_survive_a_detail(overrides: dict[str, str], max_window_s: int) -> None:
-    assert list_planned_durations_s(overrides)[0] <= max_window_s
+def test_idle_timeout_does_not_lengthen_the_runs() -> None:
+    with_timeout = list_planned_durations_s({"load.users.connection.idle": "60s"})
+
+    assert with_timeout == list_planned_durations_s({})
+
+
+def test_small_workload_gets_only_the_requests_that_its_threshold_needs() -> None:
+    """At 50 req/s, the 368 requests that bound a p99 take 7.4 s."""
+    overrides = {
+        "load": "{users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 500}}, "
+        "admin: {from: outside, to: 'web:80', rate: 50/s, connection: {pool: 5}}}",
+        "thresholds": "['*.latency.p99 < 1s']",
+    }
+
+    assert list_planned_durations_s(overrides) == [8, 60]
 
 
 @pytest.mark.parametrize(

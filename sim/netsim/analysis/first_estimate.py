@@ -38,7 +38,7 @@ def estimate_capacity(model: Model) -> FirstEstimate | None:
         return None
     demand = compute_demand(model)
     rps = sum(demand.rps_by_workload[k] for k in list_workloads_counted_in_total_rps(scenario))
-    if not (rps and demand.resources):
+    if not (rps and demand.resources and demand.resources[0].utilization):
         return None
     bound = rps * demand.max_load_factor if demand.max_load_factor < math.inf else None
     return FirstEstimate(rps, demand.resources[0], bound, get_hostnames(scenario))

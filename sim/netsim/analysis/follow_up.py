@@ -23,7 +23,9 @@ from netsim.simulation.runner.threads import ThreadPool
 LENGTH_FACTOR = 4
 
 
-def follow_up(result: ResultData, completed: CompletedSimulation, pool: ThreadPool) -> ResultData:
+def follow_up(
+    result: ResultData, completed: CompletedSimulation, pool: ThreadPool, first_run: int
+) -> ResultData:
     """Return a result with the default checks of longer runs, if these decide its verdict.
 
     Nothing is simulated if that would take more than a few seconds.
@@ -40,7 +42,8 @@ def follow_up(result: ResultData, completed: CompletedSimulation, pool: ThreadPo
     length = {"duration": duration_ps, "warmup": completed.scenario.warmup_ps}
     model = replace(completed.model, scenario=completed.scenario.model_copy(update=length))
     job = SimulationJob(model, completed.engine, records[0].seed)
-    longer = simulate_replication_batch(job, range(len(records)), pool, lambda: False)
+    runs = range(first_run - 1, first_run - 1 + len(records))
+    longer = simulate_replication_batch(job, runs, pool, lambda: False)
     checks = [each for each in result.thresholds if not each.implicit]
     checks += (each for each in judge(compute_run_metrics(model, longer)) if each.implicit)
     note = message("run_warning.followed_up", duration_s=duration_ps / PS_PER_S)

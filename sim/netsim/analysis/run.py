@@ -213,7 +213,7 @@ def run(
     def get_result() -> ResultData:
         result = build_result(model, records, work.engine, wall_s, baseline=baseline)
         if level != "none" and not interrupted:
-            result = follow_up(result, completed, pool)
+            result = follow_up(result, completed, pool, first_run)
         return result.model_copy(update={"manifest": result.manifest.model_copy(update=update)})
 
     def show(summary: Summary | None) -> None:

@@ -17,6 +17,10 @@ def render_estimate(estimate: FirstEstimate) -> str:
         f"{render(resource_label(name))}, about {format_percent(estimate.busiest.utilization, 2)} "
         "utilized if requests are balanced evenly."
     )
+    full_rps = estimate.load_rps / estimate.busiest.utilization
+    # The bound leaves out all work that a lucky balance could avoid, so it can be loose.
+    if format_rps(full_rps) != format_rps(estimate.bound_rps or 0):
+        text += f" It would saturate at about {format_rps(full_rps)}."
     if estimate.bound_rps:
         text += f" The max load is at most {format_rps(estimate.bound_rps)}."
     return wrap(f"Estimate before simulating: {text}", "")

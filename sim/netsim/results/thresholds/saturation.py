@@ -124,9 +124,9 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
 def judge_peak_load(scenario: Scenario, summary: Summary) -> Iterator[ThresholdResult]:
     """Yield an inconclusive verdict if the capacity search found that the current load fails.
 
-    The runs may then have passed by being too short or too few. A peak that ends may leave a backlog
-    and slow requests behind without harm, but errors can be a collapse that only some runs show.
-    The max load says nothing about a swarm that operations change.
+    The runs may then have passed by being too short or too few. A peak that ends may leave a
+    backlog and slow requests behind without harm, but errors can be a collapse that only some runs
+    show. The max load says nothing about a swarm that operations change.
     """
     unmet = summary.capacity.unmet_at_peak if summary.capacity else ()
     rates = [load.rate for load in scenario.load.values() if load.rate]
