@@ -49,14 +49,14 @@ def test_idle_timeout_does_not_lengthen_the_runs() -> None:
 
 
 def test_small_workload_gets_only_the_requests_that_its_threshold_needs() -> None:
-    """At 50 req/s, the 368 requests that bound a p99 take 7.4 s."""
+    """At 50 req/s, four runs of 5 s have the 1,000 requests that bound a p99."""
     overrides = {
         "load": "{users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 500}}, "
         "admin: {from: outside, to: 'web:80', rate: 50/s, connection: {pool: 5}}}",
         "thresholds": "['*.latency.p99 < 1s']",
     }
 
-    assert list_planned_durations_s(overrides) == [8, 60]
+    assert list_planned_durations_s(overrides) == [5, 60]
 
 
 @pytest.mark.parametrize(

@@ -146,7 +146,7 @@ def count_needed_requests(scenario: Scenario, workload: str, runs: int = 1) -> f
     for each in parse_thresholds(scenario):
         if each.kind == "workload" and workload in each.filter_matching_names([workload]):
             if (quantile := LATENCY_QUANTILES.get(each.detail, 1)) < 1:
-                counts.append(min_samples_for_quantile_ci(quantile))
+                counts.append(min_samples_for_quantile_ci(quantile) / runs)
             elif each.metric == "errors" and each.limit:
                 counts.append(3 / each.limit / runs)  # The rule of three, if none of them fails.
     return max(counts)
