@@ -1,7 +1,7 @@
 """netsim simulates Docker Swarm networking to predict capacity, bottlenecks and failover.
 
 Start with `run`, which simulates a scenario or stack file and returns a `Result`. `check` and
-`trace` inspect a scenario without simulating it; `sweep`, `plan` and `compare` run several
+`trace` inspect a scenario without simulating it; `fix`, `sweep`, `plan` and `compare` run several
 variants. `Simulation` is a single run to which you can add SimPy processes. Every exception
 derives from `NetsimError`.
 """
@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from netsim.api.check import check as check
     from netsim.api.compare import Comparison as Comparison
     from netsim.api.compare import compare as compare
+    from netsim.api.fix import Fix as Fix
+    from netsim.api.fix import fix as fix
     from netsim.api.load import load as load
     from netsim.api.plan import Plan as Plan
     from netsim.api.plan import plan as plan
@@ -51,6 +53,7 @@ _MODULE_BY_NAME = {
     "Comparison": "netsim.api.compare",
     "EngineError": "netsim.core.errors",
     "Execution": "netsim.analysis.run",
+    "Fix": "netsim.api.fix",
     "MissingExtraError": "netsim.core.extras",
     "ModelError": "netsim.network.model.problems",
     "NetsimError": "netsim.core.errors",
@@ -71,6 +74,7 @@ _MODULE_BY_NAME = {
     "Trace": "netsim.api.trace",
     "check": "netsim.api.check",
     "compare": "netsim.api.compare",
+    "fix": "netsim.api.fix",
     "import_stack": "netsim.importers.stack.importer",
     "load": "netsim.api.load",
     "load_result": "netsim.api.result",

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Self
 
 from pydantic import BaseModel, ConfigDict
 
+from netsim.core.errors import EngineError
+from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.root import Scenario
 
 
@@ -31,3 +34,10 @@ def get_hostnames(scenario: Scenario) -> dict[str, str]:
         if spec.hostnames
         for index in range(spec.count)
     }
+
+
+def require_known_name(kind: str, name: str | None, valid_names: Collection[str]) -> None:
+    """Raise `EngineError` if an option names a service, workload or group that does not exist."""
+    if name is not None and name not in valid_names:
+        hint = suggest_valid_names(name, valid_names, f"{kind}s")
+        raise EngineError(f'the scenario has no {kind} "{name}"' + (f"; {hint}" if hint else ""))

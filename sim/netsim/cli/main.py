@@ -16,6 +16,7 @@ from netsim.cli.base import NetsimCommand
 from netsim.cli.check import check_scenario
 from netsim.cli.compare import compare_scenarios
 from netsim.cli.errors import ExitCode, report_error
+from netsim.cli.fix import fix_scenario
 from netsim.cli.import_ import import_scenario
 from netsim.cli.init import create_scenario
 from netsim.cli.plan import plan_capacity
@@ -58,6 +59,7 @@ _COMMANDS: dict[str, Callable[..., None]] = {
     "init": create_scenario,
     "check": check_scenario,
     "run": run_scenario,
+    "fix": fix_scenario,
     "plan": plan_capacity,
     "sweep": run_sweep,
     "compare": compare_scenarios,

@@ -47,6 +47,12 @@ def declare_option(usage: str, help: str, panel: str | None = None, **settings: 
     return typer.Option(*names, metavar=metavar, help=help, rich_help_panel=panel, **settings)
 
 
+def declare_accept_option(heading: str) -> Any:
+    """Declare `--accept`, which sets a known risk aside."""
+    text = "Accept outages of this service, such as a database without a standby. Repeatable."
+    return declare_option("--accept SERVICE", text, heading)
+
+
 def declare_out_directory_option(files: str) -> Any:
     """Declare `--out DIR` for a command that writes the given files."""
     return declare_option("-o --out DIR", f"Write {files} to this directory.", OUTPUT_HELP_HEADING)

@@ -202,3 +202,16 @@ def show_search_progress(
     search = SearchProgress(tolerance)
     with Console(stderr=True).status("Searching") as status:
         yield lambda point: status.update(search.add_point(point))
+
+
+@contextmanager
+def show_steps(*, quiet: bool) -> Iterator[Callable[[str], None] | None]:
+    """Yield a callback that shows each step of a search: in place on a terminal, else as a line."""
+    if quiet or not is_interactive():
+        yield None if quiet else print_stderr
+        return
+    from rich.console import Console
+    from rich.text import Text
+
+    with Console(stderr=True).status("Searching") as status:
+        yield lambda step: status.update(Text(step))

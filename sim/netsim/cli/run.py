@@ -18,14 +18,12 @@ from netsim.cli.output import (
     print_result,
     print_warnings,
     save_report,
-    write_output,
 )
 from netsim.cli.progress import show_progress
 from netsim.core.formatting import format_count, join_with_conjunction
 
 if TYPE_CHECKING:
     from netsim.analysis.run import Stopping
-    from netsim.importers.stack.loader import Stack
     from netsim.network.model.entities import Model
     from netsim.results.result import ResultData
     from netsim.scenario.schema.root import Scenario
@@ -137,14 +135,6 @@ def run_scenario(
             OUTPUT_HELP_HEADING,
         ),
     ] = None,
-    override_file: Annotated[
-        Path | None,
-        declare_option(
-            "--write-override FILE",
-            "Write the recommendations as an override file for docker stack deploy.",
-            OUTPUT_HELP_HEADING,
-        ),
-    ] = None,
     exports: Annotated[
         list[ExportFormat] | None,
         declare_option(
@@ -170,7 +160,6 @@ def run_scenario(
         netsim run scenario.yaml -o out
         netsim run scenario.yaml --load 2x --set services.web.replicas=6
         netsim run docker-stack.yml --nodes 3x4 --load 120/s --cpu web=25ms
-        netsim run docker-stack.yml --write-override fixes.yml
     """
     from netsim.analysis.loading import load
     from netsim.analysis.run import Execution
@@ -183,7 +172,6 @@ def run_scenario(
         files, options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
     )
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
-    stack = None if override_file is None else _read_stack(scenario)
     model = _build_model_within_limits(scenario, ignore_limits=ignore_limits)
     create_output_directory(out)
     text = IncrementalRunText(verbose=verbose)
@@ -215,8 +203,6 @@ def run_scenario(
     if exports and out is not None and not result.interrupted:
         write_exports(exports, model, result, out)
     write_ci_reports(result, summary_file, sarif_file)
-    if stack is not None and override_file is not None:
-        _write_stack_override(stack, result, override_file)
     print_warnings(result.warnings)
     print_result(
         result.to_json,
@@ -275,41 +261,3 @@ def _build_model_within_limits(scenario: Scenario, *, ignore_limits: bool) -> Mo
         )
         raise typer.Exit(ExitCode.LIMIT_EXCEEDED)
     return model if is_complete else build_model(scenario)
-
-
-def _read_stack(scenario: Scenario) -> Stack:
-    """Read the stack that `--write-override` applies to, or raise if there is none."""
-    from netsim.importers.stack.include import read_scenario_stack
-
-    stack = read_scenario_stack(scenario)
-    if stack is not None and stack.parts:
-        raise UsageError("--write-override works with one stack, but the scenario has several")
-    if stack is None:
-        raise UsageError('--write-override requires a stack file, or a scenario with a "stack" key')
-    return stack
-
-
-def _write_stack_override(stack: Stack, result: ResultData, file: Path) -> None:
-    """Write the recommended changes to a file that overrides the user's stack file.
-
-    The user passes both files to `docker stack deploy`. A warning is printed for each change that a
-    stack file cannot express. If no change remains, no file is written.
-    """
-    from netsim.importers.stack.override import build_override_file
-    from netsim.report.messages import render
-
-    override = build_override_file(
-        stack,
-        [{"set": item.set, "text": render(item.title)} for item in result.summary.recommendations],
-    )
-    for change in override.omitted_recommendations:
-        print_warning(f"a stack file cannot express this recommendation: {change}")
-    if override.text:
-        write_output(override.text, file)
-        flags = " ".join(f"-c {name}" for name in (*stack.files, file))
-        print_stderr(f"Wrote {file}. Deploy it with: docker stack deploy {flags} STACK")
-    else:
-        print_warning(
-            f"{file} was not written because no recommendation applies to the stack file; "
-            "--advice full tries more changes"
-        )

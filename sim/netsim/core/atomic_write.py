@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import glob
 import os
+import shutil
 import time
 from collections.abc import Mapping
 
@@ -11,7 +12,9 @@ from collections.abc import Mapping
 STALE_TEMP_FILE_AGE_S = 600
 
 
-def write_files_atomically(contents: Mapping[str, bytes], *, fsync: bool = True) -> None:
+def write_files_atomically(
+    contents: Mapping[str, bytes], *, fsync: bool = True, keep_mode: bool = False
+) -> None:
     """Write several files under temporary names, then rename them all.
 
     Readers see either the old set or the new set, except during the renames themselves.
@@ -19,6 +22,7 @@ def write_files_atomically(contents: Mapping[str, bytes], *, fsync: bool = True)
     Args:
         contents: The new contents, by path.
         fsync: Flush to disk before renaming, so that the files also survive a power failure.
+        keep_mode: Copy the permissions of the old files, which must exist.
 
     Raises:
         OSError: A file cannot be written. The old files are then unchanged.
@@ -30,6 +34,8 @@ def write_files_atomically(contents: Mapping[str, bytes], *, fsync: bool = True)
             _remove_stale_temp_files(folder, name)
             temp_paths[path] = os.path.join(folder, f".{name}.{os.getpid()}.tmp")
             with open(temp_paths[path], "wb") as file:
+                if keep_mode:
+                    shutil.copymode(path, temp_paths[path])
                 file.write(content)
                 if fsync:
                     file.flush()

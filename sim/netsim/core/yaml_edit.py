@@ -76,6 +76,10 @@ class Span:
         child = self.list_children().get(path[0]) if path else None
         return (child and child.find(path[1:])) if path else self.target
 
+    def format_flow(self) -> str:
+        """Return the node as one line of YAML."""
+        return _format_flow(self)
+
     def to_data(self) -> Any:
         """Convert the node to dicts, lists and strings."""
         children = {key: child.to_data() for key, child in self.list_children().items()}
@@ -137,7 +141,8 @@ def set_value(text: str, path: KeyPath, value: str | None) -> str:
     Raises:
         YamlEditError: The edit would change another value too.
     """
-    old, new = parse_spans(text), None if value is None else parse_spans(value)
+    old = parse_spans(text)
+    new = None if value is None else parse_spans(f"- {value}\n").items[0]
     expected = _replace_data(old.to_data(), path, new and new.to_data())
     results = []
     for edit in (_write_and_restore_others, _write_beside_anchor):
@@ -234,7 +239,9 @@ def _replace(text: str, parent: Span, old: Span, new: Span) -> str:
         step = _get_indent_step(text)
         lines = _format_block(new, _get_column(text, parent.start) + step, step)
         return _add_lines(head.rstrip(" ") + tail, len(head.rstrip(" ")), lines)
-    written = _format_flow(new, is_nested=parent.is_flow)
+    # Only the text of a block scalar has the indentation that its place needs.
+    keeps_lines = "\n" in old.source and "\n" in new.source
+    written = new.source if keeps_lines else _format_flow(new, is_nested=parent.is_flow)
     if old.source[:1] == "'" and written[0] == '"' and not re.search(r"['\\]", written):
         written = f"'{new.value}'"
     if _is_block(old) or not (old.source or old.is_flow):

@@ -33,7 +33,9 @@ def copy_result_with_node_hostnames(result: ResultT) -> ResultT:
         if isinstance(value, str):
             return pattern.sub(lambda match: hostnames[match[0]], value)
         if isinstance(value, BaseModel) and not isinstance(value, (RunCommand, ScenarioIdentity)):
-            return value.model_copy(update={k: rename(v) for k, v in value if k != "set"})
+            return value.model_copy(
+                update={k: rename(v) for k, v in value if k not in ("set", "diff")}
+            )
         if isinstance(value, dict):
             return {rename(key): rename(item) for key, item in value.items()}
         if isinstance(value, (list, tuple)):

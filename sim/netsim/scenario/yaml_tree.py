@@ -7,9 +7,11 @@ YAML 1.2: only `true` and `false` are booleans, and `8080:80` and `012` are stri
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Callable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple, NoReturn, TypeAlias
 
@@ -67,6 +69,8 @@ _HELP_BY_YAML_ERROR_PART = {
     "scanning an alias": 'put quotes around a value that starts with "*"',
     "<block": "check the indentation",
 }
+
+_SUBSTITUTED_TEXTS: ContextVar[Mapping[str, str] | None] = ContextVar("texts", default=None)
 
 Scalar = str | int | float | bool | None
 
@@ -215,6 +219,16 @@ class YamlNode:
         )
 
 
+@contextmanager
+def substitute_files(texts: Mapping[str, str]) -> Iterator[None]:
+    """Make `read_text` in this thread return `texts` for the files with these real paths."""
+    token = _SUBSTITUTED_TEXTS.set(texts)
+    try:
+        yield
+    finally:
+        _SUBSTITUTED_TEXTS.reset(token)
+
+
 def read_text(path: str, on_too_large: Callable[[str, str], None] | None = None) -> str:
     """Read a UTF-8 text file of at most `MAX_FILE_BYTES`.
 
@@ -226,6 +240,8 @@ def read_text(path: str, on_too_large: Callable[[str, str], None] | None = None)
     Raises:
         ScenarioError: The file cannot be read, is too large, or is not text.
     """
+    if (texts := _SUBSTITUTED_TEXTS.get()) and (real := os.path.realpath(path)) in texts:
+        return decode_text(texts[real].encode(), path)
     try:
         with open(path, "rb") as stream:
             raw = stream.read(MAX_FILE_BYTES + 1)

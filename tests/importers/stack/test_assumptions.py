@@ -143,7 +143,7 @@ def test_second_copy_is_never_recommended_for_singleton_or_database(
         name
         for name in scenario.services
         if ScenarioChange.from_keys_and_value(
-            [("services", name, *key)], value, message("change.move_data_first")
+            [("services", name, *key)], value, message("change.two_at_once")
         ).is_allowed(scenario)
     ]
 

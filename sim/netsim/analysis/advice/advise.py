@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
+from itertools import islice
 from typing import Literal, NamedTuple
 
 from netsim.analysis.advice.assumption_ranges import (
@@ -18,9 +19,11 @@ from netsim.analysis.advice.capacity import (
     find_capacity,
     list_capacity_caveats,
 )
+from netsim.analysis.advice.catalog import CAUSE_ALIASES
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.fault_impact import (
     FaultRemedyExperiment,
+    build_recommendation,
     find_harmful_faults_and_operations,
     measure_p99_latency_and_error_rate,
 )
@@ -34,12 +37,7 @@ from netsim.analysis.advice.outcome import (
     judge_trial,
     list_failing_workloads,
 )
-from netsim.analysis.advice.recommendations import (
-    CapacityExperiment,
-    SimulatedChange,
-    propose_changes_to_relieve_bottlenecks,
-)
-from netsim.analysis.advice.remedies import REMEDY_ALIASES
+from netsim.analysis.advice.recommendations import CapacityExperiment, SimulatedChange
 from netsim.analysis.advice.retry_storm import find_retry_storm
 from netsim.analysis.advice.root_cause import (
     RootCause,
@@ -224,7 +222,7 @@ class _SummaryBuilder:
             events = {
                 cause: at
                 for cause, at in events.items()
-                if REMEDY_ALIASES.get(cause.code, cause.code) not in ("unserved", "overload")
+                if CAUSE_ALIASES.get(cause.code, cause.code) not in ("unserved", "overload")
             }
         for cause, index in events.items():
             tries = self.effort.max_remedies_tried if has_budget else 1
@@ -393,10 +391,9 @@ class _SummaryBuilder:
                 current_cause = None if is_swarm_limited else current_cause
             if bottleneck and bottleneck.bottleneck.is_on_load_generator and not current_cause:
                 bottleneck = None  # More connections would change nothing for today's users.
-            changes = propose_changes_to_relieve_bottlenecks(search, current_cause, bottleneck)
-            changes = [change for change in changes if change.is_allowed(scenario)]
+            causes = [each.bottleneck for each in (current_cause, bottleneck) if each]
             max_count = self.effort.max_recommended_changes + (current_cause is not None)
-            helpful = experiment.find_changes_that_raise_capacity(changes, max_count)
+            helpful = islice(experiment.iter_changes_that_raise_capacity(causes), max_count)
             findings.helpful_changes_with_load_rps = [(change, load_rps) for change in helpful]
         if not search.max_load_factor.value:
             if search.max_load_factor.value == 0:
@@ -517,15 +514,7 @@ class _SummaryBuilder:
                 (after, simulated.capacity_after),
             )
         )
-        return Recommendation(
-            goal="capacity",
-            title=change.title,
-            notes=change.notes,
-            set=dict(change.cli_overrides),
-            before=before,
-            after=after,
-            price_per_h=variant.price.per_h if variant.price else None,
-        )
+        return build_recommendation("capacity", run.scenario, change, before, after)
 
     def _can_afford_extra_chart_points(self, search: CapacitySearchResult) -> bool:
         """Return whether there is time to simulate extra loads for the chart of latency by load.

@@ -55,8 +55,6 @@ MAX_RUN_STRETCH = 4
 # Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
 # falls exponentially with the spare capacity, so the interval is extended downward by this factor.
 COLLAPSE_SAFETY_FACTOR = 0.9
-# Below this utilization, requests rarely wait, so more of a resource would hardly help.
-MAX_UTILIZATION_WITHOUT_QUEUEING = 0.2
 
 
 @dataclass(slots=True)
@@ -93,23 +91,6 @@ class CapacitySearchResult:
         outcomes = self.outcome_by_load_factor.items()
         failing = (x for x, each in outcomes if each.trial and each.status == "fail")
         return min((x for x in failing if x >= (self.max_load_factor.value or 0)), default=None)
-
-    def estimate_overload(self) -> float:
-        """Return the current load divided by the load that the resources can handle, at least 1.
-
-        A latency threshold that fails even without queueing puts the maximum load near zero. The
-        load at which the busiest resource starts to queue is then used instead.
-        """
-        utilization = self._extrapolate_utilization_to_capacity()
-        growth = max(1.0, MAX_UTILIZATION_WITHOUT_QUEUEING / utilization) if utilization else 1.0
-        return max(1.0, 1 / (self.sustained_load_factor * growth))
-
-    def _extrapolate_utilization_to_capacity(self) -> float:
-        """Return the highest utilization at the maximum load, or 0 if no load passed."""
-        factor, trial = self.get_highest_passing_trial()
-        return (
-            trial.max_utilization * (self.max_load_factor.value or 0.0) / factor if trial else 0.0
-        )
 
     def compute_capacity_rps(self, load_rps: float) -> Estimate:
         """Return the maximum load in req/s, given the current load in req/s."""

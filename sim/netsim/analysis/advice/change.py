@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from functools import reduce
 from typing import Any, NamedTuple
 
+from netsim.analysis.advice.catalog import COSTS, ChangeKind, load_change_catalog
 from netsim.core.messages import Message, message
+from netsim.network.build import build_model
 from netsim.network.limits.cpu_limits import find_smallest_node
 from netsim.network.model.entities import Model
+from netsim.network.model.ranking import meets_constraints
+from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replace import replace_values
@@ -31,15 +37,18 @@ class ScenarioChange(NamedTuple):
         values_by_key_path: The new values as the scenario model stores them, by key path.
         cli_overrides: The same values as text for `--set`, by dotted key path.
         instructions: Instructions that describe the change to the user.
-        notes: Reasons for the change, and caveats.
-        uses_idle_capacity: Whether the change only puts tasks to work that already run.
+        notes: Reasons and caveats, apart from the side effects that the catalog lists.
+        cli_additions: New entries as text for `--add`. Such a change can only be applied by loading
+            the scenario again.
+        parts: The changes that were combined into this one.
     """
 
     values_by_key_path: Mapping[PathTuple, Any]
     cli_overrides: Mapping[str, str]
     instructions: tuple[Message, ...]
     notes: tuple[Message, ...] = ()
-    uses_idle_capacity: bool = False
+    cli_additions: Mapping[str, str] = {}
+    parts: tuple[ScenarioChange, ...] = ()
 
     @classmethod
     def from_keys_and_value(
@@ -71,6 +80,38 @@ class ScenarioChange(NamedTuple):
             else self.instructions[0]
         )
 
+    @property
+    def kinds(self) -> list[ChangeKind]:
+        """The entry in the catalog for each instruction."""
+        return [load_change_catalog()[step.code] for step in self.instructions]
+
+    @property
+    def cost(self) -> str:
+        """The highest cost of any of its steps: free, resources or hardware."""
+        return max((kind.cost for kind in self.kinds), key=COSTS.index)
+
+    @property
+    def is_manual(self) -> bool:
+        """Whether a step needs more than an edit of a stack file or scenario."""
+        return any(kind.manual for kind in self.kinds)
+
+    def list_notes(self) -> tuple[Message, ...]:
+        """Return the reasons for the change, followed by its side effects."""
+        side_effects = (
+            Message(code=code, params=step.params)
+            for step, kind in zip(self.instructions, self.kinds, strict=True)
+            for code in kind.side_effects
+        )
+        return tuple(dict.fromkeys((*self.notes, *side_effects)))
+
+    def split(self) -> tuple[ScenarioChange, ...]:
+        """Return the parts that can be applied on their own. The first one gets the notes."""
+        if not self.parts or join_changes(self.parts).cli_overrides != self.cli_overrides:
+            return (self,)
+        first, *others = self.parts
+        shared = (note for note in self.notes if all(note not in each.notes for each in others))
+        return first._replace(notes=tuple(shared)), *others
+
     def apply_to(self, scenario: Scenario) -> Scenario:
         """Return a copy of the scenario with the new values.
 
@@ -97,17 +138,17 @@ class ScenarioChange(NamedTuple):
 
         If both set the same scenario key, the value from `other` is used.
         """
-        is_superseded = self.values_by_key_path.keys() <= other.values_by_key_path.keys()
+        parts = add_change(self.parts or (self,) * bool(self.instructions), other)
         return ScenarioChange(
             {**self.values_by_key_path, **other.values_by_key_path},
             {**self.cli_overrides, **other.cli_overrides},
-            tuple(map(self._restate_from_original_value, other.instructions))
-            if is_superseded
-            else self.instructions + other.instructions,
+            tuple(step for part in parts for step in part.instructions),
             tuple(dict.fromkeys(self.notes + other.notes)),
+            {**self.cli_additions, **other.cli_additions},
+            parts,
         )
 
-    def _restate_from_original_value(self, step: Message) -> Message:
+    def restate_from_original_value(self, step: Message) -> Message:
         """Return the instruction `step`, corrected to start from the value in the user's scenario.
 
         If this change says "from 2 to 4" and `step` says "from 4 to 8" about the same kind of
@@ -119,11 +160,35 @@ class ScenarioChange(NamedTuple):
         return step.model_copy(update={"params": step.params | {"old": first.params["old"]}})
 
 
+def add_change(
+    changes: Sequence[ScenarioChange], new: ScenarioChange
+) -> tuple[ScenarioChange, ...]:
+    """Return `changes` followed by the parts of `new`, without those that it supersedes."""
+    for part in new.split():
+        kept = []
+        for old in changes:
+            keys = old.values_by_key_path.keys()
+            if keys and keys <= part.values_by_key_path.keys():
+                steps = tuple(map(old.restate_from_original_value, part.instructions))
+                part = part._replace(instructions=steps)
+            else:
+                kept.append(old)
+        changes = [*kept, part]
+    return tuple(changes)
+
+
+def join_changes(changes: Sequence[ScenarioChange]) -> ScenarioChange:
+    """Combine one or more changes into one."""
+    return reduce(ScenarioChange.combine, changes)
+
+
 def _is_service_change_safe(scenario: Scenario, name: str, key: PathTuple, value: Any) -> bool:
     if is_assumed_service(name):
         return False
     if value == "start-first" and any(p.mode == "host" for p in scenario.services[name].ports):
         return False  # The old task holds the port, so the new one would wait or change nodes.
+    if value == "host" and scenario.services[name].update_config.order == "start-first":
+        return False
     if key[:1] in (("replicas",), ("mode",), ("autoscale",)) or value == "start-first":
         return can_add_copies(scenario, name)
     if key == ("work", "threads"):
@@ -149,14 +214,80 @@ def change_workers(scenario: Scenario, name: str, new: int) -> ScenarioChange:
     old, setting = scenario.endpoints[name].work.workers, get_process_setting(scenario, name)
     step = message("change.workers", service=name, old=old, new=new, process_setting=setting)
     path = (*scenario.get_endpoint_path(name), "work", "workers")
-    notes = (message("change.processes_need_memory", service=name),) if setting else ()
-    return ScenarioChange.from_keys_and_value([path], new, step)._replace(notes=notes)
+    change = ScenarioChange.from_keys_and_value([path], new, step)
+    return add_memory_for_processes(scenario, name, change, new / old) if setting else change
 
 
-def change_node_count(group: str, old: int, new: int) -> ScenarioChange:
-    """Return the change that grows a node group from `old` to `new` nodes."""
-    step = message("change.nodes", group=group, old=old, new=new)
-    return ScenarioChange.from_keys_and_value([("nodes", group, "count")], new, step)
+def add_memory_for_processes(
+    scenario: Scenario, name: str, change: ScenarioChange, scale: float
+) -> ScenarioChange:
+    """Add a higher memory limit to a change that multiplies a task's processes by `scale`.
+
+    The two cannot be split, because a simulation does not show the memory of a process.
+    """
+    change = change._replace(notes=(message("change.processes_need_memory", service=name),))
+    if name in scenario.services and (old := scenario.services[name].resources.limits.memory):
+        change = change.combine(change_memory_limit(name, old, math.ceil(old * scale)))
+    return change._replace(parts=())
+
+
+def change_node_count(scenario: Scenario, group: str, new: int) -> ScenarioChange:
+    """Return the change that grows a node group to `new` nodes."""
+    spec = scenario.nodes[group]
+    step = message("change.nodes", group=group, old=spec.count, new=new)
+    values: dict[PathTuple, Any] = {("nodes", group, "count"): new}
+    for key, labels in list_labels_of_grown_group(scenario, group, new).items():
+        if labels != tuple(spec.label(key, index) for index in range(new)):
+            values["nodes", group, "labels", key] = labels
+    overrides = {format_key_path(path): to_yaml_text(value) for path, value in values.items()}
+    return ScenarioChange(values, overrides, (step,))
+
+
+def list_labels_of_grown_group(
+    scenario: Scenario, group: str, count: int
+) -> dict[str, tuple[str, ...]]:
+    """Return the values of each label on the nodes of a group that has grown to `count` nodes.
+
+    New nodes repeat the group's labels. The exception is a label that ties a single-replica service
+    to one node, because it usually marks the node that holds the service's data.
+    """
+    spec = scenario.nodes[group]
+    pins = {
+        constraint.casefold()
+        for service in scenario.services.values()
+        if service.replicas == 1 and not service.is_global
+        for constraint in service.placement.constraints
+    }
+    labels = {}
+    for key in spec.labels:
+        values = [str(spec.label(key, index)) for index in range(count)]
+        unique = {value for value, n in Counter(values[: spec.count]).items() if n == 1}
+        pinned = {value for value in unique if f"node.labels.{key} == {value}".casefold() in pins}
+        added = ("" if value in pinned else value for value in values[spec.count :])
+        labels[key] = (*values[: spec.count], *added)
+    return labels
+
+
+def propose_more_nodes(
+    scenario: Scenario, service: str, added: int = 1
+) -> Iterator[ScenarioChange]:
+    """Propose `added` more nodes, preferably workers, in a group on which a service can run."""
+    groups = sorted(scenario.nodes, key=lambda name: scenario.nodes[name].role == "manager")
+    if spec := scenario.services.get(service):
+        nodes = build_model(scenario, audit=True).nodes.values()
+        eligible = {node.group for node in nodes if meets_constraints(node, spec)}
+        groups = [name for name in groups if name in eligible]
+    for group in groups[:1]:
+        count = scenario.nodes[group].count + added
+        yield change_node_count(scenario, group, keep_managers_odd(scenario, group, count))
+
+
+def keep_managers_odd(scenario: Scenario, group: str, count: int) -> int:
+    """Return `count`, or one more if that many nodes in a group make the managers even."""
+    spec = scenario.nodes[group]
+    others = sum(each.count for each in scenario.nodes.values() if each.role == "manager")
+    others -= spec.count
+    return round_up_to_odd(others + count) - others if spec.role == "manager" else count
 
 
 def propose_cpu_limits(model: Model, service: str, *sizes: float) -> Iterator[ScenarioChange]:
@@ -174,11 +305,12 @@ def propose_cpu_limits(model: Model, service: str, *sizes: float) -> Iterator[Sc
 
 
 def change_memory_limit(service: str, old_bytes: int, new_bytes: int) -> ScenarioChange:
-    """Return the change that raises a service's memory limit. `--set` gets it in whole MiB."""
+    """Return the change that raises a service's memory limit, in whole MiB."""
     path = ("services", service, "resources", "limits", "memory")
+    new_mib = math.ceil(new_bytes / 2**20)
+    new_bytes = new_mib * 2**20
     step = message("change.memory_limit", service=service, old_bytes=old_bytes, new_bytes=new_bytes)
-    text = f"{math.ceil(new_bytes / 2**20)}MiB"
-    return ScenarioChange.from_keys_and_value([path], new_bytes, step, text)
+    return ScenarioChange.from_keys_and_value([path], new_bytes, step, f"{new_mib}MiB")
 
 
 def round_up_to_odd(managers: int) -> int:

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import math
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Literal
 
-from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.remedies import (
-    REMEDY_PROPOSERS_BY_CAUSE,
-    choose_cause_to_fix,
-    get_remedy_proposer,
-    propose_call_timeouts,
-)
+from netsim.analysis.advice.change import ScenarioChange, join_changes
+from netsim.analysis.advice.patch import describe_edits
+from netsim.analysis.advice.remedies import choose_cause_to_fix, propose_remedies
+from netsim.analysis.advice.search import Assessment, ChangeSearch, Goal
 from netsim.analysis.advice.trial_runner import is_cheap_to_repeat
 from netsim.analysis.experiment.steady_state import count_requests
 from netsim.core.cause import Cause
@@ -20,18 +20,20 @@ from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.summary import Performance, Recommendation
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
 MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY = 0.01
-# A remedy helps if it leaves less than this fraction of the failed requests.
+# A recommendation is complete once it leaves less than this fraction of the failed requests.
 MAX_FAILURES_LEFT_BY_REMEDY_FRACTION = 0.5
-# Timeouts on top of a remedy can save less, because nothing is served until the tasks are back.
-MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION = 0.75
-# The same applies to a remedy for jobs or sessions.
-MAX_JOB_OR_SESSION_HARM_FRACTION = 0.75
+# One change helps if it leaves less than this fraction of the harm. A count of failed requests must
+# also fall by this many standard deviations.
+MAX_HARM_LEFT_BY_STEP_FRACTION, MIN_FAILURE_DROP_Z_SCORE = 0.75, 2
+# Causes with a smaller share of the failed requests get no remedy.
+MIN_CAUSE_SHARE = 0.1
 # The time to detect a failure is random, so figures are averaged over at least this many runs.
 MIN_RUNS_TO_AVERAGE = 3
 # Runs are extended by this much if recovery is still in progress at their end.
@@ -69,7 +71,7 @@ def find_harmful_faults_and_operations(
     return events
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class FaultRemedyExperiment:
     """Runs of a scenario with faults or operations, on which remedies can be tried.
 
@@ -92,11 +94,21 @@ class FaultRemedyExperiment:
         `event_index` is the position of the fault among the scenario's faults and operations, in
         time order. Return None if no fix helps.
         """
-        propose = get_remedy_proposer(cause)
-        proposed = propose(self.scenario, cause.where) if propose else ()
-        changes = [change for change in proposed if change.is_allowed(self.scenario)][:max_tries]
-        tries = (self._try_remedy(change, cause, event_index) for change in changes)
-        return next(filter(None, tries), None)
+        # The age of a polled task list at the time of the event is random, so one run is too few.
+        runs = min(MIN_RUNS_TO_AVERAGE, len(self.records)) if cause.code == "stale_backends" else 1
+        before = EventAssessment(replace(self, records=self.records[:runs]), event_index, cause)
+        goal, search = _EventGoal(before), ChangeSearch.in_memory(self.scenario, max_tries)
+        search.remember(goal, (), before)
+        for changes in search.iter_steps(goal):
+            changes = search.improve(goal, changes, 1)
+            after = search.assess(goal, changes)
+            assert after is not None
+            old = before.run_as_long_as(after).runs
+            longer = None if old.scenario is self.scenario else old
+            fix = self.recommend(join_changes(changes), after.runs, event_index, longer)
+            if _has_less_harm(fix.after, fix.before, cause):  # The first run can be a lucky one.
+                return fix
+        return None
 
     def find_remedy_for_unhealthy_tasks(self, cause: Cause) -> Recommendation | None:
         """Recommend a fix for a service whose tasks fail their health checks under load.
@@ -110,7 +122,7 @@ class FaultRemedyExperiment:
             for index, record in enumerate(self.records)
             if cause.where in list_unhealthy_services([record])
         )
-        for change in REMEDY_PROPOSERS_BY_CAUSE[cause.code](self.scenario, cause.where):
+        for change in propose_remedies(self.scenario, cause.code, cause.where):
             if not change.is_allowed(self.scenario):
                 continue
             after = self.run_variant(change.apply_to(self.scenario))
@@ -120,57 +132,6 @@ class FaultRemedyExperiment:
                 if (fix.after.error_rate or 0.0) <= (fix.before.error_rate or 0.0):
                     return fix
         return None
-
-    def _try_remedy(
-        self, change: ScenarioChange, cause: Cause, event_index: int
-    ) -> Recommendation | None:
-        before: FaultRemedyExperiment | None = self
-        after = self.run_variant(change.apply_to(self.scenario))
-        if after is not None and after._is_still_recovering_at_end(event_index):
-            duration_ps = self.scenario.duration + RUN_EXTENSION_FOR_RECOVERY_PS
-            before = self.run_variant(self.scenario.model_copy(update={"duration": duration_ps}))
-            after = before and before.run_variant(change.apply_to(before.scenario))
-        if before is None or after is None:
-            return None
-        runs = min(MIN_RUNS_TO_AVERAGE, len(self.records))
-        if measure_harm := JOB_OR_SESSION_METRIC_BY_CAUSE.get(cause.code):
-            fix = self.recommend(change, after, event_index, before)
-            limit = MAX_JOB_OR_SESSION_HARM_FRACTION * measure_harm(fix.before)
-            is_worse = fix.after.outcome == "not_recovered" != fix.before.outcome
-            return fix if measure_harm(fix.after) < limit and not is_worse else None
-        # The age of a polled task list at the time of the event is random, so one run is too few.
-        deciding_runs = runs if cause.code == "stale_backends" else 1
-        before = before._copy_with_more_simulated_runs(deciding_runs)
-        after = after._copy_with_more_simulated_runs(deciding_runs)
-        old, new = (
-            each._measure_event_impact(event_index, deciding_runs) for each in (before, after)
-        )
-        # Safe settings shorten an election only so much.
-        is_election = cause.code == "failover"
-        max_left = (
-            MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION
-            if is_election
-            else MAX_FAILURES_LEFT_BY_REMEDY_FRACTION
-        )
-        if not _is_improvement(old, new, max_left):
-            return None
-        failed = new.failed_requests or 0.0
-        if failed >= MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * (old.failed_requests or 0.0) > 0:
-            # The tasks are back, but calls to the dead ones may still be blocked.
-            for timeouts in propose_call_timeouts(after.scenario):
-                both = after.run_variant(timeouts.apply_to(after.scenario))
-                limit = MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION * failed
-                if (
-                    both
-                    and (both._measure_event_impact(event_index, 1).failed_requests or 0.0) < limit
-                ):
-                    change, after = change.combine(timeouts), both
-        recommendation = self.recommend(change, after, event_index, before)
-        # The first run can be a lucky one.
-        has_helped = _is_improvement(
-            recommendation.before, recommendation.after, MAX_FAILURES_LEFT_BY_TIMEOUTS_FRACTION
-        )
-        return recommendation if has_helped else None
 
     def recommend(
         self,
@@ -197,17 +158,14 @@ class FaultRemedyExperiment:
             runs = len(self.records)
         before = before._copy_with_more_simulated_runs(runs)
         after = after._copy_with_more_simulated_runs(runs)
-        return Recommendation(
-            goal="fault",
-            title=change.title,
-            notes=change.notes,
-            set=dict(change.cli_overrides),
-            before=before._measure_event_impact(event_index, len(before.records)),
-            after=after._measure_event_impact(event_index, runs),
-            price_per_h=after.scenario.price.per_h if after.scenario.price else None,
-            failover_index=event_index,
-            runs=runs if runs < len(self.records) else None,
-            duration_s=after.scenario.duration / PS_PER_S if is_extended else None,
+        old = before._measure_event_impact(event_index, len(before.records))
+        new = after._measure_event_impact(event_index, runs)
+        return build_recommendation("fault", self.scenario, change, old, new).model_copy(
+            update={
+                "failover_index": event_index,
+                "runs": runs if runs < len(self.records) else None,
+                "duration_s": after.scenario.duration / PS_PER_S if is_extended else None,
+            }
         )
 
     def run_variant(self, scenario: Scenario) -> FaultRemedyExperiment | None:
@@ -255,6 +213,118 @@ class FaultRemedyExperiment:
         return performance.model_copy(update={"outcome": "recovered", "failed_requests": 0.0})
 
 
+@dataclass
+class EventAssessment(Assessment):
+    """The harm that one fault or operation does.
+
+    Attributes:
+        runs: The runs with the event.
+        event_index: Its position among the faults and operations, in time order.
+        cause: The only cause to address. By default, all recorded causes are addressed.
+        max_harm: The failed requests, or the harm that `cause` stands for, that are acceptable.
+        metric_cause: The cause that decides which harm is measured. Defaults to `cause`.
+    """
+
+    runs: FaultRemedyExperiment
+    event_index: int
+    cause: Cause | None = None
+    max_harm: float = 0.0
+    metric_cause: Cause | None = None
+
+    @cached_property
+    def impact(self) -> Performance:
+        """The outcome and the failed requests, as a mean over the runs."""
+        return self.runs._measure_event_impact(self.event_index, len(self.runs.records))
+
+    @property
+    def harm(self) -> float:
+        """The failed requests, or the figure of jobs or sessions that the cause stands for."""
+        return _measure_harm(self.impact, self.metric_cause or self.cause)
+
+    @property
+    def is_met(self) -> bool:
+        """Whether clients recovered with no more than the acceptable harm."""
+        outcomes = ("recovered", "degraded") if self.max_harm else ("recovered",)
+        return self.impact.outcome in outcomes and self.harm <= self.max_harm
+
+    def improves_on(self, before: EventAssessment) -> bool:
+        """Return whether the outcome is better, or the harm is clearly smaller."""
+        old = before.run_as_long_as(self) if self.metric_cause else before
+        return _has_less_harm(self.impact, old.impact, self.metric_cause, len(self.runs.records))
+
+    def run_as_long_as(self, other: EventAssessment) -> EventAssessment:
+        """Return this assessment, with longer runs if those of `other` had to be extended."""
+        return (
+            self._extended if other.runs.scenario.duration > self.runs.scenario.duration else self
+        )
+
+    @cached_property
+    def _extended(self) -> EventAssessment:
+        scenario = self.runs.scenario
+        duration_ps = scenario.duration + RUN_EXTENSION_FOR_RECOVERY_PS
+        longer = self.runs.run_variant(scenario.model_copy(update={"duration": duration_ps}))
+        runs = longer and longer._copy_with_more_simulated_runs(len(self.runs.records))
+        return replace(self, runs=runs or self.runs)
+
+    def list_causes(self) -> list[Cause]:
+        """Return what kept the swarm from recovering, and the main causes of the harm."""
+        events = compute_failover_metrics(self.runs.records)[self.event_index :][:1]
+        return (
+            [self.cause] if self.cause else [c for each in events for c in list_main_causes(each)]
+        )
+
+    def propose_changes(self) -> Iterator[ScenarioChange]:
+        """Yield the remedies for the causes."""
+        for cause in self.list_causes():
+            yield from propose_remedies(self.runs.scenario, cause.code, cause.where)
+
+
+def list_main_causes(event: FailoverMetrics) -> list[Cause]:
+    """Return the causes of an event's harm that are worth a remedy, the most important first."""
+    large = (each for each in event.causes if (each.share or 0) >= MIN_CAUSE_SHARE)
+    return list(
+        dict.fromkeys(filter(None, (choose_cause_to_fix(event), *large, *event.other_causes)))
+    )
+
+
+@dataclass(eq=False)
+class _EventGoal(Goal[EventAssessment]):
+    """Halving the harm that an event did in `original`."""
+
+    original: EventAssessment
+
+    def assess(self, scenario: Scenario) -> EventAssessment | None:
+        old = self.original
+        if (runs := old.runs.run_variant(scenario)) is None:
+            return None
+        is_unfinished = runs._is_still_recovering_at_end(old.event_index)
+        max_harm = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * old.harm
+        new = EventAssessment(runs, old.event_index, None, max_harm, old.cause)
+        new = new._extended if is_unfinished else new
+        return replace(new, runs=new.runs._copy_with_more_simulated_runs(len(old.runs.records)))
+
+
+def build_recommendation(
+    goal: Literal["capacity", "fault"],
+    scenario: Scenario,
+    change: ScenarioChange,
+    before: Performance,
+    after: Performance,
+) -> Recommendation:
+    """Describe a change to a scenario that helped, with the edits of its files."""
+    price = change.apply_to(scenario).price
+    return Recommendation(
+        goal=goal,
+        title=change.title,
+        notes=change.list_notes(),
+        set=dict(change.cli_overrides),
+        **describe_edits(scenario, change),
+        before=before,
+        after=after,
+        price_per_h=price.per_h if price else None,
+    )
+
+
 def measure_p99_latency_and_error_rate(
     scenario: Scenario, records: Sequence[RunRecord], workload: str | None
 ) -> Performance:
@@ -265,14 +335,23 @@ def measure_p99_latency_and_error_rate(
     return Performance(p99_s=metrics.latency_s["p99"].value, error_rate=metrics.error_rate.value)
 
 
-def _is_improvement(
-    old: Performance, new: Performance, max_left: float = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION
+def _measure_harm(impact: Performance, cause: Cause | None) -> float:
+    if measure := cause and JOB_OR_SESSION_METRIC_BY_CAUSE.get(cause.code):
+        return measure(impact)
+    return impact.failed_requests or 0.0
+
+
+def _has_less_harm(
+    new: Performance, old: Performance, cause: Cause | None, runs: int | None = None
 ) -> bool:
+    """Compare two impacts. With `runs`, a drop in failed requests must exceed Poisson noise."""
+    new_harm, old_harm = _measure_harm(new, cause), _measure_harm(old, cause)
+    is_smaller = new_harm < MAX_HARM_LEFT_BY_STEP_FRACTION * old_harm
+    if cause and cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE:
+        return is_smaller and not new.outcome == "not_recovered" != old.outcome
     # A run that ends during recovery says nothing about the final outcome.
     if new.outcome not in (old.outcome, None):
-        return RECOVERY_OUTCOMES_WORST_FIRST.index(
-            new.outcome
-        ) > RECOVERY_OUTCOMES_WORST_FIRST.index(old.outcome)
-    if old.failed_requests is None or new.failed_requests is None:
-        return (new.error_rate or 0.0) < max_left * (old.error_rate or 0.0)
-    return new.failed_requests < max_left * old.failed_requests
+        rank = RECOVERY_OUTCOMES_WORST_FIRST.index
+        return rank(new.outcome) > rank(old.outcome)
+    noise = math.sqrt((new_harm + old_harm) / runs) if runs else 0.0
+    return is_smaller and old_harm - new_harm >= MIN_FAILURE_DROP_Z_SCORE * noise

@@ -28,7 +28,6 @@ def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[
         {(*path, "timeout"): timeout_s * PS_PER_S, (*path, "retries"): retries},
         {f"{prefix}.timeout": f"{timeout_s}s", f"{prefix}.retries": str(retries)},
         (step,),
-        (message("change.slower_detection"),),
     )
 
 

@@ -1,9 +1,8 @@
-"""Simulates changes that could raise the maximum load, and keeps those that do."""
+"""The first steps of the search for changes that raise the maximum load."""
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -14,11 +13,12 @@ from netsim.analysis.advice.capacity import (
     LoadTester,
     find_capacity,
 )
-from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.change import ScenarioChange, join_changes
+from netsim.analysis.advice.load_goal import LoadAssessment, LoadGoal
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
-from netsim.analysis.advice.root_cause import RootCause, find_bottleneck
+from netsim.analysis.advice.root_cause import BOTTLENECK_TEST_OVERLOAD_FACTOR
+from netsim.analysis.advice.search import ChangeSearch
 from netsim.analysis.advice.trial import Trial
-from netsim.core.messages import message
 from netsim.scenario.schema.root import Scenario
 
 # A change must multiply the maximum load by this much to be recommended.
@@ -26,8 +26,8 @@ MIN_CAPACITY_GAIN_FACTOR = 1.1
 # Several changes may be tried, so their confidence intervals can be wider.
 SEARCH_AFTER_CHANGE = LoadSearchOptions(tolerance=0.2, max_runs=4)
 # If a change is not enough for the current load, up to this many others are added to it.
-MAX_EXTRA_CHANGES_PER_RECOMMENDATION = 3
-MAX_BOTTLENECKS_TESTED_PER_EXTRA_CHANGE = 2
+MAX_FURTHER_STEPS = 3
+MAX_TRIES_PER_STEP = 6
 
 
 class SimulatedChange(NamedTuple):
@@ -36,15 +36,6 @@ class SimulatedChange(NamedTuple):
     change: ScenarioChange
     capacity_before: CapacitySearchResult
     capacity_after: CapacitySearchResult
-
-    @property
-    def capacity_gain_factor(self) -> float:
-        """The ratio between the maximum loads after and before the change."""
-        if not self.capacity_before.sustained_load_factor:
-            return math.inf if self.capacity_after.sustained_load_factor else 1.0
-        return (
-            self.capacity_after.sustained_load_factor / self.capacity_before.sustained_load_factor
-        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,113 +58,49 @@ class CapacityExperiment:
     user_facing_load_tester: LoadTester
     measure_current_load: Callable[[ScenarioChange], Trial | None]
 
-    def find_changes_that_raise_capacity(
-        self, changes: Sequence[ScenarioChange], max_count: int
-    ) -> list[SimulatedChange]:
-        """Simulate the changes and return up to `max_count` that help, the most effective first.
+    def iter_changes_that_raise_capacity(
+        self, bottlenecks: Sequence[BottleneckCandidate]
+    ) -> Iterator[SimulatedChange]:
+        """Yield alternative ways to relieve the confirmed bottlenecks, the cheapest first.
 
-        A change helps if it raises the maximum load or ends the problems that users see now. A
-        change that uses idle tasks costs nothing, so it comes before all others.
+        The goal is the current load or, if that is sustained, a load above the maximum.
         """
-        helpful: list[SimulatedChange] = []
-        users_suffer = (
-            self.user_facing_load_tester.reevaluate_thresholds(
-                self.capacity_before.outcome_by_load_factor[1.0]
-            ).status
-            == "fail"
+        runner, before = self.user_facing_load_tester.runner, self.capacity_before
+        search = ChangeSearch.in_memory(self.scenario, MAX_TRIES_PER_STEP)
+        search.stop = lambda: runner.is_over_event_budget
+        load, runs = self._choose_load(), SEARCH_AFTER_CHANGE.max_runs
+        runs = runs if load == 1 else 1  # A higher load is only a direction, and no promise.
+        goal = LoadGoal(
+            runner, self.objectives, load, runs, is_estimate=True, run_length=before.run_length
         )
-        for change in changes:
-            if (
-                len(helpful) == max_count
-                or self.user_facing_load_tester.runner.is_over_event_budget
-            ):
-                break
-            keys = change.cli_overrides.keys()
-            if any(each.change.cli_overrides.keys() == keys for each in helpful):
-                continue  # A smaller step has already helped.
-            after = self._find_capacity_after_change(change)
-            if after is None:  # For example, the additional tasks cannot be placed.
-                continue
-            simulated = SimulatedChange(change, self.capacity_before, after)
-            if simulated.capacity_gain_factor >= MIN_CAPACITY_GAIN_FACTOR or (
-                users_suffer
-                and self.user_facing_load_tester.reevaluate_thresholds(
-                    after.outcome_by_load_factor[1.0]
-                ).status
-                == "pass"
-            ):
-                helpful.append(self._add_changes_until_load_is_sustained(change, after))
-        return sorted(
-            helpful, key=lambda s: (not s.change.uses_idle_capacity, -s.capacity_gain_factor)
-        )
+        known = before.outcome_by_load_factor.get(goal.factor)
+        if known and known.trial:
+            search.remember(goal, (), LoadAssessment(self.scenario, known))
+        if not (bottlenecks and (start := search.assess(goal))):
+            return
+        search.remember(goal, (), replace(start, suspects=bottlenecks))
+        for changes in search.iter_steps(goal):
+            changes = search.improve(goal, changes, MAX_FURTHER_STEPS)
+            change = join_changes((search.prune([], changes) if changes[1:] else ()) or changes)
+            variant, current = change.apply_to(self.scenario), self.measure_current_load(change)
+            after = find_capacity(runner, self.objectives, variant, current, SEARCH_AFTER_CHANGE)
+            if after and self._is_gain(after):
+                yield SimulatedChange(change, before, after)
 
-    def _find_capacity_after_change(self, change: ScenarioChange) -> CapacitySearchResult | None:
-        """Find the maximum load after a change."""
-        return find_capacity(
-            self.user_facing_load_tester.runner,
-            self.objectives,
-            change.apply_to(self.scenario),
-            self.measure_current_load(change),
-            SEARCH_AFTER_CHANGE,
-        )
+    def _choose_load(self) -> float:
+        """Return the load to aim for. One that was already simulated is preferred."""
+        capacity = self.capacity_before.sustained_load_factor
+        if capacity < 1:
+            return 1.0
+        target = BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
+        outcomes = self.capacity_before.outcome_by_load_factor.items()
+        failing = (x for x, each in outcomes if each.trial and each.status == "fail")
+        return max((x for x in failing if capacity < x <= target), default=target)
 
-    def _add_changes_until_load_is_sustained(
-        self, change: ScenarioChange, after: CapacitySearchResult
-    ) -> SimulatedChange:
-        """Add further fixes to a change if it is not enough to sustain the current load.
-
-        Each added fix targets the bottleneck that remains. `after` is the search for the maximum
-        load with `change` alone applied.
-        """
-        for _ in range(MAX_EXTRA_CHANGES_PER_RECOMMENDATION):
-            if (
-                after.sustained_load_factor >= 1
-                or self.user_facing_load_tester.runner.is_over_event_budget
-            ):
-                break
-            tester = replace(self.user_facing_load_tester, run_length=after.run_length)
-            variant = change.apply_to(self.scenario)
-            cause = find_bottleneck(tester, variant, after, MAX_BOTTLENECKS_TESTED_PER_EXTRA_CHANGE)
-            proposed = cause.bottleneck.proposed_changes if cause else ()
-            allowed = [each for each in proposed if each.is_allowed(variant)]
-            if cause is None or not allowed:
-                break
-            if cause.bottleneck.is_on_load_generator:
-                # Changing the clients is no part of fixing the swarm.
-                note = message("change.next_limit", resource=cause.bottleneck.description)
-                change = change._replace(notes=(*change.notes, note))
-                break
-            combined = change.combine(allowed[0])
-            search = self._find_capacity_after_change(combined)
-            if (
-                not search
-                or search.sustained_load_factor
-                < MIN_CAPACITY_GAIN_FACTOR * after.sustained_load_factor
-            ):
-                break
-            change, after = combined, search
-        return SimulatedChange(change, self.capacity_before, after)
-
-
-def propose_changes_to_relieve_bottlenecks(
-    search: CapacitySearchResult, current_cause: RootCause | None, bottleneck: RootCause | None
-) -> list[ScenarioChange]:
-    """Propose scenario changes, such as more replicas, that could relieve the bottlenecks.
-
-    `current_cause` is what causes problems at the current load, and `bottleneck` is what limits the
-    maximum load. If the system is overloaded, the changes are sized to handle the current load.
-    """
-    causes = filter(None, (current_cause, bottleneck))
-    candidates = list({each.bottleneck.description: each.bottleneck for each in causes}.values())
-
-    current, factor = search.outcome_by_load_factor[1.0].trial, search.max_load_factor.value
-    scaled: Sequence[BottleneckCandidate] = ()
-    if current is not None and factor and factor < 1:
-        scaled = current.find_bottlenecks_with_fixes_for_overload(search.estimate_overload())
-    return [
-        change
-        for candidate in candidates
-        for change in (
-            candidate.find_candidate_for_same_resource(scaled) or candidate
-        ).proposed_changes
-    ]
+    def _is_gain(self, after: CapacitySearchResult) -> bool:
+        """Return whether the maximum load has risen, or users no longer see any problem."""
+        searches = (self.capacity_before, after)
+        old, new = (each.sustained_load_factor for each in searches)
+        judge = self.user_facing_load_tester.reevaluate_thresholds
+        statuses = [judge(each.outcome_by_load_factor[1.0]).status for each in searches]
+        return new > MIN_CAPACITY_GAIN_FACTOR * old or statuses == ["fail", "pass"]

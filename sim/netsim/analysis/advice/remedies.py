@@ -1,21 +1,25 @@
 """Proposes changes that could reduce the impact of a fault or operation.
 
-`REMEDY_PROPOSERS_BY_CAUSE` maps the code of a cause to a function that receives the scenario and
-the cause's `where`, and yields changes, the most promising first. `fault_impact` simulates them.
+The catalog lists the causes that each change addresses. `PROPOSERS` has a function for each such
+change, which receives the scenario and the cause's `where`, and yields the change if it applies.
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from ipaddress import IPv4Network
 from typing import Any
 
+from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
+from netsim.analysis.advice.catalog import list_changes_for_cause
 from netsim.analysis.advice.change import (
     ScenarioChange,
     change_memory_limit,
     change_node_count,
     change_replicas,
+    propose_more_nodes,
     round_up_to_odd,
 )
 from netsim.analysis.advice.client_settings import (
@@ -30,31 +34,40 @@ from netsim.analysis.advice.sessions import (
     propose_reconnect_jitter,
     propose_unlimited_reconnects,
 )
+from netsim.analysis.experiment.steady_state import get_peak_rates
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
+from netsim.network.demand import compute_min_cpus
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.fan_out import list_used_endpoints
+from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
-from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.programs import identify_endpoint, parse_image_version
+from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.safety import (
     NODE_BOUND_STORAGE,
     can_add_copies,
     get_storage,
     is_assumed_service,
+    is_data_store,
 )
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import Healthcheck, ServiceSpec, estimate_startup_ps
-from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
 
 # Far longer than a normal call, and far shorter than TCP's retransmission timeout.
 PROPOSED_CALL_TIMEOUT_S = 1
 MIN_GRACE_PERIOD_S = 60
+# The most managers that Docker recommends.
+MAX_MANAGERS = 7
+# The default ttl of Patroni's leader key, and Redis Sentinel's default down-after-milliseconds.
+ASSUMED_FAILOVER_S = 30
 PROPOSED_CLIENT_RETRIES = 2
 PROPOSED_DNS_VALIDITY_S = 5
 PROPOSED_HEALTHCHECK_INTERVAL_S = 5
@@ -75,89 +88,95 @@ def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioCh
     if not groups or any(step.promote or step.demote for step in scenario.operations):
         return
     old = sum(groups.values())
-    new = max(3, round_up_to_odd(old + 1))
+    crashes = max((len(fault.crash.nodes) for fault in scenario.faults if fault.crash), default=0)
+    new = max(3, round_up_to_odd(old + 1), 2 * min(crashes, MAX_MANAGERS // 2) + 1)
     name, count = next(iter(groups.items()))
     step = message("change.managers", old=old, new=new)
-    yield ScenarioChange.from_keys_and_value([("nodes", name, "count")], count + new - old, step)
+    yield change_node_count(scenario, name, count + new - old)._replace(instructions=(step,))
 
 
 def propose_fewer_placement_constraints(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose removing placement constraints from the service named `where`.
+    """Propose removing the constraints that tie the service `where` to particular nodes.
 
-    If it has `node.hostname` constraints, only those are removed. Otherwise, all are removed.
-    """
-    service = scenario.services.get(where)
-    if service is None or not (constraints := service.placement.constraints):
-        return
-    removed = [text for text in constraints if text.startswith("node.hostname")] or constraints
-    remaining = tuple(text for text in constraints if text not in removed)
-    yield ScenarioChange.from_keys_and_value(
-        [("services", where, "placement", "constraints")],
-        remaining,
-        message("change.remove_constraints", service=where, constraints=removed),
-        "[" + ", ".join(f"'{text}'" for text in remaining) + "]",
-        message("change.move_data_first"),
-    )
-
-
-def propose_fixes_for_unschedulable_tasks(
-    scenario: Scenario, where: str
-) -> Iterator[ScenarioChange]:
-    """Propose changes that free up capacity for tasks that cannot be scheduled.
-
-    One change switches the service named `where` to `stop-first` updates. The other adds a node.
-    """
-    service = scenario.services.get(where)
-    if service is not None and service.update_config.order == "start-first":
-        path = ("services", where, "update_config", "order")
-        step = message("change.stop_first", service=where)
-        yield ScenarioChange.from_keys_and_value([path], "stop-first", step)
-    if (
-        service is not None
-        and scenario.faults
-        and get_storage(scenario, where) in NODE_BOUND_STORAGE
-    ):
-        return  # It would recover on the new node without its data.
-    workers = [name for name, spec in scenario.nodes.items() if spec.role == "worker"]
-    for group in (workers or list(scenario.nodes))[:1]:
-        count = scenario.nodes[group].count
-        yield change_node_count(group, count, count + 1)
-
-
-def propose_suitable_nodes(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose more room or fewer constraints for the pending tasks of the service `where`.
-
-    Constraints come first if they select particular nodes, since a new node may not match them.
+    If it has `node.hostname` constraints, only those are removed. Constraints on roles stay.
     """
     constraints = (
         scenario.services[where].placement.constraints if where in scenario.services else ()
     )
-    is_pinned = any(not text.startswith("node.role") for text in constraints)
-    proposers = (propose_fixes_for_unschedulable_tasks, propose_fewer_placement_constraints)
-    for propose in reversed(proposers) if is_pinned else proposers:
-        yield from propose(scenario, where)
+    pins = [text for text in constraints if not text.startswith("node.role")]
+    if removed := [text for text in pins if text.startswith("node.hostname")] or pins:
+        remaining = tuple(text for text in constraints if text not in removed)
+        yield ScenarioChange.from_keys_and_value(
+            [("services", where, "placement", "constraints")],
+            remaining,
+            message("change.remove_constraints", service=where, constraints=removed),
+            "[" + ", ".join(f"'{text}'" for text in remaining) + "]",
+        )
+
+
+def propose_more_replicas_per_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a higher `max_replicas_per_node`, so that a node can take over from another."""
+    service = scenario.services.get(where)
+    if service and (old := service.placement.max_replicas_per_node):
+        path = ("services", where, "placement", "max_replicas_per_node")
+        step = message("change.replicas_per_node", service=where, old=old, new=2 * old)
+        yield ScenarioChange.from_keys_and_value([path], 2 * old, step)
+
+
+def propose_lower_cpu_reservation(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose reserving only the CPUs that the requests of the service `where` need."""
+    service = scenario.services.get(where)
+    if service and (old := service.resources.reservations.cpus) and not service.is_global:
+        needed = compute_min_cpus(scenario, get_peak_rates(scenario)).get(where, 0.0)
+        new = math.ceil(10 * needed / max(1, service.replicas) / TARGET_UTILIZATION) / 10
+        if 0 < new < old and not service.work.background_threads:
+            path = ("services", where, "resources", "reservations", "cpus")
+            step = message("change.cpu_reservation", service=where, old=old, new=new)
+            yield ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
+
+
+def propose_stop_first(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose `stop-first` updates, which need no room for a further task of `where`."""
+    if where in _list_updated_services(scenario, where) and (
+        scenario.services[where].update_config.order == "start-first"
+    ):
+        path = ("services", where, "update_config", "order")
+        step = message("change.stop_first", service=where)
+        yield ScenarioChange.from_keys_and_value([path], "stop-first", step)
+
+
+def propose_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose one more node, and then also one more replica of each replicated service."""
+    is_service = where in scenario.services
+    if is_service and scenario.faults and get_storage(scenario, where) in NODE_BOUND_STORAGE:
+        return  # It would recover on the new node without its data.
+    for change in propose_more_nodes(scenario, where):
+        yield change
+        for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
+            old = scenario.services[name].replicas
+            if old > 1 and _can_scale(scenario, name):
+                change = change.combine(change_replicas(name, old, old + 1))
+        if change.parts:
+            yield change
+    if not scenario.has_task_changes:  # The tasks do not even fit at the start.
+        yield from propose_more_nodes(scenario, where, len(scenario.node_names()))
 
 
 def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose doubling the memory limit of a service whose tasks ran out of memory.
-
-    If the service has no limit, the node itself ran out, so propose freeing up nodes instead.
-    """
+    """Propose doubling the memory limit of a service whose tasks ran out of memory."""
     service = scenario.services.get(where)
-    if service is None or (old_bytes := service.resources.limits.memory) is None:
-        yield from propose_fixes_for_unschedulable_tasks(scenario, where)
-    else:
+    if service and (old_bytes := service.resources.limits.memory):
         yield change_memory_limit(where, old_bytes, 2 * max(old_bytes, service.memory.base))
 
 
 def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose doubling, and then quadrupling, the subnet of the network named `where`."""
+    """Propose ever larger subnets for the network named `where`."""
     network = scenario.networks.get(where)
     if network is None:
         return
     default = f"10.250.0.0/{scenario.swarm.default_addr_pool_mask_length}"
     old = IPv4Network(default if network.subnet is None else network.subnet)
-    for new in (old.supernet(bits) for bits in (1, 2) if old.prefixlen - bits >= 8):
+    for new in (old.supernet(bits) for bits in (1, 2, 4) if old.prefixlen - bits >= 8):
         step = message("change.subnet", network=where, old=old.prefixlen, new=new.prefixlen)
         yield ScenarioChange.from_keys_and_value([("networks", where, "subnet")], str(new), step)
 
@@ -180,7 +199,7 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
 
     A single replica also needs `start-first`, so that the old task serves in the meantime.
     """
-    if where not in scenario.services:
+    if where not in scenario.services or scenario.services[where].enabled_healthcheck:
         return
     startup_s = math.ceil(_get_longest_startup_time_ps(scenario, where) / PS_PER_S)
     period_s = max(2 * startup_s, PROPOSED_HEALTHCHECK_INTERVAL_S)
@@ -190,51 +209,55 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
         Healthcheck.model_validate(settings),
         message("change.healthcheck", service=where, period_s=period_s),
         "{" + ", ".join(f"{key}: {value}" for key, value in settings.items()) + "}",
-        message("change.healthcheck_test"),
     )
-    for start_first in _propose_start_first(scenario, where):
-        yield change.combine(start_first)
+    for start_first in propose_start_first(scenario, where):
+        if scenario.services[where].replicas == 1:
+            yield change.combine(start_first)
     yield change
 
 
-def _propose_start_first(
-    scenario: Scenario, service: str, *, is_overloaded: bool = False
-) -> Iterator[ScenarioChange]:
-    spec = scenario.services[service]
-    is_updated = bool(_list_rolling_update_specs(scenario, service))
-    has_gap = (spec.replicas == 1 or is_overloaded) and spec.update_config.order == "stop-first"
-    if is_updated and has_gap and not identify_endpoint(scenario, service).is_stateful:
-        yield ScenarioChange.from_keys_and_value(
-            [("services", service, "update_config", "order")],
-            "start-first",
-            message("change.start_first", service=service),
-            note=message("change.two_at_once"),
-        )
+def _list_updated_services(scenario: Scenario, where: str) -> list[str]:
+    """Return `where` if it gets a rolling update, and otherwise all services that do."""
+    names = [name for name in scenario.services if _list_rolling_update_specs(scenario, name)]
+    return [where] if where in names else names
 
 
-def propose_start_first_or_extra_replica(
-    scenario: Scenario, where: str
-) -> Iterator[ScenarioChange]:
-    """Propose `start-first` updates or a second replica for the service named `where`.
-
-    Either change lets one task serve requests while another one starts.
-    """
-    if where in scenario.services:
-        yield from _propose_start_first(scenario, where)
-    yield from propose_second_replica(scenario, where)
+def _can_scale(scenario: Scenario, name: str) -> bool:
+    return can_add_copies(scenario, name) and not identify_endpoint(scenario, name).is_stateful
 
 
-def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose fixes for requests that fail when tasks of the service `where` are stopped.
+def propose_start_first(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose `start-first` updates, so that an old task serves while its successor starts."""
+    for name in _list_updated_services(scenario, where):
+        if scenario.services[name].update_config.order == "stop-first" and _can_scale(
+            scenario, name
+        ):
+            path = ("services", name, "update_config", "order")
+            step = message("change.start_first", service=name)
+            yield ScenarioChange.from_keys_and_value([path], "start-first", step)
 
-    The first fix keeps tasks serving for a while after SIGTERM. The second adds client retries.
-    """
+
+def propose_one_task_at_a_time(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose updating one task at a time, so that the others keep serving."""
+    for name in _list_updated_services(scenario, where):
+        if scenario.services[name].update_config.parallelism != 1:
+            path = ("services", name, "update_config", "parallelism")
+            step = message("change.one_at_a_time", service=name)
+            yield ScenarioChange.from_keys_and_value([path], 1, step)
+
+
+def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose that stopping tasks keep serving until no caller sends them requests."""
     if where in scenario.services and _list_rolling_update_specs(scenario, where):
-        yield _propose_serving_after_sigterm(scenario, where, PROPOSED_DRAIN_TIME_S)
-    yield from propose_client_retries(scenario, where)
+        period_s = PROPOSED_DRAIN_TIME_S
+        if polled := find_services_discovered_by_polling(scenario).get(where):
+            if polled[1] == DISCOVERY_ONLY_AT_STARTUP:
+                return
+            period_s = math.ceil(polled[1] / PS_PER_S + PROXY_TASK_LIST_UPDATE_DELAY_S)
+        yield _change_shutdown(scenario, where, period_s)
 
 
-def propose_no_retries(scenario: Scenario) -> Iterator[ScenarioChange]:
+def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
     """Propose turning off the retries of workloads and calls, because they add to an overload.
 
     Retries that happen only when no connection could be opened are kept.
@@ -254,9 +277,7 @@ def propose_no_retries(scenario: Scenario) -> Iterator[ScenarioChange]:
     ]
     if paths:
         step = message("change.no_retries", clients=list(dict.fromkeys(p[1] for p in paths)))
-        yield ScenarioChange.from_keys_and_value(
-            paths, RetrySpec(max=0), step, "0", message("change.retry_budget")
-        )
+        yield ScenarioChange.from_keys_and_value(paths, RetrySpec(max=0), step, "0")
 
 
 def propose_longer_healthcheck_start_period(
@@ -301,7 +322,6 @@ def propose_client_retries(scenario: Scenario, where: str) -> Iterator[ScenarioC
             RetrySpec(max=PROPOSED_CLIENT_RETRIES),
             message("change.retries", workloads=workloads, retries=PROPOSED_CLIENT_RETRIES),
             str(PROPOSED_CLIENT_RETRIES),
-            message("change.must_be_idempotent"),
         )
 
 
@@ -319,22 +339,42 @@ def find_services_discovered_by_polling(scenario: Scenario) -> dict[str, tuple[s
     }
 
 
-def propose_fixes_for_stale_proxy_backends(
-    scenario: Scenario, where: str
-) -> Iterator[ScenarioChange]:
-    """Propose fixes for a proxy that sends requests to stopped tasks from an outdated list.
+def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose that a proxy calls the VIP of the service `where`, and not the tasks that it polls.
 
-    Either stopping tasks keep serving until the proxy has refreshed its task list, or the proxy
-    polls the list more often.
+    Docker takes a task out of the VIP before it stops the task.
     """
-    polled = find_services_discovered_by_polling(scenario)
-    if where not in polled:
-        yield from _propose_resolving_again(scenario, where)
+    service = scenario.services.get(where)
+    if service is None or service.endpoint_mode != "vip":
         return
-    caller, interval_ps = polled[where]
-    if scenario.operations:
-        period_s = math.ceil(interval_ps / PS_PER_S + PROXY_TASK_LIST_UPDATE_DELAY_S)
-        yield _propose_serving_after_sigterm(scenario, where, period_s)
+    values: dict[PathTuple, Any] = {}
+    overrides, options = {}, service.proxy_options | {"lbswarm": "true"}
+    for path, call in list_callers_of(scenario, where):
+        is_polled = isinstance(call, CallSpec) and call.discovery and not call.to.group
+        if is_polled and "lbswarm" in identify_endpoint(scenario, str(path[1])).facts.get(
+            "labels", ()
+        ):
+            values |= {(*path, key): None for key in ("discovery", "active_check", "passive_check")}
+            values[*path, "to"] = target = replace(call.to, is_tasks=False)
+            overrides[format_key_path((*path, "to"))] = str(target)
+            if scenario.get_input_at((*path, "discovery")):
+                overrides[format_key_path((*path, "discovery"))] = "null"
+            proxy = str(path[1])
+    if values:
+        values[path := ("services", where, "proxy_options")] = options
+        overrides[format_key_path(path)] = to_yaml_text(options)
+        # Traefik 3.2.2 renamed the labels of its Swarm provider.
+        is_renamed = parse_image_version(scenario.endpoints[proxy].image.name) >= (3, 2, 2)
+        label = f"traefik.{'swarm' if is_renamed else 'docker'}.lbswarm"
+        step = message("change.proxy_vip", proxy=proxy, service=where, label=label)
+        yield ScenarioChange(values, overrides, (step,))
+
+
+def propose_faster_polling(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose that a proxy polls the task list of the service `where` every second."""
+    if not (polled := find_services_discovered_by_polling(scenario).get(where)):
+        return
+    caller = polled[0]
     targets: dict[PathTuple, str] = {
         ("services", caller, *call_path): str(call.to)
         for call_path, call in iter_calls(scenario.services[caller])
@@ -347,7 +387,7 @@ def propose_fixes_for_stale_proxy_backends(
         yield _change_discovery(targets, 1, step, note)
 
 
-def _propose_resolving_again(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
     """Propose that proxies which resolve a service's name only at startup do so regularly."""
     callers = list_callers_of(scenario, service)
     once = {
@@ -387,9 +427,7 @@ def propose_more_connections(scenario: Scenario, where: str) -> Iterator[Scenari
             )
 
 
-def _propose_serving_after_sigterm(
-    scenario: Scenario, service: str, period_s: int
-) -> ScenarioChange:
+def _change_shutdown(scenario: Scenario, service: str, period_s: int) -> ScenarioChange:
     """Propose that a service's tasks keep serving requests for `period_s` seconds after SIGTERM.
 
     The change also covers the images that rolling updates deploy later.
@@ -408,8 +446,8 @@ def _propose_serving_after_sigterm(
     return ScenarioChange(values, overrides, (step,))
 
 
-def propose_call_timeouts(scenario: Scenario) -> Iterator[ScenarioChange]:
-    """Propose a timeout for every service-to-service call that does not have one.
+def propose_call_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a timeout for every call that does not have one, and then for such users.
 
     Without one, a call to a dead task blocks its worker until TCP gives up after about 15 minutes,
     and soon all workers are blocked.
@@ -421,6 +459,9 @@ def propose_call_timeouts(scenario: Scenario) -> Iterator[ScenarioChange]:
         if call.timeout is None and not is_assumed_service(name)
     ]
     yield from _propose_timeouts(paths)
+    if scenario.faults:  # After a fault, users without a timeout can wait forever.
+        names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
+        yield from _propose_timeouts([("load", name, "timeout") for name in names])
 
 
 def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
@@ -432,7 +473,6 @@ def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
             PROPOSED_CALL_TIMEOUT_S * PS_PER_S,
             message("change.call_timeouts", callers=callers, timeout_s=PROPOSED_CALL_TIMEOUT_S),
             f"{PROPOSED_CALL_TIMEOUT_S}s",
-            message("change.callers_hang"),
         )
 
 
@@ -441,51 +481,39 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
     service = scenario.services.get(where)
     if service is None or service.replicas != 1 or service.is_global:
         return
-    if can_add_copies(scenario, where) and not identify_endpoint(scenario, where).is_stateful:
+    if _can_scale(scenario, where):
         note = message("change.must_be_stateless", service=where)
         yield change_replicas(where, 1, 2)._replace(notes=(note,))
 
 
-def propose_fixes_for_dead_connections(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose keepalives, and then timeouts, for clients that wait on dead connections."""
-    yield from propose_dead_connection_detection(scenario, where)
-    yield from propose_timeouts_or_another_node(scenario, where)
-
-
-def propose_timeouts_or_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose fixes for requests that keep failing after the swarm itself has recovered.
-
-    The fixes are, in order: timeouts, no retries, and spare capacity. `where` names the affected
-    service, if there is one.
-    """
-    yield from propose_call_timeouts(scenario)
-    if scenario.faults:  # After a fault, users without a timeout can wait forever.
-        names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
-        yield from _propose_timeouts([("load", name, "timeout") for name in names])
-    yield from propose_no_retries(scenario)
-    yield from propose_spare_capacity(scenario, where)
-
-
-def propose_spare_capacity(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose changes that leave enough capacity during an update or after a node failure.
-
-    These are `start-first` updates for the service named `where`, and one more node together with
-    one more replica of each replicated stateless service.
-    """
-    if where in scenario.services:
-        yield from _propose_start_first(scenario, where, is_overloaded=True)
-    if not scenario.faults:
+def propose_standby(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a standby on another node for the database `where`, with automatic failover."""
+    written = scenario.get_input_at(("services", where))
+    if not (
+        written
+        and scenario.faults
+        and is_data_store(scenario, where)
+        and scenario.services[where].replicas == 1
+        and not find_replica_set_of(scenario, where)
+    ):
         return
-    for change in propose_fixes_for_unschedulable_tasks(scenario, ""):
-        for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
-            old = scenario.services[name].replicas
-            if (
-                old > 1
-                and can_add_copies(scenario, name)
-                and not identify_endpoint(scenario, name).is_stateful
-            ):
-                change = change.combine(change_replicas(name, old, old + 1))
-        yield change
+    standby, name = f"{where}-standby", f"{where}-cluster"
+    nodes = [task.node for task in build_model(scenario).tasks_of(where)]
+    placement = {
+        "constraints": [f"node.hostname != {node.hostname or node.name}" for node in nodes]
+    }
+    copy = {key: value for key, value in written.items() if key != "ports"}
+    copy |= {"placement": placement, "networks": list(scenario.services[where].networks)}
+    failover = {"members": [where, standby], "voters": [], "failover": f"{ASSUMED_FAILOVER_S}s"}
+    yield ScenarioChange(
+        {},
+        {format_key_path((*path, "to")): name for path, _ in list_callers_of(scenario, where)},
+        (message("change.standby", service=where, failover_s=ASSUMED_FAILOVER_S),),
+        cli_additions={
+            f"services.{standby}": to_yaml_text(copy),
+            f"replica_sets.{name}": to_yaml_text(failover),
+        },
+    )
 
 
 def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -511,41 +539,45 @@ def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[Scena
         yield ScenarioChange.from_keys_and_value(paths, value=False, step=step, yaml_value="false")
 
 
-REMEDY_PROPOSERS_BY_CAUSE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
-    "blocked": propose_unblocking_traffic,
-    "no_majority": propose_more_managers,
-    "no_suitable_node": propose_suitable_nodes,
-    "memory": propose_higher_memory_limit,
-    "no_address": propose_larger_subnet,
-    "unhealthy": propose_longer_healthcheck_start_period,
-    "health_check": propose_fixes_for_check_timeouts,
-    "grace_period": propose_longer_stop_grace_period,
-    "undetected_node": propose_client_retries,
-    "unserved": propose_timeouts_or_another_node,
-    "connections": propose_more_connections,
-    "overload": propose_spare_capacity,
-    "dead_connection": propose_fixes_for_dead_connections,
-    "failover": propose_faster_failover,
-    "not_ready": propose_healthcheck,
-    "single_replica": propose_start_first_or_extra_replica,
-    "task_stopped": propose_graceful_shutdown,
-    "jobs_lost": propose_safer_job_delivery,
-    "slow_redelivery": propose_safer_job_delivery,
-    "sessions_closed": propose_unlimited_reconnects,
-    "dead_sessions": propose_faster_pings,
-    "reconnect_storm": propose_reconnect_jitter,
-    "stale_backends": propose_fixes_for_stale_proxy_backends,
+PROPOSERS: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
+    "change.proxy_vip": propose_proxy_vip,
+    "change.start_first": propose_start_first,
+    "change.stop_first": propose_stop_first,
+    "change.one_at_a_time": propose_one_task_at_a_time,
+    "change.healthcheck": propose_healthcheck,
+    "change.start_period": propose_longer_healthcheck_start_period,
+    "change.tolerant_check": propose_fixes_for_check_timeouts,
+    "change.grace_period": propose_longer_stop_grace_period,
+    "change.serve_after_sigterm": propose_serving_after_sigterm,
+    "change.subnet": propose_larger_subnet,
+    "change.open_firewall": propose_unblocking_traffic,
+    "change.remove_constraints": propose_fewer_placement_constraints,
+    "change.replicas_per_node": propose_more_replicas_per_node,
+    "change.cpu_reservation": propose_lower_cpu_reservation,
+    "change.resolve_again": propose_resolving_again,
+    "change.poll_faster": propose_faster_polling,
+    "change.client_options": propose_dead_connection_detection,
+    "change.call_timeouts": propose_call_timeouts,
+    "change.no_retries": propose_no_retries,
+    "change.retries": propose_client_retries,
+    "change.connections": propose_more_connections,
+    "change.faster_failover": propose_faster_failover,
+    "jobs.set_options": propose_safer_job_delivery,
+    "sessions.add_pings": propose_faster_pings,
+    "sessions.keep_reconnecting": propose_unlimited_reconnects,
+    "sessions.add_delay": propose_reconnect_jitter,
+    "change.replicas": propose_second_replica,
+    "change.memory_limit": propose_higher_memory_limit,
+    "change.standby": propose_standby,
+    "change.managers": propose_more_managers,
+    "change.nodes": propose_another_node,
 }
-#: Causes that share the remedies of another one.
-REMEDY_ALIASES = dict.fromkeys(
-    ("backlog", "low_throughput", "cpu", "cpu_limit", "threads", "workers", "client_pool"),
-    "unserved",
-) | dict.fromkeys(("link_down", "partition"), "undetected_node")
 
 
-def get_remedy_proposer(cause: Cause) -> Callable[[Scenario, str], Iterator[ScenarioChange]] | None:
-    """Return the function that proposes remedies for a cause, if there is one."""
-    return REMEDY_PROPOSERS_BY_CAUSE.get(REMEDY_ALIASES.get(cause.code, cause.code))
+def propose_remedies(scenario: Scenario, code: str, where: str) -> Iterator[ScenarioChange]:
+    """Yield the changes that the catalog lists for the code of a cause, in its order."""
+    for name in list_changes_for_cause(code):
+        yield from PROPOSERS[name](scenario, where)
 
 
 def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
@@ -557,4 +589,4 @@ def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
         and (lasting.code, event.cause.code) == ("backlog", "stale_backends")
     ):
         return event.cause  # Requests to an unused address pile up until they time out.
-    return lasting if lasting and get_remedy_proposer(lasting) else event.cause
+    return lasting if lasting and list_changes_for_cause(lasting.code) else event.cause

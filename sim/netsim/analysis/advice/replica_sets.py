@@ -13,7 +13,8 @@ from netsim.scenario.schema.root import Scenario
 
 def propose_faster_failover(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose the timing settings with which the replica set `where` elects a primary sooner."""
-    spec = scenario.replica_sets[where]
+    if (spec := scenario.replica_sets.get(where)) is None:
+        return
     fix = identify_replica_set_software(spec).facts.get("faster_failover")
     if fix is None:
         return
@@ -25,5 +26,4 @@ def propose_faster_failover(scenario: Scenario, where: str) -> Iterator[Scenario
             {path: faster},
             {format_key_path((*path, "software_options", k)): v for k, v in options.items()},
             (message("change.faster_failover", replica_set=where, settings=fix["settings"]),),
-            (message("change.false_failovers"),),
         )

@@ -229,7 +229,7 @@ def find_bottleneck_by_enlarging_resources(
     """
     tested = []
     for candidate in (
-        _rank_bottleneck_candidates(before.trial)[:max_candidates] if before.trial else ()
+        rank_bottleneck_candidates(before.trial)[:max_candidates] if before.trial else ()
     ):
         after = tester.evaluate(
             replace_values(scenario, candidate.overrides_that_remove_bottleneck), factor
@@ -244,7 +244,7 @@ def find_bottleneck_by_enlarging_resources(
     return RootCause(candidate, is_sufficient=after.status == "pass") if has_improved else None
 
 
-def _rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
+def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
     """Return the bottleneck candidates that are worth testing, the most likely first."""
 
     def estimate_demand(candidate: BottleneckCandidate) -> float:

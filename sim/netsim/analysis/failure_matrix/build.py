@@ -12,12 +12,13 @@ from functools import partial
 from itertools import chain, count, islice, product
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
+from netsim.analysis.advice.catalog import list_changes_for_cause
 from netsim.analysis.advice.fault_impact import (
     JOB_OR_SESSION_METRIC_BY_CAUSE,
     FaultRemedyExperiment,
 )
 from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
-from netsim.analysis.advice.remedies import choose_cause_to_fix, get_remedy_proposer
+from netsim.analysis.advice.remedies import choose_cause_to_fix
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.experiment.steady_state import to_steady_state
@@ -78,7 +79,7 @@ THOROUGH_BUDGET_FACTOR = 10
 #: a failure is random, while one update already stops several tasks.
 MIN_RUNS_PER_CASE = 3
 #: The number of rows for which fixes are tried, by advice level, and the fixes for each.
-MAX_ROWS_WITH_FIXES = {"quick": 2, "full": 6}
+MAX_ROWS_WITH_FIXES = {"none": 0, "quick": 2, "full": 6}
 MAX_FIXES_TRIED_PER_ROW = 2
 #: A row that recovers needs a fix only if it loses the requests of this many seconds.
 MIN_OUTAGE_TO_SEEK_FIX_S = 1
@@ -121,7 +122,7 @@ def add_failure_matrix(
         summary: The summary of `run`.
         run: The finished runs of the user's scenario. Its own faults and operations are left out of
             the matrix.
-        level: The effort to spend, "quick" or "full".
+        level: The effort to spend. "none" is like "quick", but tries no fixes.
         stop: Returns True to interrupt the simulation. The rows so far are kept.
         on_progress: Receives the fraction of the work that is done, from 0 to 1.
     """
@@ -198,7 +199,7 @@ def _finish_failure_matrix(
     rows = builder.list_rows_worst_first()
     recommendations = list(summary.recommendations)
     fixes = builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level])
-    for fix in chain(fixes, builder.find_fixes_for_jobs_and_sessions(rows)):
+    for fix in chain(fixes, builder.find_fixes_for_jobs_and_sessions(rows * (level != "none"))):
         if not stop() and all(fix.set != other.set for other in recommendations):
             recommendations.append(fix)
     done = {(row.kind, row.target) for row, _ in rows}
@@ -505,7 +506,7 @@ class _FailureMatrixBuilder:
             lost_s = (row.failed_requests.value or 0) / observer.load_rps
             if (
                 cause is None
-                or not get_remedy_proposer(cause)
+                or not list_changes_for_cause(cause.code)
                 or cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
                 or (cause.code, cause.where) in tried
                 or row.simulated_fraction < 1

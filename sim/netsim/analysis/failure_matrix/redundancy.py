@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Collection, Container, Iterator
 from dataclasses import replace
 from functools import cache
 from itertools import islice
@@ -55,6 +55,8 @@ def iter_crash_outcomes(
     size: int,
     max_runs: int,
     skip: Container[tuple[str, ...]] = (),
+    *,
+    accepted: Collection[str] = (),
 ) -> Iterator[CrashOutcome]:
     """Crash each distinct set of `size` nodes, the riskiest first, and judge what follows.
 
@@ -65,6 +67,7 @@ def iter_crash_outcomes(
         size: The number of nodes that crash together.
         max_runs: The number of runs of a crash after which its outcome may remain inconclusive.
         skip: Sets of nodes whose outcome is already known.
+        accepted: Services whose outage is accepted. Nodes that have all their tasks do not crash.
 
     Raises:
         EngineError: There are too many sets.
@@ -84,7 +87,7 @@ def iter_crash_outcomes(
     size = min(size, len(model.nodes))
     # A follower leaves the same nodes behind as the leader, after a shorter outage.
     for case in list_node_failures(model, baseline, size, with_followers=False):
-        if case.nodes not in skip:
+        if case.nodes not in skip and set(accepted).isdisjoint(case.services_only_on_this_node):
             yield _evaluate_crash(simulator, objectives, case, max_runs)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from netsim.analysis.advice.capacity import LoadSearchOptions
@@ -31,7 +31,7 @@ from netsim.analysis.plan.result import (
     PlanSummary,
 )
 from netsim.analysis.plan.variants import reject_invalid_variant
-from netsim.analysis.result_base import get_hostnames
+from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
@@ -40,7 +40,7 @@ from netsim.network.build import build_model
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import ScenarioError, suggest_valid_names
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
@@ -63,8 +63,8 @@ def plan(
     _validate_plan_goal(question, has_growth=growth is not None, has_catalog=catalog is not None)
     group = question.min_nodes if question.cheapest is None else question.cheapest
     engine, original = resolve_engine(search.engine), load(file, overrides)
-    _require_known_name("workload", question.max_load, original.load)
-    _require_known_name("node group", group, original.nodes)
+    require_known_name("workload", question.max_load, original.load)
+    require_known_name("node group", group, original.nodes)
     objectives = parse_objectives(original, thresholds, question.max_load)
     scenario = to_steady_state(objectives.apply_to(original))
     try:
@@ -224,12 +224,6 @@ def _list_caveats(
     if is_smaller or question.cheapest:
         return [message("analysis.no_redundancy")]
     return []
-
-
-def _require_known_name(kind: str, name: str | None, valid_names: Collection[str]) -> None:
-    if name is not None and name not in valid_names:
-        hint = suggest_valid_names(name, valid_names, f"{kind}s")
-        raise EngineError(f'the scenario has no {kind} "{name}"' + (f"; {hint}" if hint else ""))
 
 
 def _estimate_price(

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
+from netsim.analysis.advice.change import list_labels_of_grown_group
 from netsim.analysis.advice.outcome import TrialOutcome
 from netsim.analysis.rejections import describe_invalid_scenario
 from netsim.core.messages import Message, message
@@ -89,26 +90,9 @@ def choose_nodes_to_remove(scenario: Scenario, group: str, count: int) -> list[s
 
 
 def add_nodes(scenario: Scenario, group: str, count: int) -> Scenario:
-    """Return a copy of the scenario in which a group has grown to `count` nodes.
-
-    New nodes repeat the group's labels. The exception is a label that ties a single-replica service
-    to one node, because it usually marks the node that holds the service's data.
-    """
-    spec = scenario.nodes[group]
-    pins = {
-        constraint.casefold()
-        for service in scenario.services.values()
-        if service.replicas == 1 and not service.is_global
-        for constraint in service.placement.constraints
-    }
-    labels = {}
-    for key in spec.labels:
-        values = [str(spec.label(key, index)) for index in range(count)]
-        unique = {value for value, n in Counter(values[: spec.count]).items() if n == 1}
-        pinned = {value for value in unique if f"node.labels.{key} == {value}".casefold() in pins}
-        added = ("" if value in pinned else value for value in values[spec.count :])
-        labels[key] = (*values[: spec.count], *added)
-    grown = spec.model_copy(update={"count": count, "labels": labels})
+    """Return a copy of the scenario in which a group has grown to `count` nodes."""
+    labels = list_labels_of_grown_group(scenario, group, count)
+    grown = scenario.nodes[group].model_copy(update={"count": count, "labels": labels})
     return scenario.model_copy(update={"nodes": {**scenario.nodes, group: grown}})
 
 

@@ -12,5 +12,5 @@ Read the modules in this order:
 4. `importer` implements `netsim import`: `draft` estimates the missing inputs, using
    `entry_points`, `nodes` and `assumed_load`, and `writer` formats the scenario.
 
-`override` goes the other way and writes recommendations as a second stack file.
+`edits` goes the other way and writes changes back into the stack files.
 """

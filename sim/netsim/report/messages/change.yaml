@@ -73,6 +73,12 @@ serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }
 resolve_again: >-
   resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
   and a variable in proxy_pass)
+proxy_vip: let {{ proxy }} call the VIP of {{ service }} ({{ label }}=true)
+one_at_a_time: update one task of {{ service }} at a time
+host_mode: publish the ports of {{ service }} in host mode
+replicas_per_node: allow {{ new }} replicas of {{ service }} per node instead of {{ old }}
+cpu_reservation: lower the CPU reservation of {{ service }} from {{ old | number }} to {{ new | number }}
+standby: add a standby for {{ service }} on another node, with automatic failover
 poll_faster: let {{ caller }} refresh its task list every second
 
 # Notes on recommendations: complete sentences.
@@ -92,13 +98,21 @@ healthcheck_test: The check must fail until the task can serve requests.
 two_at_once: The old and the new task then run side by side for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
 must_be_idempotent: Do this only if the requests are idempotent.
-move_data_first: Move its data to shared storage first. Otherwise, it starts without data on another node.
+any_node: "{{ service }} can then start on other nodes. netsim found no local data in it."
+vip_per_connection: >-
+  Docker then balances connections instead of requests, and sticky sessions no longer work.
+slower_update: Updates of {{ service }} can take longer.
+delay_sigterm: >-
+  Wait that long in the SIGTERM handler or the entrypoint before shutting down, and set
+  stop_grace_period to at least that time.
+host_mode_needs_task: >-
+  Only nodes with a task of {{ service }} then accept its connections, so the external load balancer
+  needs a health check.
+recreate_network: Docker cannot change an existing network. Remove the stack and deploy it again.
+standby_assumptions: This assumes a failover time of {{ failover_s | duration }}.
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
 dns_refresh: >-
   The setting is valid= of nginx's resolver, refresh in Caddy, and timeout resolve in HAProxy.
-next_limit: >-
-  After this change, the bottleneck is the {{ resource }}. Enlarge that pool only if your
-  real clients open more connections.
 faster_failover: "set {{ settings }} for {{ replica_set }}"
 false_failovers: A shorter timeout also starts an election after a brief stall or network problem.
 open_firewall: >-

@@ -5,7 +5,13 @@ from __future__ import annotations
 import shlex
 from collections.abc import Callable, Iterator
 
-from netsim.core.formatting import format_count, format_duration, format_number, format_percent
+from netsim.core.formatting import (
+    format_count,
+    format_duration,
+    format_number,
+    format_percent,
+    join_with_conjunction,
+)
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
@@ -63,6 +69,9 @@ def describe_recommendation(
         notes.append(f"These figures come from longer runs of {duration}.")
     if recommendation.runs is not None:
         notes.append(f"This change was tested in only {format_count(recommendation.runs, 'run')}.")
+    if recommendation.manual_steps and recommendation.diff:
+        steps = join_with_conjunction([render(step) for step in recommendation.manual_steps])
+        notes.append(f"Not in the diff: {steps}.")
     overrides = recommendation.set
     flags = " ".join(f"--set {shlex.quote(f'{key}={value}')}" for key, value in overrides.items())
     command, shell_line = result.manifest.command, flags
@@ -75,7 +84,16 @@ def describe_recommendation(
     ]
     title = to_sentence(render(recommendation.title))
     warning = _describe_broken_threshold(result, recommendation)
-    return RecommendationView(title, " ".join(notes), effects, flags, shell_line, warning)
+    return RecommendationView(
+        title,
+        " ".join(notes),
+        effects,
+        flags,
+        shell_line,
+        warning,
+        recommendation.diff,
+        bool(recommendation.manual_steps),
+    )
 
 
 def _describe_broken_threshold(result: ResultData, recommendation: Recommendation) -> str:

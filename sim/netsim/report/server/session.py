@@ -12,6 +12,7 @@ from typing import Any, Literal, NamedTuple
 
 from pydantic import BaseModel, ConfigDict
 
+from netsim.analysis.advice.patch import Patcher, convert_overrides_to_changes
 from netsim.analysis.loading import load
 from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanQuestion
@@ -20,8 +21,6 @@ from netsim.analysis.run import Execution, ProgressCallbacks, run
 from netsim.analysis.what_if.controls import build_overrides, list_adjustable_settings
 from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation, simulate_preview
 from netsim.core.errors import Interrupted, NetsimError
-from netsim.importers.stack.include import read_scenario_stack
-from netsim.importers.stack.override import build_override_file
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html.page import load_template
 from netsim.report.html.tiles import StatTile, list_run_tiles
@@ -200,16 +199,16 @@ class WhatIfSession:
         flags += [] if overrides.load_rps is None else ["--load", f"{overrides.load_rps:.9g}/s"]
         for path, text in overrides.set.items():
             flags += ["--set", f"{path}={text}"]
-        override = None
-        if overrides.set and (stack := read_scenario_stack(self._load_unmodified_scenario())):
-            changes = [
-                {"set": {path: text}, "text": f"{path}={text}"}
-                for path, text in overrides.set.items()
-            ]
-            override = build_override_file(stack, changes)
-        return _render(
-            "changes", file=shlex.join(self._files), flags=shlex.join(flags), override=override
-        )
+        diff, manual = "", []
+        if overrides.set:
+            # The load is a question to netsim, and no change to the deployment.
+            values = overrides.filter_by_top_key(("load",), invert=True).set
+            changes = convert_overrides_to_changes(load(self._files, overrides), values)
+            patcher = Patcher(self._load_unmodified_scenario())
+            diff = patcher.build_patch(changes).format_excerpt()
+            manual = [key for each in patcher.edit(changes).manual for key in each.cli_overrides]
+        files = shlex.join(self._files)
+        return _render("changes", file=files, flags=shlex.join(flags), diff=diff, manual=manual)
 
     def _render_min_node_count(self, question: Question, group: str) -> dict[str, str]:
         found = plan(

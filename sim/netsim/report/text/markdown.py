@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+import textwrap
 from collections.abc import Collection, Sequence
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.messages import render
 from netsim.report.presentation import build_run_view
 from netsim.report.text.run_sections import (
+    DiffText,
     ListEntry,
     SectionContentBlock,
     TextTable,
@@ -50,8 +52,13 @@ def _format_block(block: SectionContentBlock) -> str:
         return format_markdown_table(header, block.rows, block.right)
     if isinstance(block, UnwrappedCommandText):
         return f"`{' '.join(block.text.replace('`', '').split())}`"
+    if isinstance(block, DiffText):
+        fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", block.text))])
+        return textwrap.indent(f"{fence}diff\n{block.text}{fence}", "   ")
     if isinstance(block, ListEntry):
-        details = (f"   - {_format_block(detail)}" for detail in block.details)
+        details = (
+            "   - " * (not isinstance(x, DiffText)) + _format_block(x) for x in block.details
+        )
         return "\n".join([f"{block.marker or '-'} {escape_markdown(block.text)}", *details])
     return escape_markdown(block)
 

@@ -73,15 +73,21 @@ class UnwrappedCommandText(NamedTuple):
     text: str
 
 
+class DiffText(NamedTuple):
+    """The lines of a diff."""
+
+    text: str
+
+
 class ListEntry(NamedTuple):
     """A line that starts with a marker such as `1.`, with details indented below it."""
 
     marker: str
     text: str
-    details: Sequence[str | UnwrappedCommandText]
+    details: Sequence[str | UnwrappedCommandText | DiffText]
 
 
-SectionContentBlock = str | TextTable | UnwrappedCommandText | ListEntry
+SectionContentBlock = str | TextTable | UnwrappedCommandText | DiffText | ListEntry
 
 
 class TextSection(NamedTuple):
@@ -513,10 +519,11 @@ def _list_recommendations(
             f"{effect.label}: {effect.before} -> {effect.after}{' (worse)' * effect.is_trade_off}"
             for effect in each.effects
         ]
-        details: list[str | UnwrappedCommandText] = [
+        details: list[str | UnwrappedCommandText | DiffText] = [
             *filter(None, [each.warning, each.note]),
             *effects,
-            UnwrappedCommandText(each.flags),
+            *[DiffText(each.diff)] * bool(each.diff),
+            *[UnwrappedCommandText(each.flags)] * (verbose or each.is_manual or not each.diff),
         ]
         yield ListEntry(f"{number}.", each.title, details)
     if not shown and summary.capacity is not None and summary.is_load_assumed:

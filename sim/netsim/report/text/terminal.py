@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Iterable, Iterator
 from itertools import takewhile
 
@@ -15,6 +16,7 @@ from netsim.report.text.layout import (
     wrap,
 )
 from netsim.report.text.run_sections import (
+    DiffText,
     ListEntry,
     SectionContentBlock,
     TextTable,
@@ -124,6 +126,8 @@ def _format_block(block: SectionContentBlock, indent: int = INDENT_COLUMNS) -> s
         return format_table([*filter(None, [block.header]), *block.rows], block.right, indent)
     if isinstance(block, UnwrappedCommandText):
         return margin + block.text
+    if isinstance(block, DiffText):
+        return textwrap.indent(block.text.rstrip("\n"), margin)
     if isinstance(block, ListEntry):
         prefix = f"{margin}{block.marker} " if block.marker else margin
         details = (_format_block(detail, len(prefix) + INDENT_COLUMNS) for detail in block.details)

@@ -89,6 +89,10 @@ class Recommendation(ResultModel):
     """Reasons for the change, and caveats."""
     set: dict[str, str]
     """The change as values for --set, by path."""
+    diff: str = ""
+    """The lines that it changes in the stack and scenario files, as a diff without context."""
+    manual_steps: tuple[Message, ...] = ()
+    """The parts of the change that `diff` lacks, such as a setting of the application."""
     before: Performance
     """The figures without the change."""
     after: Performance

@@ -14,12 +14,13 @@ from netsim.analysis.advice.bottlenecks.base import (
     TrialMeasurements,
 )
 from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
+from netsim.analysis.advice.bottlenecks.workers import propose_more_replicas
 from netsim.analysis.advice.change import (
     ScenarioChange,
     change_node_count,
     change_replicas,
+    keep_managers_odd,
     propose_cpu_limits,
-    round_up_to_odd,
 )
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -215,14 +216,13 @@ def _propose_node_scaling(
     count = used_nodes + max(1, math.ceil(used_nodes * (scale - 1)))
     change = ScenarioChange({}, {}, ())
     if count > spec.count:
-        if spec.role == "manager":
-            managers = sum(each.count for each in scenario.nodes.values() if each.role == "manager")
-            count = round_up_to_odd(managers - spec.count + count) - (managers - spec.count)
-        change = change_node_count(group, spec.count, count)
+        count = keep_managers_odd(scenario, group, count)
+        change = change_node_count(scenario, group, count)
     if not is_global:
         replicas = math.ceil(service.replicas * count / used_nodes)
         change = change.combine(change_replicas(top_service, service.replicas, replicas))
-    yield change
+    if change.instructions:
+        yield change
 
 
 def _scale_core_count(cores: int, scale: float) -> int:
@@ -260,10 +260,11 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         )
         sizes = [math.ceil(10 * cpus * max(scale, 1.5)) / 10]
         is_throttling = throttled >= MIN_THROTTLED_FRACTION and any(rates)
+        replicas = list(propose_more_replicas(trial, name, scale))
         if is_throttling and demand < TARGET_UTILIZATION:
             # Bursts are throttled, and a thread runs unhindered only with a whole CPU.
-            sizes = [max(1.0, 2 * cpus), max(2.0, 4 * cpus)]
-        changes = propose_cpu_limits(trial.model, name, *sizes)
+            sizes, replicas = [max(1.0, 2 * cpus), max(2.0, 4 * cpus)], []
+        changes = [*replicas, *propose_cpu_limits(trial.model, name, *sizes)]
         yield BottleneckCandidate(
             "cpu_limit",
             name,

@@ -35,10 +35,7 @@ def add_round_robin_proposals(
         if share * len(tasks) < MIN_TASK_LOAD_IMBALANCE_RATIO:
             continue
         note = message("change.imbalance", service=service, tasks=len(tasks), share=share)
-        fixes = [
-            c._replace(notes=(note,), uses_idle_capacity=True)
-            for c in propose_round_robin(trial.scenario, service)
-        ]
+        fixes = [c._replace(notes=(note,)) for c in propose_round_robin(trial.scenario, service)]
         candidates = [
             replace(each, proposed_changes=[*fixes, *each.proposed_changes])
             if each.owner_name in (service, busiest.node.group)

@@ -55,8 +55,27 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         description = message(
             "bottleneck.link", link=resource_label(resource), rate_bps=old_bps, pps=node.nic.pps
         )
-        changes = [_propose_link_rate(path, new_bps, step)]
+        changes = [*_propose_host_mode(trial), _propose_link_rate(path, new_bps, step)]
         yield BottleneckCandidate("link", group, description, utilization, relief, changes)
+
+
+def _propose_host_mode(trial: TrialMeasurements) -> Iterator[ScenarioChange]:
+    """Propose host mode for the ports of services that have one task on each entry node.
+
+    The routing mesh sends most of their traffic over a second link for nothing.
+    """
+    if not any(any(record.mesh_bytes.values()) for record in trial.records):
+        return
+    for name, service in trial.scenario.services.items():
+        nodes = [task.node.name for task in trial.model.tasks_of(name)]
+        paths: list[PathTuple] = [
+            ("services", name, "ports", index, "mode")
+            for index, port in enumerate(service.ports)
+            if port.mode != "host" and port.published
+        ]
+        if paths and len(set(nodes)) == len(nodes) and set(trial.model.entry_nodes()) <= set(nodes):
+            step = message("change.host_mode", service=name)
+            yield ScenarioChange.from_keys_and_value(paths, "host", step)
 
 
 def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:

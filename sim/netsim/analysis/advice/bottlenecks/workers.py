@@ -13,9 +13,11 @@ from netsim.analysis.advice.bottlenecks.base import (
 from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
 from netsim.analysis.advice.change import (
     ScenarioChange,
+    add_memory_for_processes,
     change_replicas,
     change_workers,
     get_process_setting,
+    propose_more_nodes,
 )
 from netsim.core.messages import message
 from netsim.scenario.problems import PathTuple, format_key_path
@@ -38,6 +40,8 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
         scale = trial.compute_scale_up_factor(utilization)
         new = min(MAX_WORKERS_PER_TASK, math.ceil(workers * max(scale, 2.0)))
         setting = get_process_setting(trial.scenario, name)
+        more_workers = change_workers(trial.scenario, name, new)
+        replicas = propose_more_replicas(trial, name, scale)
         plenty = max(1000, workers * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)
         yield BottleneckCandidate(
             "workers",
@@ -45,10 +49,8 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             message("bottleneck.workers", service=name, workers=workers, process_setting=setting),
             utilization,
             {path: min(MAX_WORKERS_PER_TASK, plenty)},
-            [
-                change_workers(trial.scenario, name, new),
-                *_propose_more_replicas(trial, name, scale),
-            ],
+            # Processes need memory that a simulation does not show, but a replica has its limit.
+            [*replicas, more_workers] if setting else [more_workers, *replicas],
         )
 
 
@@ -58,13 +60,21 @@ def _measure_busiest_task(trial: TrialMeasurements, endpoint: str, kind: str) ->
     return max(map(trial.metrics.resources.get_utilization, resources), default=0.0)
 
 
-def _propose_more_replicas(
+def propose_more_replicas(
     trial: TrialMeasurements, name: str, scale: float
 ) -> Iterator[ScenarioChange]:
+    """Propose `scale` times the replicas of a service, and then the same with room for them."""
     service = trial.scenario.services.get(name)
     if service is not None and service.mode != "global":
         replicas = max(service.replicas + 1, math.ceil(service.replicas * scale))
-        yield change_replicas(name, service.replicas, replicas)
+        yield (change := change_replicas(name, service.replicas, replicas))
+        tasks = trial.model.tasks_of(name)
+        used_nodes = len({task.node.name for task in tasks})
+        added = math.ceil(used_nodes * (replicas / max(1, len(tasks)) - 1))
+        reserved = service.resources.reservations
+        if service.resources.limits.memory or reserved.memory or reserved.cpus:
+            nodes = propose_more_nodes(trial.scenario, name, max(1, added))
+            yield from (each.combine(change) for each in nodes)
 
 
 def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -78,6 +88,7 @@ def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
         if threads is None or not utilization:
             continue
         scale = trial.compute_scale_up_factor(utilization)
+        processes = _propose_more_processes(trial, name, threads, scale)
         yield BottleneckCandidate(
             "threads",
             name,
@@ -88,8 +99,10 @@ def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
             ).values_by_key_path,
             [
                 *propose_connection_reuse(trial, tasks),
-                *_propose_more_replicas(trial, name, scale),
-                _propose_more_processes(trial, name, threads, scale),
+                *propose_more_replicas(trial, name, scale),
+                add_memory_for_processes(
+                    trial.scenario, name, processes, max(scale, 1 + 1 / threads)
+                ),
             ],
         )
 
@@ -112,7 +125,6 @@ def _propose_more_processes(
         values,
         {format_key_path(key): str(value) for key, value in values.items()},
         (message("change.processes", service=name, old=threads, new=new),),
-        (message("change.processes_need_support"),),
     )
 
 

@@ -1,0 +1,31 @@
+"""Compares the memory that tasks may use with that of their nodes."""
+
+from __future__ import annotations
+
+from netsim.core.grouping import sum_by_key
+from netsim.network.model.entities import Model
+
+#: The rest is left to the kernel, the page cache and the Docker daemon.
+USABLE_MEMORY_FRACTION = 0.9
+
+
+def compute_memory_shortages(model: Model) -> dict[str, tuple[float, float]]:
+    """Return the needed and the usable bytes of each node that has too little memory.
+
+    A task counts with the largest of its limit, its reservation and its known usage.
+    """
+    sizes = {
+        name: max(
+            spec.resources.limits.memory or 0,
+            spec.resources.reservations.memory or 0,
+            spec.memory.base,
+        )
+        for name, spec in model.scenario.services.items()
+    }
+    needed = sum_by_key((t.node.name, sizes.get(t.endpoint, 0)) for t in model.tasks.values())
+    return {
+        name: (needed[name], USABLE_MEMORY_FRACTION * size_bytes)
+        for name in needed
+        if (size_bytes := model.scenario.nodes[model.nodes[name].group].memory)
+        and needed[name] > USABLE_MEMORY_FRACTION * size_bytes
+    }

@@ -1,0 +1,195 @@
+"""The search over changes, which `run`, `fix` and `plan --cheapest` share.
+
+It is a greedy search (hill climbing) with backward elimination. A goal is simulated, the causes
+that the simulation recorded propose changes, and the cheapest change that helps is kept. In the
+end, each change is left out in turn, and stays only if a goal suffers without it.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import reduce
+from typing import Any, Generic, Self, TypeVar
+
+from netsim.analysis.advice.catalog import COSTS
+from netsim.analysis.advice.change import ScenarioChange, add_change
+from netsim.analysis.advice.memory_budget import compute_memory_shortages
+from netsim.network.build import build_model
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
+
+Changes = tuple[ScenarioChange, ...]
+#: The keys of a service that matter only while its tasks are replaced.
+_UPDATE_KEYS = ("update_config", "stop_grace_period")
+
+
+class Assessment(ABC):
+    """How close a simulated scenario comes to a goal."""
+
+    @property
+    @abstractmethod
+    def is_met(self) -> bool:
+        """Whether the search for this goal can end."""
+
+    @abstractmethod
+    def improves_on(self, before: Self) -> bool:
+        """Return whether this is closer to the goal than `before`, by more than noise."""
+
+    @abstractmethod
+    def propose_changes(self) -> Iterable[ScenarioChange]:
+        """Yield changes that address what the simulation recorded, the most promising first."""
+
+
+AssessmentT = TypeVar("AssessmentT", bound=Assessment)
+
+
+class Goal(ABC, Generic[AssessmentT]):
+    """Something that a scenario should achieve, and the experiment that shows whether it does."""
+
+    @abstractmethod
+    def assess(self, scenario: Scenario) -> AssessmentT | None:
+        """Simulate a scenario. Return None if that is interrupted or impossible."""
+
+    def replaces_tasks_of(self, service: str) -> bool:
+        """Return whether the experiment may stop tasks of a service."""
+        return True
+
+    def is_affected_by(self, change: ScenarioChange) -> bool:
+        """Return whether a change can alter the assessment."""
+        return bool(change.cli_additions) or any(
+            path[0] != "services"
+            or path[2] not in _UPDATE_KEYS
+            or self.replaces_tasks_of(str(path[1]))
+            for path in change.values_by_key_path
+        )
+
+
+@dataclass
+class ChangeSearch:
+    """Finds changes that meet goals. Each goal is simulated once for each set of changes.
+
+    Attributes:
+        apply: Returns the scenario with some changes, or raises `ScenarioError`.
+        max_tries: The most changes that are simulated for one step.
+        stop: Returns True if no further change should be tried.
+        admits: Decides whether a change may be added to the earlier ones.
+        on_try: Receives each change before it is simulated.
+    """
+
+    apply: Callable[[Changes], Scenario]
+    max_tries: int
+    stop: Callable[[], bool] = lambda: False
+    admits: Callable[[Changes, ScenarioChange], bool] = lambda _, new: not new.cli_additions
+    on_try: Callable[[ScenarioChange], None] = lambda change: None
+    _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
+    _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
+
+    @classmethod
+    def in_memory(cls, scenario: Scenario, max_tries: int) -> ChangeSearch:
+        """Return a search that applies changes to a loaded scenario, and not to its files."""
+        return cls(lambda changes: reduce(lambda s, c: c.apply_to(s), changes, scenario), max_tries)
+
+    def remember(self, goal: Goal[AssessmentT], changes: Changes, known: AssessmentT) -> None:
+        """Use an existing assessment instead of simulating the goal with these changes."""
+        self._assessments[_build_key(goal, changes)] = known
+
+    def assess(self, goal: Goal[AssessmentT], changes: Changes = ()) -> AssessmentT | None:
+        """Return the assessment of a goal with some changes, or None if there is none."""
+        if (key := _build_key(goal, changes)) not in self._assessments:
+            try:
+                self._assessments[key] = goal.assess(self.apply(changes))
+            except ScenarioError:
+                self._assessments[key] = None
+        assessment: AssessmentT | None = self._assessments[key]
+        return assessment
+
+    def iter_steps(
+        self, goal: Goal[Any], changes: Changes = (), guards: Sequence[Goal[Any]] = ()
+    ) -> Iterator[Changes]:
+        """Yield `changes` with each further change that helps a goal, the cheapest first.
+
+        A change that harms one of the `guards` is rejected, as is a larger one than has helped.
+        """
+        before, tries, helpful = self.assess(goal, changes), 0, list[set[str]]()
+        proposed = {repr(c.cli_overrides): c for c in before.propose_changes()} if before else {}
+        for change in sorted(proposed.values(), key=lambda c: (COSTS.index(c.cost), c.is_manual)):
+            if tries == self.max_tries or self.stop():
+                return
+            is_larger = any(keys <= change.cli_overrides.keys() for keys in helpful)
+            if is_larger or not self._can_add(changes, change):
+                continue
+            tries, extended = tries + 1, add_change(changes, change)
+            self.on_try(change)
+            after = self.assess(goal, extended)
+            has_helped = after and (after.is_met or after.improves_on(before))
+            if has_helped and not any(self._is_better(g, changes, extended) for g in guards):
+                helpful.append(set(change.cli_overrides))
+                self._reasons |= {repr(each.cli_overrides): goal for each in change.split()}
+                yield extended
+
+    def improve(
+        self, goal: Goal[Any], changes: Changes, max_steps: int, guards: Sequence[Goal[Any]] = ()
+    ) -> Changes:
+        """Add changes until a goal is met, none helps, or `max_steps` have been added."""
+        for _ in range(max_steps):
+            current = self.assess(goal, changes)
+            if current is None or current.is_met:
+                break
+            if (extended := next(self.iter_steps(goal, changes, guards), None)) is None:
+                break
+            changes = extended
+        return changes
+
+    def get_reason(self, change: ScenarioChange) -> Goal[Any]:
+        """Return the goal for which the search has added a change."""
+        return self._reasons[repr(change.cli_overrides)]
+
+    def prune(self, goals: Sequence[Goal[Any]], changes: Changes) -> Changes:
+        """Leave out each change that neither its own goal nor one of `goals` needs.
+
+        The most expensive change is tested first.
+        """
+        for change in sorted(changes, key=lambda each: -COSTS.index(each.cost)):
+            others = tuple(each for each in changes if each is not change)
+            is_needed = self.stop() or self._adds_memory_shortage(changes, others)
+            judges = (self.get_reason(change), *goals)
+            if not (is_needed or any(self._is_better(goal, changes, others) for goal in judges)):
+                changes = others
+        return changes
+
+    def _is_better(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
+        if _build_key(goal, changes) == _build_key(goal, others):
+            return False
+        one, other = self.assess(goal, changes), self.assess(goal, others)
+        if one is None or other is None:
+            return one is not None
+        return not other.is_met and (one.is_met or one.improves_on(other))
+
+    def _can_add(self, changes: Changes, change: ScenarioChange) -> bool:
+        known = {item for each in changes for item in each.cli_overrides.items()}
+        return (
+            not known.issuperset(change.cli_overrides.items())
+            and change.is_allowed(self.apply(changes))
+            and self.admits(changes, change)
+            and not self._adds_memory_shortage(changes, add_change(changes, change))
+        )
+
+    def _adds_memory_shortage(self, before: Changes, after: Changes) -> bool:
+        def measure(changes: Changes) -> float:
+            scenario = self.apply(changes)
+            if not any(group.memory for group in scenario.nodes.values()):
+                return 0.0
+            shortages = compute_memory_shortages(build_model(scenario, audit=True)).values()
+            return max((needed / usable for needed, usable in shortages), default=0.0)
+
+        try:
+            return measure(after) > measure(before)
+        except ScenarioError:  # The goal decides about tasks that do not fit at all.
+            return False
+
+
+def _build_key(goal: Goal[Any], changes: Changes) -> tuple[Goal[Any], str]:
+    relevant = (each.cli_overrides for each in changes if goal.is_affected_by(each))
+    return goal, repr(sorted({k: v for each in relevant for k, v in each.items()}.items()))

@@ -1,0 +1,151 @@
+"""The result of `netsim fix`, which also defines its JSON output."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from netsim.analysis.result_base import AnalysisModel
+from netsim.core.messages import Message
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.manifest import ScenarioIdentity
+from netsim.results.schema.thresholds import Status, ThresholdResult
+
+GoalKind = Literal["thresholds", "update", "n_plus", "node"]
+
+
+class GoalName(AnalysisModel):
+    """What a goal asks for.
+
+    Attributes:
+        kind: "thresholds", "update" (a rolling update without failed requests), "n_plus" (the
+            thresholds after crashes) or "node" (a crash without failed requests).
+        target: The updated service, the number of crashes, or the crashed node.
+    """
+
+    kind: GoalKind
+    target: str = ""
+
+
+class GoalFigures(AnalysisModel):
+    """What the experiment of a goal showed.
+
+    Attributes:
+        status: Whether the goal is met.
+        checks: The thresholds and default checks. For "n_plus", those after the worst crash.
+        failed_requests: For "update" and "node", the mean per run.
+        has_recovered: For "update" and "node", whether clients were served again in the end.
+        nodes_down: For "n_plus", the nodes of the worst crash.
+        reason: Why the goal is not met, unless a check explains it.
+        services: The services that the causes name.
+        runs: The number of runs.
+    """
+
+    status: Status
+    checks: tuple[ThresholdResult, ...] = ()
+    failed_requests: float | None = None
+    has_recovered: bool | None = None
+    nodes_down: tuple[str, ...] = ()
+    reason: Message | None = None
+    services: tuple[str, ...] = ()
+    runs: int = 0
+
+
+class GoalResult(GoalName):
+    """A goal before and after the patch.
+
+    Attributes:
+        is_required: Whether it decides the status. The others are improved only at no cost.
+        before: The figures before the first change for this goal. For all but "thresholds", that
+            is after the changes that the thresholds need.
+        after: The figures of the patched files with new seeds, without the manual steps.
+        remedy: What else could meet the goal. It was not simulated.
+    """
+
+    is_required: bool
+    before: GoalFigures
+    after: GoalFigures
+    remedy: Message | None = None
+
+
+class FixChange(AnalysisModel):
+    """One change in the patch.
+
+    Attributes:
+        title: The change, as an instruction.
+        notes: Its reasons and side effects.
+        cost: "free" (a setting), "resources" (of the existing nodes) or "hardware".
+        goal: The goal for which it was added.
+        set: The same change as values for `--set`, by path.
+        assumptions: The paths of the assumed inputs that it rests on.
+    """
+
+    title: Message
+    notes: tuple[Message, ...] = ()
+    cost: str
+    goal: GoalName
+    set: dict[str, str]
+    assumptions: tuple[str, ...] = ()
+
+
+class ManualStep(FixChange):
+    """A change that the patch cannot make, with its simulated effect on `goal`.
+
+    Attributes:
+        add: The entries for `--add` that it needs, by path.
+        before: The figures with the patch and the earlier manual steps.
+        after: The figures with this step too, and the same seeds.
+    """
+
+    add: dict[str, str] = {}
+    before: GoalFigures
+    after: GoalFigures
+
+
+class FixManifest(AnalysisModel):
+    """The seeds of the search and of the verification, and the cost of both."""
+
+    seed: int
+    verification_seed: int
+    runs: int
+    wall_s: float
+    interrupted: bool = False
+
+
+class FixData(AnalysisModel):
+    """A patch, with the evidence for it.
+
+    Attributes:
+        status: The worst status of the required goals after the patch.
+        load_rps: The load at which the goals apply.
+        goals: The required goals, and the others for which something was changed.
+        changes: The changes in the patch.
+        manual_steps: Further changes that helped.
+        patch: A unified diff for `git apply`. It is empty if there are no changes.
+        patch_folder: The directory in which to apply it, relative to the current one.
+        diff: Only the changed lines, with likely secrets masked, as in a run's recommendations.
+        accepted: The services whose outages were set aside.
+        price_per_h: The price of all nodes before and after the patch, if it is known.
+        failure_matrix: The failure matrix of the patched files, worst first.
+        notes: Caveats.
+        hostnames: The user's hostnames by node name.
+    """
+
+    schema_version: int = Field(default=1, serialization_alias="schema")
+    scenario: ScenarioIdentity
+    status: Status
+    load_rps: float | None = None
+    goals: tuple[GoalResult, ...]
+    changes: tuple[FixChange, ...] = ()
+    manual_steps: tuple[ManualStep, ...] = ()
+    patch: str = ""
+    patch_folder: str = "."
+    diff: str = ""
+    accepted: tuple[str, ...] = ()
+    price_per_h: tuple[float | None, float | None] = (None, None)
+    currency: str | None = None
+    failure_matrix: tuple[FailureImpact, ...] = ()
+    notes: tuple[Message, ...] = ()
+    hostnames: dict[str, str] = Field(default_factory=dict)
+    manifest: FixManifest

@@ -1,0 +1,121 @@
+"""`netsim fix`: find and verify a patch for a stack file or scenario."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from netsim.cli import options
+from netsim.cli.errors import ExitCode, UsageError
+from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
+from netsim.cli.output import convert_write_errors_to_usage_errors, print_result
+from netsim.cli.progress import CompileProgress, show_steps
+from netsim.core.atomic_write import write_files_atomically
+
+if TYPE_CHECKING:
+    from netsim.api.fix import Fix
+
+GOAL_HELP_HEADING = "Goal options"
+_EXIT_CODES = {"pass": ExitCode.OK, "inconclusive": ExitCode.INCONCLUSIVE, "fail": ExitCode.FAIL}
+
+
+def fix_scenario(
+    files: options.ScenarioArgument,
+    *,
+    zero_downtime: Annotated[
+        bool,
+        declare_option(
+            "--zero-downtime", "Require rolling updates without failed requests.", GOAL_HELP_HEADING
+        ),
+    ] = False,
+    n_plus: Annotated[
+        int,
+        declare_option(
+            "--n-plus N",
+            "Require the thresholds to be met with any N nodes down.",
+            GOAL_HELP_HEADING,
+            min=0,
+            max=10,
+        ),
+    ] = 0,
+    accept: Annotated[list[str] | None, options.declare_accept_option(GOAL_HELP_HEADING)] = None,
+    set_values: options.SetOverrideOption = None,
+    add_values: options.AddOverrideOption = None,
+    load_text: options.LoadOption = None,
+    nodes: options.NodesOption = None,
+    cpu_times: options.CpuOption = None,
+    seed: options.SeedOption = None,
+    jobs: options.JobsOption = 0,
+    dask: options.DaskOption = None,
+    patch_file: Annotated[
+        Path | None,
+        declare_option("--patch FILE", "Save the changes for `git apply`.", OUTPUT_HELP_HEADING),
+    ] = None,
+    write: Annotated[
+        bool, declare_option("--write", "Apply the changes to your files.", OUTPUT_HELP_HEADING)
+    ] = False,
+    output_format: options.FormatOption = OutputFormat.TEXT,
+    verbose: options.VerboseOption = False,
+    quiet: options.QuietOption = False,
+) -> None:
+    """Find a patch that meets your goals, and verify it by simulation.
+
+    The thresholds are always a goal. Without other goals, the patch also removes the failures in
+    updates and crashes that it can remove without new hardware. No file changes without --write.
+    Exits with code 0 if all goals are met after the change, 99 if not, and 98 if that is undecided.
+
+    Examples:
+        netsim fix docker-stack.yml --load 120/s --patch fix.patch
+        netsim fix scenario.yaml --load 3x --zero-downtime --n-plus 1 --accept db --write
+    """
+    from netsim.analysis.run import Execution, ProgressCallbacks
+    from netsim.api.fix import fix
+    from netsim.report.text.fix import render_fix_text
+
+    if write and patch_file:
+        raise UsageError("--patch and --write cannot be used together")
+    if patch_file and (patch_file.is_dir() or not os.access(patch_file.parent, os.W_OK)):
+        raise UsageError(f"cannot write {patch_file}: name a file in a writable directory")
+    with show_steps(quiet=quiet) as show_step:
+        result = fix(
+            files,
+            zero_downtime=zero_downtime,
+            n_plus=n_plus,
+            accept=accept or (),
+            overrides=options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times),
+            seed=seed,
+            execution=Execution(jobs=jobs, dask_address=dask),
+            progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),
+            on_step=show_step,
+        )
+    is_interrupted = result.manifest.interrupted
+    next_step = "" if is_interrupted else _save_changes(result, patch_file, write=write)
+    print_result(
+        result.to_json,
+        lambda: render_fix_text(result, next_step, verbose=verbose),
+        output_format,
+        quiet=quiet,
+    )
+    raise typer.Exit(ExitCode.INTERRUPTED if is_interrupted else _EXIT_CODES[result.status])
+
+
+def _save_changes(result: Fix, patch_file: Path | None, *, write: bool) -> str:
+    """Write the patch or apply it, and return a sentence on what to do next."""
+    if patch_file:  # An empty patch replaces that of an earlier run.
+        with convert_write_errors_to_usage_errors(patch_file):
+            write_files_atomically({os.fspath(patch_file): result.patch.encode()})
+    if not result.patch:
+        return ""
+    if write:
+        with convert_write_errors_to_usage_errors(Path(result.patch_folder)):
+            return f"Changed {', '.join(map(os.path.relpath, result.write()))}."
+    if patch_file is None:
+        return "Apply it with --write, or save it with --patch FILE."
+    command = ["git", "apply", os.fspath(patch_file)]
+    if result.patch_folder != ".":
+        command = ["git", "-C", result.patch_folder, "apply", os.path.abspath(patch_file)]
+    return f"Apply it with: {shlex.join(command)}"

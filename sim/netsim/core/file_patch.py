@@ -1,0 +1,102 @@
+"""New contents for some YAML files, which can be shown as a diff or written in place."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from difflib import unified_diff
+
+from netsim.core.atomic_write import write_files_atomically
+from netsim.core.errors import InputFileError
+from netsim.core.yaml_edit import parse_spans
+
+#: The value after a name that suggests a secret, and the password in a URL.
+_SECRET_PATTERN = re.compile(
+    r"""(?ix) ( (?:pass|pwd|secret|token|credential|auth|key|dsn) [\w.-]* ["']?
+    (?:[=:,]\ *|\ +) ["']?     | ://[^\s:/@]*: (?=[^\s@]+@) ) [^\s"'@,\]}\[{]+"""
+)
+
+
+@dataclass(frozen=True)
+class FilePatch:
+    """The old and the new text of some files, by their absolute path without symbolic links."""
+
+    old: Mapping[str, str]
+    new: Mapping[str, str]
+
+    @property
+    def files(self) -> list[str]:
+        """The files that change."""
+        return [path for path, text in self.new.items() if text != self.old[path]]
+
+    @property
+    def folder(self) -> str:
+        """The directory in which the diff applies: the current one, if it contains the files."""
+        here = os.path.realpath(os.getcwd())
+        common = os.path.commonpath([os.path.dirname(path) for path in self.files] or [here])
+        return here if (common + os.sep).startswith(here.rstrip(os.sep) + os.sep) else common
+
+    def format_diff(self) -> str:
+        """Return a unified diff that `git apply` accepts. It is empty if nothing changes."""
+        return "".join(line for path in self.files for line in self._iter_lines(path, context=3))
+
+    def format_excerpt(self) -> str:
+        """Return the changed lines, for reports that others may read.
+
+        Each hunk names its key instead of quoting the lines around it, and likely secrets in the
+        changed lines are masked.
+        """
+        lines = []
+        for path in self.files:
+            for line in self._iter_lines(path, context=0):
+                if hunk := re.match(r"@@ \S+ \+(\d+)", line):
+                    line = f"{line.rstrip()} {_find_parent_key(self.new[path], int(hunk[1]))}"
+                elif not line.startswith(("--- a/", "+++ b/")):
+                    line = _SECRET_PATTERN.sub(r"\1***", line)
+                lines.append(line.rstrip() + "\n")
+        return "".join(lines)
+
+    def write(self) -> None:
+        """Replace the files atomically, and keep their permissions.
+
+        Raises:
+            InputFileError: A file no longer has its old text. Nothing is written then.
+            OSError: A file cannot be written.
+        """
+        for path, text in self.old.items():
+            if not os.path.isfile(path) or read_exact_text(path) != text:
+                raise InputFileError(
+                    f"{path} has changed since it was read, so no file was written; "
+                    "run the command again"
+                )
+        contents = {path: self.new[path].encode() for path in self.files}
+        write_files_atomically(contents, keep_mode=True)
+
+    def _iter_lines(self, path: str, context: int) -> Iterator[str]:
+        name = os.path.relpath(path, self.folder).replace(os.sep, "/")
+        old, new = (re.findall(r"[^\n]*\n|[^\n]+", each[path]) for each in (self.old, self.new))
+        for line in unified_diff(old, new, f"a/{name}", f"b/{name}", n=context):
+            yield line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
+
+
+def read_exact_text(path: str) -> str:
+    """Read a UTF-8 file with its own line endings and any byte order mark."""
+    with open(path, encoding="utf-8", errors="replace", newline="") as file:
+        return file.read()
+
+
+def _find_parent_key(text: str, line: int) -> str:
+    """Return the dotted path of the innermost block that contains a line, counted from 1."""
+    *earlier, own = text.split("\n")[: max(1, line)]
+    offset = sum(len(each) + 1 for each in earlier) + len(own) - len(own.lstrip())
+    node, keys = parse_spans(text), []
+    while inner := [
+        (key, child)
+        for key, child in node.list_own_children().items()
+        if child.items and child.kind != "alias" and child.start <= offset < child.end
+    ]:
+        key, node = inner[0]
+        keys.append(str(key))
+    return ".".join(keys)

@@ -1,0 +1,17 @@
+# Progress of netsim fix.
+simulating: >-
+  Simulating {{ {"thresholds": "the load", "update": "an update of " ~ target, "node": "a crash of " ~ target,
+  "n_plus": "node failures"}[kind] }}
+trying: "Trying to {{ change }}"
+verifying: Verifying the patched files with new seeds
+
+# Why a goal has no figures.
+not_simulated: it could not be simulated, for example because the swarm fails even with all nodes up
+
+# Caveats: complete sentences.
+margin: >-
+  Replicas, workers, limits and nodes are sized for a utilization of about {{ utilization | percent }}.
+  What already meets the goals keeps its size.
+load_assumed: The load is assumed. Specify yours with --load.
+needs_baseline: "Not checked, because fix has no baseline: {{ thresholds | listed }}."
+unreached: No request reaches {{ services | listed }}, so updates there were not judged.

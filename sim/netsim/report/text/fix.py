@@ -1,0 +1,179 @@
+"""The wording of `netsim fix`."""
+
+from __future__ import annotations
+
+import shlex
+import textwrap
+from collections.abc import Iterator, Sequence
+
+from netsim.analysis.fix.result import (
+    FixChange,
+    FixData,
+    GoalFigures,
+    GoalName,
+    GoalResult,
+    ManualStep,
+)
+from netsim.core.formatting import (
+    MISSING_VALUE_TEXT,
+    format_count,
+    format_number,
+    format_quantity,
+    format_rps,
+    join_with_conjunction,
+)
+from netsim.core.prices import format_monthly_cost
+from netsim.report.messages import render
+from netsim.report.presentation.failure_matrix import format_failure_condition
+from netsim.report.presentation.phrases import to_sentence
+from netsim.report.text.layout import format_section, format_table, wrap
+from netsim.report.text.page import format_command_output, format_notes, replace_node_names
+from netsim.results.schema.thresholds import ThresholdResult
+
+MAX_MATRIX_ROWS_SHOWN = 6
+_DETAIL_INDENT = " " * 7
+
+
+def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False) -> str:
+    """Render the result of `netsim fix` for the terminal.
+
+    `next_step` is a sentence on how to apply the patch. `verbose` lists all remaining failures.
+    """
+    load = f" at {format_rps(fix.load_rps)}" if fix.load_rps else ""
+    word, verdict = _describe_verdict(fix)
+    rows = [row for goal in fix.goals for row in _list_goal_rows(goal)]
+    old_price, new_price = (format_monthly_cost(each, fix.currency) for each in fix.price_per_h)
+    rows += [("", "Cost per month", old_price, new_price)] * (old_price != new_price)
+    sections = (
+        format_section(
+            "VERIFIED (the patched files with new seeds)" if fix.changes else "GOALS",
+            format_table([("", "Goal", "Before", "After"), *rows], right=(2, 3)),
+        ),
+        format_section("NOT SOLVED", *_list_unsolved(fix)),
+        format_section(
+            "MANUAL STEPS (simulated on top of the patch)", *_list_steps(fix.manual_steps)
+        ),
+        _format_remaining_failures(fix, verbose=verbose),
+        format_notes(_list_notes(fix)),
+    )
+    return format_command_output(
+        f"{fix.scenario.name}: {format_count(len(fix.changes), 'change')}{load}",
+        format_changes(fix.changes, fix.diff),
+        *(replace_node_names(each, fix.hostnames) for each in sections),
+        verdict=(word, f"{verdict} {next_step}".strip()),
+    )
+
+
+def format_changes(changes: Sequence[FixChange], diff: str) -> str:
+    """Format the section that lists the changes of a patch, followed by its lines."""
+    lines = "\n" + textwrap.indent(diff.rstrip("\n"), "  ") if diff else ""
+    return format_section("CHANGES", *_list_steps(changes), lines)
+
+
+def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:
+    for number, step in enumerate(steps, 1):
+        yield wrap(to_sentence(render(step.title)), f"  {number}. ")
+        notes = [render(note) for note in step.notes]
+        if step.assumptions:
+            assumed = join_with_conjunction(step.assumptions, limit=3)
+            notes.append(f"This rests on assumed inputs: {assumed}.")
+        if notes:
+            yield wrap(" ".join(notes), _DETAIL_INDENT)
+        if isinstance(step, ManualStep):
+            effect = f"{_format_figure(step.before)} -> {_format_figure(step.after)}"
+            yield wrap(f"{_describe_goal(step.goal)}: {effect}", _DETAIL_INDENT)
+            flags = [("--add", *x) for x in step.add.items()] + [
+                ("--set", *x) for x in step.set.items()
+            ]
+            if not step.add:  # A copy of a whole service would fill the screen.
+                yield _DETAIL_INDENT + " ".join(
+                    f"{o} {shlex.quote(f'{k}={v}')}" for o, k, v in flags
+                )
+
+
+def _describe_goal(goal: GoalName) -> str:
+    if goal.kind == "n_plus":
+        return f"Thresholds with any {format_count(int(goal.target), 'node')} down"
+    if goal.kind == "update":
+        return f"Failed requests per update{f' of {goal.target}' if goal.target else ''}"
+    return f"Failed requests if {goal.target} crashes" if goal.kind == "node" else "Thresholds"
+
+
+def _list_goal_rows(goal: GoalResult) -> Iterator[tuple[str, str, str, str]]:
+    if goal.kind != "thresholds" or not goal.after.checks:
+        status = goal.after.status.upper() if goal.is_required else ""
+        yield status, _describe_goal(goal), _format_figure(goal.before), _format_figure(goal.after)
+        return
+    before = {each.text: each for each in goal.before.checks}
+    has_own = any(not each.implicit for each in goal.after.checks)
+    for check in goal.after.checks:
+        old = before.get(check.text)
+        is_missed = check.status != "pass" or (old and old.status == "fail")
+        if not check.implicit or is_missed or (check.unit and not has_own):
+            text = render(check.implicit) if check.implicit and check.value is None else check.text
+            yield check.status.upper(), text, _format_check(old), _format_check(check)
+
+
+def _format_check(check: ThresholdResult | None) -> str:
+    if check is None:
+        return MISSING_VALUE_TEXT
+    return check.status if check.value is None else format_quantity(check.value, check.unit)
+
+
+def _format_figure(figures: GoalFigures) -> str:
+    if figures.failed_requests is not None:
+        return format_number(figures.failed_requests) if figures.has_recovered else "no recovery"
+    return {"pass": "met", "fail": "not met", "inconclusive": "undecided"}[figures.status]
+
+
+def _list_unsolved(fix: FixData) -> Iterator[str]:
+    for goal in fix.goals:
+        if goal.is_required and (after := goal.after).status != "pass":
+            missed = (each for each in after.checks if each.status == after.status)
+            reason = render(after.reason) if after.reason else next((c.text for c in missed), "")
+            down = f" ({join_with_conjunction(after.nodes_down)})" if after.nodes_down else ""
+            state = "undecided: " * (after.status == "inconclusive")
+            yield wrap(f"{_describe_goal(goal)}{down}: {state}{reason.removesuffix('.')}.", "  - ")
+            names = {"update": [goal.target], "n_plus": after.services}.get(goal.kind, ())
+            accept = " ".join(f"--accept {name}" for name in names if name)
+            hints = [render(goal.remedy)] if goal.remedy else []
+            hints += (
+                [f"To accept the risk: `{accept}`"] if accept and after.status == "fail" else []
+            )
+            if hints:
+                yield wrap(" ".join(hints), "    ")
+
+
+def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
+    harmful = [r for r in fix.failure_matrix if r.outcome not in ("unaffected", "not_simulated")]
+    shown = harmful[: None if verbose else MAX_MATRIX_ROWS_SHOWN]
+    rows = [
+        (
+            to_sentence(format_failure_condition(row)).removesuffix("."),
+            "over " * row.is_ongoing + format_number(row.failed_requests.value, 2),
+            row.outcome.replace("not_recovered", "no recovery"),
+        )
+        for row in shown
+    ]
+    more = f"  Use -v to see {len(harmful) - len(shown)} more." * (len(harmful) > len(shown))
+    table = (
+        format_table([("Event", "Failed requests", "Result"), *rows], right=(1,)) if rows else ""
+    )
+    return format_section("REMAINING FAILURES (failure matrix of the patched files)", table, more)
+
+
+def _list_notes(fix: FixData) -> Iterator[str]:
+    if fix.accepted:
+        yield f"Outages of {join_with_conjunction(fix.accepted)} are accepted, and are not a goal."
+    yield from map(render, fix.notes)
+
+
+def _describe_verdict(fix: FixData) -> tuple[str, str]:
+    if fix.manifest.interrupted:
+        return "INTERRUPTED", "The changes so far were not verified."
+    required = [each for each in fix.goals if each.is_required]
+    met = sum(each.after.status == "pass" for each in required)
+    how = "with the patch" if fix.changes else "without any change"
+    is_partial = fix.status == "fail" and met and fix.changes
+    word = "PARTIAL" if is_partial else fix.status.upper()
+    return word, f"{met} of {format_count(len(required), 'goal')} met {how}."
