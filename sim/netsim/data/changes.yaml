@@ -108,6 +108,7 @@ change.replicas:
   cost: resources
   causes: [single_replica]
   bottlenecks: [cpu, cpu_credits, cpu_limit, threads, workers]
+change.spare_replicas: {cost: resources, causes: [overload, unserved]}
 change.workers: {cost: resources, bottlenecks: [workers]}
 change.processes:
   {cost: resources, bottlenecks: [threads], side_effects: [change.processes_need_support]}

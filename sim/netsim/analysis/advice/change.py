@@ -155,7 +155,9 @@ class ScenarioChange(NamedTuple):
         setting, the result says "from 2 to 8". Any other instruction is returned unchanged.
         """
         first, *others = self.instructions or (step,)
-        if others or first.code != step.code or "old" not in first.params:
+        codes = {first.code, step.code}
+        is_same_setting = len(codes) == 1 or codes == {"change.replicas", "change.spare_replicas"}
+        if others or not is_same_setting or "old" not in first.params:
             return step
         return step.model_copy(update={"params": step.params | {"old": first.params["old"]}})
 

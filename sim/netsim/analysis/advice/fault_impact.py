@@ -252,6 +252,11 @@ class EventAssessment(Assessment):
         old = before.run_as_long_as(self) if self.metric_cause else before
         return _has_less_harm(self.impact, old.impact, self.metric_cause, len(self.runs.records))
 
+    def has_other_cause(self, before: EventAssessment) -> bool:
+        """Return whether requests still fail, but no longer for the main reason of `before`."""
+        old, new = ([(c.code, c.where) for c in each.list_causes()] for each in (before, self))
+        return bool(old and new) and old[0] not in new
+
     def run_as_long_as(self, other: EventAssessment) -> EventAssessment:
         """Return this assessment, with longer runs if those of `other` had to be extended."""
         return (

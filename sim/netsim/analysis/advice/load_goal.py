@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
 from netsim.analysis.advice.capacity import limit_users
@@ -144,6 +144,8 @@ class LoadGoal(Goal[LoadAssessment]):
             that of the scenario, so users without a latency threshold must not saturate anything.
         run_length: The length of the runs. By default, the first assessment chooses it.
         min_duration_ps: The shortest duration that it may choose.
+        has_control_plane: Whether to simulate health checks and control traffic too, as a plain
+            run does. That is slower.
     """
 
     runner: TrialRunner
@@ -153,6 +155,7 @@ class LoadGoal(Goal[LoadAssessment]):
     is_estimate: bool = False
     run_length: RunLength | None = field(default=None, repr=False)
     min_duration_ps: int = 0
+    has_control_plane: bool = False
 
     def needs_more_runs(self, first: TrialOutcome) -> bool:
         """Return whether the outcome of a single run leaves the verdict open."""
@@ -177,15 +180,19 @@ class LoadGoal(Goal[LoadAssessment]):
             duration_ps = max(length.duration_ps, self.min_duration_ps)
             self.run_length = replace(length, duration_ps=duration_ps)
         scaled, length = scale_scenario_load(steady, self.factor), self.run_length
-        outcome = self.runner.evaluate(length.apply_to(scaled, self.factor), self.objectives)
+        outcome = self._evaluate(length.apply_to(scaled, self.factor), 1)
         records = outcome.trial.records if outcome.trial and outcome.status != "fail" else ()
         if period_ps := max((find_feedback_period_ps(steady, r) for r in records), default=0):
             length = length.cover_feedback(period_ps, self.factor)
         if period_ps or self.needs_more_runs(outcome):
-            variant = length.apply_to(scaled, self.factor)
-            outcome = self.runner.evaluate(variant, self.objectives, self.max_runs)
+            outcome = self._evaluate(length.apply_to(scaled, self.factor), self.max_runs)
         outcome = limit_users(outcome, self.objectives) if self.is_estimate else outcome
         return None if self.runner.stop() else LoadAssessment(scenario, outcome)
+
+    def _evaluate(self, variant: Scenario, max_runs: int) -> TrialOutcome:
+        runner = self.runner
+        plain = partial(runner.simulate, variant, runner.engine) if self.has_control_plane else None
+        return runner.evaluate(variant, self.objectives, max_runs, plain)
 
 
 def assess_deployment(scenario: Scenario) -> LoadAssessment | None:

@@ -64,6 +64,8 @@ from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
 # Far longer than a normal call, and far shorter than TCP's retransmission timeout.
 PROPOSED_CALL_TIMEOUT_S = 1
 MIN_GRACE_PERIOD_S = 60
+# With this many times the replicas, a third of them can be down.
+SPARE_REPLICA_FACTOR = 1.5
 # The most managers that Docker recommends.
 MAX_MANAGERS = 7
 # The default ttl of Patroni's leader key, and Redis Sentinel's default down-after-milliseconds.
@@ -435,7 +437,7 @@ def _change_shutdown(scenario: Scenario, service: str, period_s: int) -> Scenari
     shutdown: PathTuple = ("services", service, "image", "shutdown_time")
     grace: PathTuple = ("services", service, "stop_grace_period")
     values: dict[PathTuple, Any] = {shutdown: None, grace: period_s * PS_PER_S}
-    overrides = {format_key_path(shutdown): "null", format_key_path(grace): f"{period_s}s"}
+    overrides = {format_key_path(shutdown): "never", format_key_path(grace): f"{period_s}s"}
     for index, operation in enumerate(scenario.operations):
         image = (operation.update or {}).get(service, {}).get("image")
         if isinstance(image, dict) and "shutdown_time" in image:
@@ -484,6 +486,16 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
     if _can_scale(scenario, where):
         note = message("change.must_be_stateless", service=where)
         yield change_replicas(where, 1, 2)._replace(notes=(note,))
+
+
+def propose_spare_replicas(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose half as many replicas again, so that the rest keep up while some are down."""
+    service = scenario.services.get(where)
+    if service and service.replicas > 1 and not service.is_global and _can_scale(scenario, where):
+        old = service.replicas
+        change = change_replicas(where, old, math.ceil(SPARE_REPLICA_FACTOR * old))
+        step = message("change.spare_replicas", **change.title.params)
+        yield change._replace(instructions=(step,))
 
 
 def propose_standby(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -567,6 +579,7 @@ PROPOSERS: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "sessions.keep_reconnecting": propose_unlimited_reconnects,
     "sessions.add_delay": propose_reconnect_jitter,
     "change.replicas": propose_second_replica,
+    "change.spare_replicas": propose_spare_replicas,
     "change.memory_limit": propose_higher_memory_limit,
     "change.standby": propose_standby,
     "change.managers": propose_more_managers,

@@ -11,6 +11,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import reduce
+from itertools import chain
 from typing import Any, Generic, Self, TypeVar
 
 from netsim.analysis.advice.catalog import COSTS
@@ -36,6 +37,10 @@ class Assessment(ABC):
     @abstractmethod
     def improves_on(self, before: Self) -> bool:
         """Return whether this is closer to the goal than `before`, by more than noise."""
+
+    def has_other_cause(self, before: Self) -> bool:
+        """Return whether the main problem of `before` is gone, and another has taken its place."""
+        return False
 
     @abstractmethod
     def propose_changes(self) -> Iterable[ScenarioChange]:
@@ -106,11 +111,18 @@ class ChangeSearch:
         return assessment
 
     def iter_steps(
-        self, goal: Goal[Any], changes: Changes = (), guards: Sequence[Goal[Any]] = ()
+        self,
+        goal: Goal[Any],
+        changes: Changes = (),
+        guards: Sequence[Goal[Any]] = (),
+        *,
+        looks_ahead: bool = True,
     ) -> Iterator[Changes]:
         """Yield `changes` with each further change that helps a goal, the cheapest first.
 
         A change that harms one of the `guards` is rejected, as is a larger one than has helped.
+        With `looks_ahead`, a change that only trades one problem for another is judged together
+        with a remedy for the new one.
         """
         before, tries, helpful = self.assess(goal, changes), 0, list[set[str]]()
         proposed = {repr(c.cli_overrides): c for c in before.propose_changes()} if before else {}
@@ -123,11 +135,13 @@ class ChangeSearch:
             tries, extended = tries + 1, add_change(changes, change)
             self.on_try(change)
             after = self.assess(goal, extended)
-            has_helped = after and (after.is_met or after.improves_on(before))
-            if has_helped and not any(self._is_better(g, changes, extended) for g in guards):
+            steps: Iterable[Changes] = [extended]
+            if looks_ahead and after and after.has_other_cause(before):
+                steps = chain(steps, self.iter_steps(goal, extended, looks_ahead=False))
+            if step := next((x for x in steps if self._helps(goal, changes, x, guards)), None):
                 helpful.append(set(change.cli_overrides))
-                self._reasons |= {repr(each.cli_overrides): goal for each in change.split()}
-                yield extended
+                self._reasons |= {repr(x.cli_overrides): goal for x in step if x not in changes}
+                yield step
 
     def improve(
         self, goal: Goal[Any], changes: Changes, max_steps: int, guards: Sequence[Goal[Any]] = ()
@@ -158,6 +172,13 @@ class ChangeSearch:
             if not (is_needed or any(self._is_better(goal, changes, others) for goal in judges)):
                 changes = others
         return changes
+
+    def _helps(
+        self, goal: Goal[Any], old: Changes, new: Changes, guards: Sequence[Goal[Any]]
+    ) -> bool:
+        before, after = self.assess(goal, old), self.assess(goal, new)
+        is_closer = after is not None and (after.is_met or after.improves_on(before))
+        return is_closer and not any(self._is_better(each, old, new) for each in guards)
 
     def _is_better(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
         if _build_key(goal, changes) == _build_key(goal, others):

@@ -30,7 +30,6 @@ from netsim.scenario.problems import format_key_path
 from netsim.scenario.thresholds import parse_thresholds
 
 MAX_STEPS_PER_GOAL, MAX_TRIES_PER_STEP, MAX_MANUAL_STEPS_PER_GOAL = 12, 10, 3
-MAX_SEARCH_RUNS = 8
 #: A change for one goal can make one for an earlier goal worthwhile, so the goals are repeated.
 MAX_PASSES = 3
 #: If the verification fails a goal that the search had met, the search goes on with those runs.
@@ -88,7 +87,7 @@ class Fixer:
             message("fix.trying", change=change.title)
         )
         original = self.patcher.apply(())
-        self._thresholds = create_threshold_goal(original, self._runner, MAX_SEARCH_RUNS)
+        self._thresholds = create_threshold_goal(original, self._runner)
         self._names: dict[Goal[Any], GoalName] = {}
 
     def find_patch(self) -> Verification:

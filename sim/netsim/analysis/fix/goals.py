@@ -44,6 +44,9 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Selector
 from netsim.scenario.thresholds import parse_thresholds
 
+#: A verdict on the thresholds may remain inconclusive after this many runs.
+MAX_RUNS = 24
+
 
 @dataclass(eq=False)
 class ScenarioGoal(LoadGoal):
@@ -58,10 +61,9 @@ class ScenarioGoal(LoadGoal):
         variant = self.objectives.apply_to(scenario)
         if blocked := assess_deployment(variant):
             return blocked
-        simulate = partial(self.runner.simulate, variant, self.runner.engine)
-        outcome = self.runner.evaluate(variant, self.objectives, 1, simulate)
+        outcome = self._evaluate(variant, 1)
         if self.needs_more_runs(outcome):
-            outcome = self.runner.evaluate(variant, self.objectives, self.max_runs, simulate)
+            outcome = self._evaluate(variant, self.max_runs)
         if outcome.trial is None:
             return None if self.runner.stop() else LoadAssessment(scenario, outcome)
         events = compute_failover_metrics(outcome.trial.records)
@@ -69,7 +71,7 @@ class ScenarioGoal(LoadGoal):
         return LoadAssessment(scenario, outcome, list(causes))
 
 
-def create_threshold_goal(scenario: Scenario, runner: TrialRunner, max_runs: int) -> LoadGoal:
+def create_threshold_goal(scenario: Scenario, runner: TrialRunner) -> LoadGoal:
     """Return the goal that the scenario's thresholds set, apart from those on the matrix.
 
     If nothing changes over time, the runs can be as long as the thresholds need.
@@ -80,8 +82,8 @@ def create_threshold_goal(scenario: Scenario, runner: TrialRunner, max_runs: int
     has_events = scenario.has_planned_events or scenario.has_task_changes or scenario.sessions
     is_steady = has_constant_load(scenario) and not has_events
     if is_steady and select_load_sensitive_objectives(scenario) == objectives:
-        return LoadGoal(runner, objectives, max_runs=max_runs, min_duration_ps=scenario.duration)
-    return ScenarioGoal(runner, objectives, max_runs=max_runs)
+        return LoadGoal(runner, objectives, 1, MAX_RUNS, min_duration_ps=scenario.duration)
+    return ScenarioGoal(runner, objectives, 1, MAX_RUNS, has_control_plane=True)
 
 
 @dataclass(eq=False)

@@ -25,9 +25,8 @@ from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.thresholds import parse_thresholds
 
-MAX_THRESHOLD_RUNS = 24
 #: An update counts as free of failures only after this many runs with new seeds.
-MIN_UPDATE_RUNS = 2
+MIN_UPDATE_RUNS = 3
 
 
 @dataclass
@@ -55,10 +54,13 @@ class Verification:
         if goal not in self._results:
             if isinstance(goal, CaseGoal):
                 self._results[goal] = self._check_case(goal, is_required=is_required)
+            elif isinstance(goal, LoadGoal):
+                plain = replace(goal, runner=self.runner, has_control_plane=True)
+                self._results[goal] = self._assess(plain)
             else:
-                assert isinstance(goal, LoadGoal | RedundancyGoal)
-                runs = MAX_THRESHOLD_RUNS if isinstance(goal, LoadGoal) else MIN_RESCHEDULING_RUNS
-                self._results[goal] = self._assess(replace(goal, runner=self.runner, max_runs=runs))
+                assert isinstance(goal, RedundancyGoal)
+                longer = replace(goal, runner=self.runner, max_runs=MIN_RESCHEDULING_RUNS)
+                self._results[goal] = self._assess(longer)
         return self._results[goal]
 
     @cached_property

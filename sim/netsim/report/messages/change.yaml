@@ -7,6 +7,7 @@ nodes: >-
   run {{ new }} {{ group ~ " " if group not in ("node", "nodes") }}nodes instead of {{ old }}
 managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
+spare_replicas: scale {{ service }} from {{ old }} to {{ new }} replicas, to have some in reserve
 must_be_stateless: This requires {{ service }} to be stateless.
 workers: >-
   give each {{ service }} replica {{ new }} {{ "worker processes" if process_setting else "workers" }} instead of {{ old }}

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import UnitError
+from netsim.core.units import UnitError, parse_duration
 from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.schema.attachments import NetworkAttachmentList
 from netsim.scenario.schema.client import UrlRouteName
@@ -15,6 +15,7 @@ from netsim.scenario.schema.networks import PublishedPortSpec
 from netsim.scenario.schema.software import OptionValue, PresetName
 from netsim.scenario.schema.sysctls import Sysctls
 from netsim.scenario.schema.types import (
+    DURATION_PATTERN,
     NONEMPTY_STRING_SCHEMA,
     ContainerRestartPolicy,
     CpuCores,
@@ -32,6 +33,7 @@ from netsim.scenario.schema.types import (
     ValueParser,
     ZeroToOneFraction,
     build_any_of_json_schema,
+    build_string_json_schema,
     choice,
     make_integer_range_parser,
     make_schema_error,
@@ -298,6 +300,19 @@ class Ipvs(SchemaModel):
     )
 
 
+def _parse_shutdown_time(value: Any) -> int | None:
+    return None if value == "never" else parse_duration(value)
+
+
+ShutdownTimePs = Annotated[
+    int,
+    ValueParser(
+        _parse_shutdown_time,
+        build_any_of_json_schema({"const": "never"}, build_string_json_schema(DURATION_PATTERN)),
+    ),
+]
+
+
 class Image(SchemaModel):
     """A container image, and how long its process takes to start and to exit."""
 
@@ -325,12 +340,12 @@ class Image(SchemaModel):
         description="Time from container start until the process exits with an error, without "
         "ever serving a request. Use it in an `update` to simulate a broken release.",
     )
-    shutdown_time: DurationPs | None = Field(
+    shutdown_time: ShutdownTimePs | None = Field(
         default=None,
         description="Time from the stop signal until the process exits. Meanwhile it refuses new "
         "connections, closes idle ones, and closes the others after their response. `0s` cuts off "
-        "all requests. Default: the process ignores the signal, as PID 1 does without a handler, "
-        "and is killed after `stop_grace_period`.",
+        "all requests. With `never`, the default, the process ignores the signal, as PID 1 does "
+        "without a handler, and is killed after `stop_grace_period`.",
     )
     keeps_connections: Annotated[str, choice("none", "idle", "busy", "all")] = Field(
         default="none",
