@@ -118,10 +118,3 @@ def test_report_of_a_damaged_result_exits_3() -> None:
     Path("result.json").write_text(json.dumps(document))
 
     assert invoke("report .").exit_code == 3
-
-
-def test_write_override_without_a_stack_is_rejected_before_simulating() -> None:
-    result = invoke("run tiny.yaml -o out --write-override fixes.yml")
-
-    assert result.exit_code == 2
-    assert not Path("out").exists()

@@ -64,16 +64,18 @@ def check_cheapest(case: Case) -> Iterator[Observation]:
     """Solve a generated problem, then try the answer and each cheaper candidate on its own."""
     scenario, catalog, n_plus = generate_problem(case.seed)
     file, catalog_file = case.write("problem.yaml", scenario), case.write("catalog.yaml", catalog)
-    plan = netsim.plan(file, cheapest="worker", catalog=catalog_file, n_plus=n_plus)
+    plan = netsim.plan(file, cheapest="worker", catalog=catalog_file, n_plus=n_plus, margin=0)
 
     def find_status(machine: str, count: int) -> str | None:
         scenario["nodes"]["worker"] = catalog[machine] | {"count": count}
         file = case.write("candidate.yaml", scenario)
         try:
-            status = netsim.run(file, advice="none").status
+            status = netsim.run(netsim.load(file, plan.set), advice="none").status
         except netsim.ScenarioError:  # The tasks do not fit.
             return "fail"
-        return netsim.plan(file, n_plus=n_plus).status if n_plus and status == "pass" else status
+        if n_plus and status == "pass":
+            return netsim.plan(file, n_plus=n_plus, overrides=plan.set).status
+        return status
 
     answer = f"{plan.count} x {plan.machine}"
     if plan.machine and plan.count:

@@ -38,7 +38,9 @@ def plan(
     min_nodes: str | None = None,
     cheapest: str | None = None,
     catalog: str | os.PathLike[str] | None = None,
+    margin: float | None = None,
     n_plus: int = 0,
+    accept: Sequence[str] = (),
     thresholds: Sequence[str] = (),
     growth: tuple[float, str] | None = None,
     overrides: Mapping[str, object] | Overrides | None = None,
@@ -53,11 +55,15 @@ def plan(
         max_load: The workload whose maximum request rate or user count is searched for.
         min_nodes: The node group whose minimum size is searched for.
         cheapest: The node group whose cheapest machine type and count are searched for. The answer
-            is in `machine`, `count`, `monthly_cost`, `currency` and `candidates`.
+            is in `machine`, `count`, `monthly_cost`, `currency` and `candidates`. If no machine
+            passes without more replicas, workers or higher limits, those are in `changes`.
         catalog: With `cheapest`, a provider such as "hetzner" or the path of a catalog file. The
             default is the provider of the group's machine, or else all types in its currency.
+        margin: With `cheapest`, the further load and memory to allow for. The default is 0.2.
         n_plus: The number of nodes that may be down. Without a search, the scenario is checked as
             it is.
+        accept: With `n_plus`, services whose outage is a known risk. A node that has all tasks of
+            such a service does not crash.
         thresholds: The conditions to meet, such as "p99 < 50ms". They default to the scenario's
             thresholds. The default checks of `netsim.run` apply too.
         growth: With `max_load` or `cheapest`, a growth rate and its period, such as
@@ -81,10 +87,20 @@ def plan(
         >>> answer.status, answer.summary.unit  # doctest: +SKIP
         ('found', 'nodes')
     """
+    if margin is None:
+        margin = 0.0 if cheapest is None else analysis.DEFAULT_MARGIN
+    question = PlanQuestion(
+        max_load=max_load,
+        min_nodes=min_nodes,
+        n_plus=n_plus,
+        cheapest=cheapest,
+        margin=margin,
+        accept=(accept,) if isinstance(accept, str) else tuple(accept),
+    )
     return Plan.wrap(
         analysis.plan(
             file,
-            PlanQuestion(max_load=max_load, min_nodes=min_nodes, n_plus=n_plus, cheapest=cheapest),
+            question,
             catalog=catalog,
             thresholds=thresholds,
             growth=growth,

@@ -67,6 +67,14 @@ def plan_capacity(
             PLANNING_HELP_HEADING,
         ),
     ] = None,
+    margin: Annotated[
+        str | None,
+        declare_option(
+            "--margin PERCENT",
+            "The further load and memory that --cheapest allows for. Default: 20%.",
+            PLANNING_HELP_HEADING,
+        ),
+    ] = None,
     n_plus: Annotated[
         int,
         declare_option(
@@ -78,6 +86,9 @@ def plan_capacity(
             max=10,
         ),
     ] = 0,
+    accept: Annotated[
+        list[str] | None, options.declare_accept_option(PLANNING_HELP_HEADING)
+    ] = None,
     thresholds: Annotated[
         list[str] | None,
         declare_option(
@@ -148,10 +159,10 @@ def plan_capacity(
     from netsim.core.units import parse_relative_precision
     from netsim.report.text.plan import render_plan_text
 
-    margin = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
+    precision = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
     with (
-        show_search_progress(margin, quiet=quiet) as show_point,
+        show_search_progress(precision, quiet=quiet) as show_point,
         prepare_report_in_background(out, "plan.html.j2") as prepare_report,
     ):
 
@@ -166,12 +177,14 @@ def plan_capacity(
             min_nodes=min_nodes,
             cheapest=cheapest,
             catalog=catalog,
+            margin=None if margin is None else _parse_margin(margin),
             n_plus=n_plus,
+            accept=accept or (),
             thresholds=thresholds or (),
             growth=None if growth is None else _parse_growth_rate(growth),
             overrides=options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times),
             search=SearchOptions(
-                tolerance=margin, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
+                tolerance=precision, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
             ),
             execution=Execution(jobs=jobs, dask_address=dask),
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),
@@ -185,6 +198,13 @@ def plan_capacity(
     )
     is_interrupted = result.manifest.interrupted
     raise typer.Exit(ExitCode.INTERRUPTED if is_interrupted else _EXIT_CODES[result.status])
+
+
+def _parse_margin(text: str) -> float:
+    """Parse `20%` to 0.2."""
+    if match := re.fullmatch(r"([0-9]{1,4}(?:\.[0-9]{1,6})?)\s*%|0", text.strip()):
+        return float(match[1] or 0) / 100
+    raise UsageError(f"invalid --margin {text}: expected a percentage, such as 20%")
 
 
 def _parse_growth_rate(text: str) -> tuple[float, str]:

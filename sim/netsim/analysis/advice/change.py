@@ -27,6 +27,7 @@ from netsim.scenario.safety import (
 )
 from netsim.scenario.schema.root import Scenario
 
+_REPLICA_CHANGES = {"change.replicas", "change.spare_replicas", "change.shorter_queues"}
 _KEYS_THAT_CHANGE_THE_PRICE = (("cores",), ("memory",), ("nic", "rate"), ("nic", "burst"))
 
 
@@ -156,7 +157,7 @@ class ScenarioChange(NamedTuple):
         """
         first, *others = self.instructions or (step,)
         codes = {first.code, step.code}
-        is_same_setting = len(codes) == 1 or codes == {"change.replicas", "change.spare_replicas"}
+        is_same_setting = len(codes) == 1 or codes <= _REPLICA_CHANGES
         if others or not is_same_setting or "old" not in first.params:
             return step
         return step.model_copy(update={"params": step.params | {"old": first.params["old"]}})

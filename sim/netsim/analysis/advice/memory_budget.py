@@ -9,7 +9,9 @@ from netsim.network.model.entities import Model
 USABLE_MEMORY_FRACTION = 0.9
 
 
-def compute_memory_shortages(model: Model) -> dict[str, tuple[float, float]]:
+def compute_memory_shortages(
+    model: Model, usable_fraction: float = USABLE_MEMORY_FRACTION
+) -> dict[str, tuple[float, float]]:
     """Return the needed and the usable bytes of each node that has too little memory.
 
     A task counts with the largest of its limit, its reservation and its known usage.
@@ -24,8 +26,8 @@ def compute_memory_shortages(model: Model) -> dict[str, tuple[float, float]]:
     }
     needed = sum_by_key((t.node.name, sizes.get(t.endpoint, 0)) for t in model.tasks.values())
     return {
-        name: (needed[name], USABLE_MEMORY_FRACTION * size_bytes)
+        name: (needed[name], usable_fraction * size_bytes)
         for name in needed
         if (size_bytes := model.scenario.nodes[model.nodes[name].group].memory)
-        and needed[name] > USABLE_MEMORY_FRACTION * size_bytes
+        and needed[name] > usable_fraction * size_bytes
     }

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+from netsim.analysis.advice.memory_budget import compute_memory_shortages
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.experiment.steady_state import get_peak_rates
 from netsim.analysis.plan.catalog import MachineType
@@ -89,13 +90,14 @@ class CheapestMachineSearch:
     """Finds the cheapest machine type and count for one node group.
 
     Attributes:
-        scenario: The scenario in its steady state.
+        scenario: The scenario in its steady state, with the margin added to its load.
         group: The name of the node group.
         n_plus: The number of nodes that may be down.
         demand: The result of `compute_cpu_demand`.
         simulate: Simulates a scenario with the given number of nodes in the group.
         stop: Returns True to end the search early.
         on_candidate: Receives each candidate that was simulated.
+        margin: The fraction by which a node's memory must exceed what its tasks may use.
         best: The cheapest candidate that has passed.
         simulated: The candidates that were simulated, by machine type and count.
     """
@@ -107,6 +109,7 @@ class CheapestMachineSearch:
     simulate: Callable[[Scenario, int], PlanPoint]
     stop: Callable[[], bool]
     on_candidate: Callable[[PlanPoint], None] | None = None
+    margin: float = 0.0
     best: PlanCandidate | None = None
     simulated: dict[tuple[str, int], PlanCandidate] = field(default_factory=dict)
 
@@ -166,7 +169,7 @@ class CheapestMachineSearch:
         return self._check_without_simulating(machine, count).status != "fail"
 
     def _check_without_simulating(self, machine: MachineType, count: int) -> PlanCandidate:
-        """Check task placement and CPU demand for `count` nodes, without simulating.
+        """Check task placement, memory and CPU demand for `count` nodes, without simulating.
 
         The returned candidate has the status "fail" if a check fails, and otherwise "skipped".
         """
@@ -180,21 +183,35 @@ class CheapestMachineSearch:
             outcome = reject_invalid_variant(error)
             return candidate(status=outcome.status, reason=outcome.reason)
         bound, reason = compute_cpu_limited_load_factor(model, self.demand, self.n_plus)
+        if bound >= 1 and (shortage := self._explain_memory_shortage(model)):
+            return candidate(status="fail", reason=shortage)
         return candidate(
             status="fail" if bound < 1 else "skipped",
             reason=reason if bound < 1 else message("analysis.not_simulated"),
-            max_headroom=bound - 1 if bound < math.inf else None,
+            max_headroom=bound * (1 + self.margin) - 1 if bound < math.inf else None,
         )
+
+    def _explain_memory_shortage(self, model: Model) -> Message | None:
+        shortages = compute_memory_shortages(model, 1 / (1 + self.margin))
+        needs = [x for node, (x, _) in shortages.items() if model.nodes[node].group == self.group]
+        if not needs:
+            return None
+        size_bytes = model.scenario.nodes[self.group].memory
+        return message("analysis.too_little_memory", needed_bytes=max(needs), size_bytes=size_bytes)
 
     def _passes(self, machine: MachineType, count: int) -> bool:
         key = (machine.name, count)
         if key not in self.simulated and not self.stop():
+            if (checked := self._check_without_simulating(machine, count)).status == "fail":
+                return False  # A further node can change the placement for the worse.
             point = self.simulate(machine.apply_to(self.scenario, self.group), count)
-            bound = self._check_without_simulating(machine, count).max_headroom
+            bound = checked.max_headroom
             candidate = self.simulated[key] = PlanCandidate(
                 **dict(point),
                 **_describe(machine, count),
-                max_headroom=min(0.0, bound or 0.0) if point.status == "fail" else bound,
+                max_headroom=min(self.margin, bound or self.margin)
+                if point.status == "fail"
+                else bound,
             )
             if point.status == "pass":  # Only counts that would beat the best one are simulated.
                 self.best = candidate

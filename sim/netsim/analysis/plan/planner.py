@@ -39,9 +39,11 @@ from netsim.analysis.plan.result import (
 from netsim.analysis.plan.variants import reject_invalid_variant, resize_group
 from netsim.analysis.rejections import describe_first_exceeded_hard_limit
 from netsim.analysis.result_base import get_hostnames
+from netsim.core.cause import Cause
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.safety import suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import ThresholdSyntaxError
 
@@ -76,6 +78,7 @@ class CapacityPlanner:
     objectives: ServiceLevelObjectives
     tolerated_node_failures: int
     options: SearchOptions
+    accepted: Sequence[str] = ()
     status: PlanStatus = "inconclusive"
     limiting_point: PlanPoint | None = None
     evaluated_points: list[PlanPoint] = field(default_factory=list)
@@ -235,7 +238,13 @@ class CapacityPlanner:
         size, skip, crashes = self.tolerated_node_failures, {each.nodes for each in known}, []
         if size and healthy.trial and healthy.status != "fail":
             for each in iter_crash_outcomes(
-                self.runner, self.objectives, healthy.trial, size, max_runs, skip
+                self.runner,
+                self.objectives,
+                healthy.trial,
+                size,
+                max_runs,
+                skip,
+                accepted=self.accepted,
             ):
                 crashes.append(each)
                 if each.outcome.status == "fail" or self.runner.stop():
@@ -251,11 +260,11 @@ class CapacityPlanner:
         original_names: Mapping[str, str] = {},
     ) -> TrialOutcome:
         """Record the worst outcome at a load or node count, and return it."""
-        nodes_down, outcome, _ = max(
+        nodes_down, outcome, damage = max(
             [*crashes, CrashOutcome((), healthy)], key=lambda c: c.outcome.severity
         )
         names = {**original_names, **hostnames}
-        notes = (
+        notes = [
             message(
                 "analysis.lasting_damage",
                 nodes=[names.get(n, n) for n in each.nodes],
@@ -263,7 +272,9 @@ class CapacityPlanner:
             )
             for each in crashes
             if each.damage and each.outcome.status == "pass"
-        )
+        ]
+        if damage and healthy.trial and outcome.status == "fail":
+            notes += _list_next_steps(healthy.trial.scenario, damage)
         metrics = outcome.trial.metrics if outcome.trial else None
         workloads = metrics.workloads.values() if metrics else ()
         resource = find_resource_behind_worst_check(outcome)
@@ -308,3 +319,11 @@ class CapacityPlanner:
         if reason is not None:
             return TrialOutcome("fail", reason=reason)
         return self.runner.evaluate(scenario, self.objectives, self.options.max_runs)
+
+
+def _list_next_steps(scenario: Scenario, damage: Cause) -> list[Message]:
+    """Return what to do about a service that has no node left to run on after a crash."""
+    if damage.code != "no_suitable_node" or damage.where not in scenario.services:
+        return []
+    remedy = suggest_fix_for_stored_data(scenario, damage.where) or message("analysis.try_fix")
+    return [remedy, message("analysis.accept_risk", service=damage.where)]

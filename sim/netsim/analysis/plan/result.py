@@ -23,12 +23,17 @@ class PlanQuestion(AnalysisModel):
         n_plus: Number of nodes that may be down. Without the other fields, the question is
             whether the scenario as it is meets its thresholds with that many nodes down.
         cheapest: Name of the node group whose cheapest machine type and count were searched for.
+        margin: With `cheapest`, the further load and memory that the machines must allow for, as
+            a fraction.
+        accept: Services whose outage is accepted. Nodes that have all their tasks do not crash.
     """
 
     max_load: str | None
     min_nodes: str | None
     n_plus: int
     cheapest: str | None = None
+    margin: float = 0.0
+    accept: tuple[str, ...] = ()
 
 
 class PlanSummary(AnalysisModel):
@@ -96,7 +101,7 @@ class PlanCandidate(PlanPoint):
         headroom: The estimated growth of all workloads that it sustains: 0.5 is 50%. It is
             measured only for candidates that pass.
         max_headroom: An upper bound on the headroom, from the CPU time of the services. It is at
-            most 0 for a candidate that fails.
+            most the question's `margin` for a candidate that fails in simulation.
     """
 
     status: Status | Literal["skipped"]  # type: ignore[assignment]
@@ -165,6 +170,10 @@ class PlanData(AnalysisModel):
         machine: The cheapest machine type that passes, if that was the question.
         count: The number of those machines.
         monthly_cost: Their cost per month, without other node groups.
+        changes: The replicas, workers and limits that no machine type passes without. All
+            candidates include them.
+        set: The same changes as values for `--set`, by path.
+        diff: The lines of the stack file or scenario that they alter.
         candidates: The answer, why each type fails at a lower cost, and some more expensive
             alternatives, ordered by cost.
         limited_by: The failing point next to the answer, which shows what sets the limit.
@@ -188,6 +197,9 @@ class PlanData(AnalysisModel):
     machine: str | None = None
     count: int | None = None
     monthly_cost: float | None = None
+    changes: tuple[Message, ...] = ()
+    set: dict[str, str] = {}
+    diff: str = ""
     candidates: tuple[PlanCandidate, ...] = ()
     limited_by: PlanPoint | None = None
     growth: GrowthForecast | None = None

@@ -9,9 +9,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from netsim.analysis.advice.capacity import LoadSearchOptions
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.load_goal import LoadGoal
 from netsim.analysis.advice.objectives import (
     parse_objectives,
 )
+from netsim.analysis.advice.patch import describe_edits
 from netsim.analysis.advice.trial_runner import (
     TrialRunner,
 )
@@ -30,6 +33,7 @@ from netsim.analysis.plan.result import (
     PlanQuestion,
     PlanSummary,
 )
+from netsim.analysis.plan.sizing import size_services
 from netsim.analysis.plan.variants import reject_invalid_variant
 from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.analysis.run import Execution, ProgressCallbacks
@@ -39,12 +43,16 @@ from netsim.core.prices import parse_price
 from netsim.network.build import build_model
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
 from netsim.simulation.runner.threads import ThreadPool, resolve_parallel_job_count
+
+#: The further load and memory that the cheapest machines allow for, as a fraction.
+DEFAULT_MARGIN, MAX_MARGIN = 0.2, 10.0
 
 
 def plan(
@@ -65,6 +73,8 @@ def plan(
     engine, original = resolve_engine(search.engine), load(file, overrides)
     require_known_name("workload", question.max_load, original.load)
     require_known_name("node group", group, original.nodes)
+    for name in question.accept:
+        require_known_name("service", name, original.services)
     objectives = parse_objectives(original, thresholds, question.max_load)
     scenario = to_steady_state(objectives.apply_to(original))
     try:
@@ -90,10 +100,13 @@ def plan(
         ThreadPool(threads, execution.dask_address) as pool,
         TrialRunner(engine, seed, pool, interrupt.is_set) as runner,
     ):
-        planner = CapacityPlanner(runner, objectives, question.n_plus, search)
+        planner = CapacityPlanner(runner, objectives, question.n_plus, search, question.accept)
         candidates: list[PlanCandidate] = []
+        change = None
         if question.cheapest is not None:
-            candidates = _find_cheapest_machines(planner, scenario, question.cheapest, types)
+            candidates, change = _find_cheapest_machines(
+                planner, scenario, question.cheapest, types, question.margin
+            )
             summary = PlanSummary(unit="nodes", current=scenario.nodes[question.cheapest].count)
         elif question.max_load is not None:
             summary = planner.find_max_load(scenario, question.max_load)
@@ -104,6 +117,10 @@ def plan(
         is_interrupted = interrupt.is_set()
     if planner.status not in ("fail", "impossible"):
         planner.notes += _list_caveats(scenario, question, summary)
+    elif planner.limiting_point:
+        planner.notes += planner.limiting_point.notes
+    if question.accept:
+        planner.notes.append(message("analysis.accepted", services=question.accept))
     checks = (each for point in planner.evaluated_points for each in point.thresholds)
     defaults = dict.fromkeys(each.text for each in checks if each.implicit and each.unit)
     result = PlanData(
@@ -113,13 +130,16 @@ def plan(
         implicit_thresholds=len(defaults),
         status="inconclusive" if is_interrupted else planner.status,
         summary=summary,
+        changes=change.instructions if change else (),
+        set=dict(change.cli_overrides) if change else {},
+        diff=describe_edits(original, change)["diff"] if change else "",
         limited_by=planner.limiting_point,
         growth=growth and forecast_time_until_capacity_reached(summary, *growth),
         price=_estimate_price(scenario, question, summary),
         currency=scenario.price.currency if scenario.price else None,
         contradictions=tuple(planner.non_monotonic_pairs),
         points=tuple(sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)),
-        notes=(*planner.notes, *catalog_notes),
+        notes=(*dict.fromkeys(planner.notes), *catalog_notes),
         hostnames=get_hostnames(scenario),
         manifest=PlanManifest(
             seed=seed,
@@ -147,29 +167,47 @@ def _validate_plan_goal(question: PlanQuestion, *, has_growth: bool, has_catalog
         raise EngineError("--growth requires --max-load WORKLOAD or --cheapest GROUP")
     if has_catalog and question.cheapest is None:
         raise EngineError("--catalog requires --cheapest GROUP")
+    if question.margin and question.cheapest is None:
+        raise EngineError("--margin requires --cheapest GROUP")
+    if not 0 <= question.margin <= MAX_MARGIN:
+        raise EngineError(f"--margin must be from 0% to {MAX_MARGIN:.0%}")
+    if question.accept and not question.n_plus:
+        raise EngineError("--accept requires --n-plus N")
 
 
 def _find_cheapest_machines(
-    planner: CapacityPlanner, scenario: Scenario, group: str, types: Sequence[MachineType]
-) -> list[PlanCandidate]:
-    """Search for the cheapest machines, and update the status and notes of `planner`."""
+    planner: CapacityPlanner,
+    scenario: Scenario,
+    group: str,
+    types: Sequence[MachineType],
+    margin: float,
+) -> tuple[list[PlanCandidate], ScenarioChange | None]:
+    """Size the services, search for the cheapest machines, and update `planner` with the result."""
     runner, objectives, n_plus = planner.runner, planner.objectives, planner.tolerated_node_failures
-    own = CapacityPlanner(runner, objectives, n_plus, replace(planner.options, on_point=None))
+    quiet = replace(planner.options, on_point=None)
+    own = CapacityPlanner(runner, objectives, n_plus, quiet, planner.accepted)
+    scenario = scale_scenario_load(scenario, 1 + margin) if margin else scenario
+    demand, on_point = compute_cpu_demand(scenario, objectives), planner.options.on_point
+    goal = LoadGoal(runner, objectives, 1, quiet.max_runs, min_duration_ps=scenario.duration)
+    if change := size_services(scenario, group, types, demand, goal):
+        scenario = change.apply_to(scenario)
+        planner.notes += change.list_notes()
     trials = []
 
     def simulate(variant: Scenario, count: int) -> PlanPoint:
         trials.append(own.evaluate_node_count(variant, group, count).trial)
         return own.evaluated_points[-1]
 
-    demand, on_point = compute_cpu_demand(scenario, objectives), planner.options.on_point
-    search = CheapestMachineSearch(scenario, group, n_plus, demand, simulate, runner.stop, on_point)
+    search = CheapestMachineSearch(
+        scenario, group, n_plus, demand, simulate, runner.stop, on_point, margin
+    )
     candidates, order = search.run(types), list(search.simulated.values())
     # The headroom is only an estimate, and crashes take long to simulate.
     options = LoadSearchOptions(max_runs=1) if n_plus else LoadSearchOptions()
     for row, each in enumerate(candidates):
         trial = trials[order.index(each)] if each.status == "pass" else None
         if trial and (found := own.search_loads(trial.scenario, options)):
-            headroom = max(0.0, found.sustained_load_factor - 1)
+            headroom = max(1.0, found.sustained_load_factor) * (1 + margin) - 1
             candidates[row] = each.model_copy(update={"headroom": headroom})
     undecided = [f"{c.count} x {c.machine}" for c in candidates if c.status == "inconclusive"]
     if undecided:
@@ -177,9 +215,16 @@ def _find_cheapest_machines(
     planner.status = "found" if search.best else "inconclusive" if undecided else "impossible"
     if search.best:
         planner.notes += search.best.notes
-        unsized = [n for n, s in scenario.services.items() if not s.resources.reservations.memory]
+        resources = {name: spec.resources for name, spec in scenario.services.items()}
+        unsized = [
+            n for n, x in resources.items() if not (x.reservations.memory or x.limits.memory)
+        ]
         planner.notes.append(message("analysis.machine_assumptions", services=unsized))
-    return candidates
+    elif order:
+        planner.limiting_point = max(order, key=lambda each: each.monthly_cost)
+    if margin:
+        planner.notes.append(message("analysis.margin", margin=margin))
+    return candidates, change
 
 
 def _add_cheapest_machine_to_plan(

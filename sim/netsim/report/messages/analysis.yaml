@@ -13,6 +13,8 @@ workload_lost: "the workload {{ workload }} loses the node that it sends from or
 too_few_cpus: >-
   {{ services | listed(limit=3) }} {{ "need" if services[1:] else "needs" }} {{ needed | number }} CPUs, but
   {{ "can sustain only" if is_burstable else "can use only" }} {{ available | number }}{{ " without CPU credits" if is_burstable }}
+too_little_memory: >-
+  the tasks of one node may use {{ needed_bytes | bytes }} of its {{ size_bytes | bytes }} of memory
 not_simulated: costs more, so it was not simulated
 runs_out: "the load exceeds the {{ resource }} in the long run"
 
@@ -26,7 +28,15 @@ undecided_machines: >-
   --max-runs or the scenario's duration.
 machine_assumptions: >-
   The services are assumed to need the same CPU time on every machine type.
-  {%- if services %} Check that the memory is enough: it is not reserved for {{ services | listed(limit=3) }}.{% endif %}
+  {%- if services %} Check that the memory is enough: there is no limit or reservation for {{ services | listed(limit=3) }}.{% endif %}
+margin: >-
+  Each candidate must allow for {{ margin | percent }} more load, and for that much more memory than
+  its tasks' limits and reservations. Change this with --margin.
+try_fix: Run netsim fix with --n-plus to find a change that helps.
+accept_risk: To accept an outage of {{ service }} and plan the rest, add --accept {{ service }}.
+accepted: >-
+  Outages of {{ services | listed }} are accepted. Nodes that run all tasks of such a service were
+  not crashed.
 price_source: "Check the price before you order. Source: {{ source }}."
 lasting_damage: "With {{ nodes | listed }} down, the thresholds are met, but {{ cause }}."
 data_stays_behind: >-

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shlex
-import textwrap
 from collections.abc import Iterator, Sequence
 
 from netsim.analysis.fix.result import (
@@ -26,7 +25,7 @@ from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.failure_matrix import format_failure_condition
 from netsim.report.presentation.phrases import to_sentence
-from netsim.report.text.layout import format_section, format_table, wrap
+from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import format_command_output, format_notes, replace_node_names
 from netsim.results.schema.thresholds import ThresholdResult
 
@@ -58,16 +57,10 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
     )
     return format_command_output(
         f"{fix.scenario.name}: {format_count(len(fix.changes), 'change')}{load}",
-        format_changes(fix.changes, fix.diff),
+        format_section("CHANGES", *_list_steps(fix.changes), format_diff(fix.diff)),
         *(replace_node_names(each, fix.hostnames) for each in sections),
         verdict=(word, f"{verdict} {next_step}".strip()),
     )
-
-
-def format_changes(changes: Sequence[FixChange], diff: str) -> str:
-    """Format the section that lists the changes of a patch, followed by its lines."""
-    lines = "\n" + textwrap.indent(diff.rstrip("\n"), "  ") if diff else ""
-    return format_section("CHANGES", *_list_steps(changes), lines)
 
 
 def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:

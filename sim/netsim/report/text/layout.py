@@ -80,3 +80,8 @@ def format_section(title: str, *blocks: str) -> str:
 def join_sections(*sections: str) -> str:
     """Separate the non-empty sections with blank lines."""
     return "\n\n".join(filter(None, sections))
+
+
+def format_diff(diff: str) -> str:
+    """Indent a diff for a section, after an empty line. An empty diff stays empty."""
+    return "\n" + textwrap.indent(diff.rstrip("\n"), "  ") if diff else ""

@@ -18,7 +18,8 @@ from netsim.core.formatting import (
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
-from netsim.report.text.layout import format_section, format_table
+from netsim.report.presentation.phrases import to_sentence
+from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
@@ -57,6 +58,11 @@ def render_plan_text(
         describe_header(plan),
         format_section("THRESHOLDS", *thresholds),
         format_section("RESULT", format_table(facts)),
+        format_section(
+            "CHANGES (no machine type passes without them)",
+            *(wrap(each, "  - ") for each in list_plan_changes(plan)),
+            format_diff(plan.diff),
+        ),
         format_section(search, build_table(plan).format(right=(0, 2)))
         if verbose and plan.points
         else "",
@@ -70,6 +76,11 @@ def render_plan_text(
         verdict=describe_verdict(plan),
         report_path=report_path,
     )
+
+
+def list_plan_changes(plan: PlanData) -> list[str]:
+    """Return a sentence for each change to the services that the plan includes."""
+    return [to_sentence(render(each)) for each in plan.changes]
 
 
 def list_plan_notes(plan: PlanData) -> Iterator[str]:
@@ -119,7 +130,9 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
         if plan.machine is None:
             return "FAIL", f"No machine type in the catalog passes{failures}."
         cost = _format_cost(plan, plan.monthly_cost)
-        return "PASS", f"Cheapest{failures}: {plan.count} x {plan.machine} for {cost} per month."
+        changes = f", after {format_count(len(plan.changes), 'change')}" * bool(plan.changes)
+        answer = f"{plan.count} x {plan.machine} for {cost} per month{changes}"
+        return "PASS", f"Cheapest{failures}: {answer}."
     if plan.status == "found":
         return (
             "PASS",
