@@ -44,6 +44,7 @@ nav:
       - howto/proxies.md
       - howto/live-swarm.md
       - howto/traces.md
+      - howto/fix.md
       - howto/capacity.md
       - howto/what-if.md
       - howto/runtimes.md

@@ -20,6 +20,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     causes,
     cheapest,
     failure_matrix,
+    fix,
     gate,
     max_load,
     queues,

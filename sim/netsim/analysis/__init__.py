@@ -7,6 +7,7 @@ Every analysis returns typed data without prose. `netsim.report` renders it.
 - `experiment` has the run lengths and the search on noisy results that the analyses share.
 - `early_stopping` cuts the runs of a large scenario short, and `progress` tracks the steps.
 - `failure_matrix` simulates the loss of each node and the update of each service.
+- `fix` searches for a patch that meets the user's goals.
 - `plan` searches for a load or node count, and `sweep` simulates many variants.
 - `compare` compares two results, and `verify` compares a result with measurements.
 - `result_base` and `rejections` have the parts that these analyses share.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -195,3 +196,44 @@ def test_capacity_of_burstable_instance_is_its_baseline() -> None:
     more_nodes = result.summary.recommendations[0]
     count = int(more_nodes.set["nodes.node.count"])
     assert more_nodes.price_per_h == pytest.approx(count * 0.0104)
+
+
+def find_cheapest(folder: Path, scenario: str, **options: Any) -> netsim.Plan:
+    file, catalog = write(folder, "s.yaml", scenario), write(folder, "c.yaml", CATALOG)
+    return netsim.plan(file, cheapest="worker", catalog=catalog, **options)
+
+
+@pytest.mark.slow
+def test_cheapest_adds_the_replicas_that_no_machine_can_replace(tmp_path: Path) -> None:
+    limited = GLOBAL_SERVICE.replace("mode: global", "replicas: 2").replace(
+        "resources: {", 'resources: {limits: {cpus: "1"}, '
+    )
+
+    plan = find_cheapest(tmp_path, limited)
+
+    # With the margin, the load needs 3 CPUs, which is 70% of 4.3.
+    assert plan.set == {"services.web.replicas": "5"}
+    assert "+    replicas: 5" in plan.diff.splitlines()
+    assert plan.status == "found"
+    assert "+    replicas: 5" in render_plan_text(plan)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("margin", "answer"), [(0, ("small", 1)), (None, ("small", 2))])
+def test_cheapest_keeps_a_margin_by_default(
+    tmp_path: Path, margin: float | None, answer: tuple[str, int]
+) -> None:
+    # The load keeps 1.7 of a small machine's 2 CPUs busy, and 2.04 with the margin.
+    plan = find_cheapest(tmp_path, GLOBAL_SERVICE.replace("50/s", "34/s"), margin=margin)
+
+    assert (plan.machine, plan.count) == answer
+
+
+@pytest.mark.slow
+def test_cheapest_machines_have_room_for_the_memory_limits(tmp_path: Path) -> None:
+    plan = find_cheapest(tmp_path, GLOBAL_SERVICE.replace("reservations", "limits"))
+
+    (tiny,) = (each for each in plan.candidates if each.machine == "tiny")
+    assert tiny.reason is not None
+    assert tiny.reason.code == "analysis.too_little_memory"
+    assert plan.machine == "small"

@@ -15,4 +15,8 @@ Start with `advise`, which calls the other modules in this order:
    varies the inputs that a stack file does not give.
 5. `fault_impact` tries `remedies` for the scenario's faults and operations.
 6. `retry_storm` checks whether retries prolong an overload.
+
+Steps 4 and 5 are goals for the `search` over the changes in the `catalog`, which `netsim fix` and
+`netsim plan` use too. `load_goal` is the goal of meeting the thresholds, `memory_budget` keeps the
+changes within the nodes' memory, and `patch` writes them into the user's files.
 """

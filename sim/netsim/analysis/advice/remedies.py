@@ -603,6 +603,12 @@ def propose_remedies(scenario: Scenario, code: str, where: str) -> Iterator[Scen
         yield from PROPOSERS[name](scenario, where)
 
 
+def has_safe_remedy(scenario: Scenario, cause: Cause) -> bool:
+    """Return whether a cause has a remedy that is safe and adds no entry to the scenario."""
+    changes = propose_remedies(scenario, cause.code, cause.where)
+    return any(each.is_allowed(scenario) and not each.cli_additions for each in changes)
+
+
 def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
     """Return what kept the swarm from recovering if that has remedies, or else the first cause."""
     lasting = event.outcome_cause

@@ -12,13 +12,12 @@ from functools import partial
 from itertools import chain, count, islice, product
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
-from netsim.analysis.advice.catalog import list_changes_for_cause
 from netsim.analysis.advice.fault_impact import (
     JOB_OR_SESSION_METRIC_BY_CAUSE,
     FaultRemedyExperiment,
 )
 from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
-from netsim.analysis.advice.remedies import choose_cause_to_fix
+from netsim.analysis.advice.remedies import choose_cause_to_fix, has_safe_remedy
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.experiment.steady_state import to_steady_state
@@ -83,6 +82,8 @@ MAX_ROWS_WITH_FIXES = {"none": 0, "quick": 2, "full": 6}
 MAX_FIXES_TRIED_PER_ROW = 2
 #: A row that recovers needs a fix only if it loses the requests of this many seconds.
 MIN_OUTAGE_TO_SEEK_FIX_S = 1
+#: The worst update needs one from this many failed requests on. Halving fewer is within the noise.
+MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
 #: The impact of an event cannot be measured if, with all nodes up, a swarm fails this threshold or
 #: a default check of these kinds.
 BASELINE_ERROR_THRESHOLD = "*.errors < 5%"
@@ -495,28 +496,31 @@ class _FailureMatrixBuilder:
         """Simulate fixes for the most harmful failures, and yield the fixes that help.
 
         `rows` are the rows of the failure matrix, worst first. At most `max_rows` of them are
-        tried, each with a different cause.
+        tried, each with a different cause. The worst update that has a remedy is tried in addition,
+        because updates happen far more often than crashes.
         """
-        observer, tried = self.observer, set[tuple[str, str]]()
-        for index, (_, series) in enumerate(rows):
-            row, cause = (
-                series.row,
-                choose_cause_to_fix(series.row),
-            )  # Fixes address the outage itself.
-            lost_s = (row.failed_requests.value or 0) / observer.load_rps
+        observer, tried, has_tried_update = self.observer, set[tuple[str, ...]](), False
+        for index, (_, series) in enumerate(rows if max_rows else ()):
+            # Fixes address the outage itself, and not the thresholds that are missed afterward.
+            row, cause = series.row, choose_cause_to_fix(series.row)
+            is_first_update = row.kind == "update" and not has_tried_update
+            is_affordable = not tried or observer.work <= self.first_runs_budget
+            min_failed = MIN_OUTAGE_TO_SEEK_FIX_S * observer.load_rps
+            if is_first_update:
+                min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)
             if (
                 cause is None
-                or not list_changes_for_cause(cause.code)
+                or not (is_first_update or (is_affordable and len(tried) < max_rows))
                 or cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
-                or (cause.code, cause.where) in tried
+                or (row.kind, cause.code, cause.where) in tried
                 or row.simulated_fraction < 1
                 or (row.outcome == "recovered" and series.work > self.first_runs_budget / 2)
-                or (row.outcome == "recovered" and lost_s < MIN_OUTAGE_TO_SEEK_FIX_S)
+                or (row.outcome == "recovered" and (row.failed_requests.value or 0) < min_failed)
+                or not has_safe_remedy(series.runs[0].scenario, cause)
             ):
                 continue
-            if len(tried) == max_rows or (tried and observer.work > self.first_runs_budget):
-                return
-            tried.add((cause.code, cause.where))
+            tried.add((row.kind, cause.code, cause.where))
+            has_tried_update |= is_first_update
             yield from self._find_fix(series, cause, index)
 
     def find_fixes_for_jobs_and_sessions(

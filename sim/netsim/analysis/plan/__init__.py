@@ -1,6 +1,7 @@
 """Capacity planning: the maximum load, the minimum node count, and N+n redundancy.
 
 `search` is the entry point. `planner` bisects over simulations, `variants` adds and removes nodes,
-and `result` defines the outcome. `cheapest` searches the machine types of `catalog`. Each point is
-evaluated by `analysis.advice`, and its node failures by `analysis.failure_matrix.redundancy`.
+and `result` defines the outcome. `cheapest` searches the machine types of `catalog`, after `sizing`
+has raised the replicas that no machine can replace. Each point is evaluated by `analysis.advice`,
+and its node failures by `analysis.failure_matrix.redundancy`.
 """

@@ -1,0 +1,127 @@
+"""Changes become minimal edits of the user's files, which git and Docker accept."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from netsim.analysis.advice.change import (
+    ScenarioChange,
+    change_node_count,
+    change_replicas,
+    change_workers,
+)
+from netsim.analysis.advice.patch import Patcher
+from netsim.analysis.advice.remedies import PROPOSERS
+from netsim.analysis.loading import load
+from netsim.core.errors import InputFileError
+from netsim.scenario.schema.root import Scenario
+
+STACK = """\
+version: "3.8"
+x-deploy: &deploy
+  replicas: 2  # Shared.
+services:
+  traefik:
+    image: traefik:v3.3
+    ports: ["80:80"]
+  web:
+    image: example/shop:1
+    command: gunicorn app:app --workers 2
+    environment: {DB_PASSWORD: hunter2}
+    deploy:
+      replicas: ${WEB_REPLICAS:-3}  # Busy.
+      labels:
+        - traefik.enable=true
+  api: {image: "example/api:1", deploy: *deploy}
+  admin: {image: "example/admin:1", deploy: *deploy}
+"""
+SCENARIO = """\
+netsim: 1
+stack: stack.yml
+nodes: {node: {count: 3, role: manager}}
+services: {traefik: {calls: [{to: web}]}}
+load: {users: {from: outside, to: "traefik:80", rate: 10/s}}
+"""
+Propose = Callable[[Scenario], ScenarioChange]
+ADDED_LINES: dict[str, tuple[Propose, list[str]]] = {
+    "variable": (lambda _: change_replicas("web", 3, 5), ["replicas: ${WEB_REPLICAS:-5}  # Busy."]),
+    "workers": (lambda s: change_workers(s, "web", 6), ["command: gunicorn app:app --workers 6"]),
+    "label": (
+        lambda s: next(PROPOSERS["change.proxy_vip"](s, "web")),
+        ["- traefik.swarm.lbswarm=true"],
+    ),
+    "nodes": (
+        lambda s: change_node_count(s, "node", 5),
+        ["nodes: {node: {count: 5, role: manager}}"],
+    ),
+}
+
+
+@pytest.fixture
+def scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scenario:
+    monkeypatch.chdir(tmp_path)
+    Path("stack.yml").write_text(STACK)
+    Path("swarm.yaml").write_text(SCENARIO)
+    return load("swarm.yaml")
+
+
+@pytest.mark.parametrize("name", ADDED_LINES)
+def test_change_alters_only_its_line(scenario: Scenario, name: str) -> None:
+    propose, expected = ADDED_LINES[name]
+
+    diff = Patcher(scenario).build_patch([propose(scenario)]).format_diff()
+
+    assert [line[1:].strip() for line in diff.splitlines()[2:] if line[0] == "+"] == expected
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="needs git")
+def test_git_applies_the_patch_and_other_users_of_an_anchor_stay(scenario: Scenario) -> None:
+    changes = [change_replicas("api", 2, 4), *(f(scenario) for f, _ in ADDED_LINES.values())]
+    diff = Patcher(scenario).build_patch(changes).format_diff()
+
+    subprocess.run(["git", "apply"], input=diff, text=True, check=True)
+
+    services = load("swarm.yaml").services
+    assert [services[name].replicas for name in ("web", "api", "admin")] == [5, 4, 2]
+    if shutil.which("docker"):
+        subprocess.run(["docker", "stack", "config", "-c", "stack.yml"], check=True)
+
+
+def test_health_check_is_a_manual_step_because_its_command_is_unknown(scenario: Scenario) -> None:
+    (change,) = PROPOSERS["change.healthcheck"](scenario, "web")
+    patcher = Patcher(scenario)
+
+    assert patcher.edit([change]).manual == (change,)
+    assert patcher.build_patch([change]).files == []
+    assert patcher.apply([change]).services["web"].healthcheck is not None
+
+
+def test_serving_after_sigterm_overrides_the_preset(scenario: Scenario) -> None:
+    updating = load("swarm.yaml", {"operations": "[{at: 1s, update: {web: {image: shop:2}}}]"})
+    (change,) = PROPOSERS["change.serve_after_sigterm"](updating, "web")
+
+    assert scenario.services["web"].image.shutdown_time
+    assert load("swarm.yaml", change.cli_overrides).services["web"].image.shutdown_time is None
+
+
+def test_excerpt_does_not_quote_neighboring_secrets(scenario: Scenario) -> None:
+    patch = Patcher(scenario).build_patch([change_workers(scenario, "web", 6)])
+
+    assert "hunter2" in patch.format_diff()
+    assert "hunter2" not in patch.format_excerpt()
+
+
+def test_no_file_is_written_if_one_has_changed(scenario: Scenario) -> None:
+    changes = [change_replicas("web", 3, 5), change_node_count(scenario, "node", 5)]
+    patch = Patcher(scenario).build_patch(changes)
+    Path("stack.yml").write_text(STACK + "# Edited.\n")
+
+    with pytest.raises(InputFileError):
+        patch.write()
+
+    assert Path("swarm.yaml").read_text() == SCENARIO

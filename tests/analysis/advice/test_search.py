@@ -1,0 +1,95 @@
+"""The search over changes, on goals whose answers are given as tables."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+import pytest
+
+from netsim.analysis.advice.catalog import load_change_catalog
+from netsim.analysis.advice.change import ScenarioChange, change_replicas, join_changes
+from netsim.analysis.advice.remedies import PROPOSERS
+from netsim.analysis.advice.search import Assessment, Changes, ChangeSearch, Goal
+from netsim.analysis.loading import loads
+from netsim.scenario.schema.root import Scenario
+
+SCENARIO = loads("""netsim: 1
+nodes: {node: {role: manager, memory: 10GiB}}
+services:
+  a: {}
+  b: {}
+  db: {storage: local}
+  beat: {singleton: true}
+  large: {resources: {limits: {memory: 5G}}}
+""")
+#: The harm and its cause, by the names of the services that have two replicas.
+Table = Mapping[str, tuple[int, str]]
+
+
+@dataclass
+class Row(Assessment):
+    harm: int
+    cause: str
+
+    @property
+    def is_met(self) -> bool:
+        return not self.harm
+
+    def improves_on(self, before: Row) -> bool:
+        return self.harm < before.harm
+
+    def has_other_cause(self, before: Row) -> bool:
+        return self.cause != before.cause
+
+    def propose_changes(self) -> Iterator[ScenarioChange]:
+        yield change_replicas(self.cause, 1, 2)
+
+
+@dataclass(eq=False)
+class TableGoal(Goal[Row]):
+    table: Table
+
+    def assess(self, scenario: Scenario) -> Row:
+        scaled = "+".join(name for name, spec in scenario.services.items() if spec.replicas > 1)
+        return Row(*self.table[scaled])
+
+
+def solve(table: Table, *guards: Table) -> list[str]:
+    search, goal = ChangeSearch.in_memory(SCENARIO, 4), TableGoal(table)
+    changes: Changes = search.improve(goal, (), 4, list(map(TableGoal, guards)))
+    return [str(path[1]) for c in search.prune([goal], changes) for path in c.values_by_key_path]
+
+
+def test_change_that_a_later_one_makes_needless_is_removed() -> None:
+    assert solve({"": (9, "a"), "a": (5, "b"), "a+b": (0, ""), "b": (0, "")}) == ["b"]
+
+
+def test_change_that_uncovers_a_worse_problem_is_kept_with_its_remedy() -> None:
+    assert solve({"": (9, "a"), "a": (50, "b"), "a+b": (0, ""), "b": (9, "a")}) == ["a", "b"]
+
+
+def test_two_changes_that_together_do_harm_are_rejected() -> None:
+    assert solve({"": (9, "a"), "a": (50, "b"), "a+b": (20, "b")}) == []
+
+
+def test_change_that_breaks_another_goal_is_rejected() -> None:
+    assert solve({"": (9, "a"), "a": (0, "a")}, {"": (0, ""), "a": (1, "a")}) == []
+
+
+@pytest.mark.parametrize("name", ["db", "beat", "large"])
+def test_change_that_risks_data_repeats_work_or_exceeds_memory_is_not_tried(name: str) -> None:
+    assert solve({"": (9, name), name: (0, "")}) == []
+
+
+def test_second_change_of_a_setting_starts_from_the_original_value() -> None:
+    twice = change_replicas("a", 1, 2)
+    (spare,) = PROPOSERS["change.spare_replicas"](twice.apply_to(SCENARIO), "a")
+
+    (step,) = join_changes([twice, spare]).instructions
+
+    assert (step.params["old"], step.params["new"]) == (1, 3)
+
+
+def test_every_change_that_addresses_a_cause_can_be_proposed() -> None:
+    assert {name for name, kind in load_change_catalog().items() if kind.causes} == set(PROPOSERS)

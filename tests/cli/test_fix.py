@@ -1,0 +1,97 @@
+"""`netsim fix` from the command line, checked by plain runs of the patched files."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+import netsim
+from tests.cli.helpers import invoke, invoke_json
+from tools.consistency.campaign import check_seed, summarize
+from tools.consistency.fix import REPAIRED
+
+STACK = """\
+services:
+  web:
+    image: example/shop:1
+    ports: ["80:8000"]
+    deploy:
+      replicas: 2  # Two are enough.
+      resources: {limits: {cpus: "0.5"}}
+  db:
+    image: postgres:17
+    volumes: ["data:/var/lib/postgresql/data"]
+    deploy: {placement: {constraints: [node.hostname == node-1]}}
+volumes: {data: {}}
+"""
+#: The load keeps 0.4 CPUs of web busy.
+SCENARIO = """\
+netsim: 1
+stack: stack.yml
+duration: 10s
+nodes: {node: {count: 3, role: manager, cores: 4}}
+services:
+  web: {work: {cpu: 20ms}, calls: [{to: db}]}
+  db: {work: {cpu: 1ms}}
+load: {users: {from: outside, to: "web:80", rate: 20/s, connection: new, timeout: 3s}}
+thresholds: [users.latency.p95 < 1s]
+"""
+
+
+@pytest.fixture(autouse=True)
+def files(workspace: None) -> None:
+    Path("stack.yml").write_text(STACK)
+    Path("swarm.yaml").write_text(SCENARIO)
+
+
+@pytest.mark.parametrize("options", ["--write --patch p", "--accept nobody", "--patch no/such/p"])
+def test_invalid_options_exit_2(options: str) -> None:
+    assert invoke(f"fix swarm.yaml {options}").exit_code == 2
+
+
+@pytest.mark.slow
+def test_write_repairs_an_overload_and_keeps_the_rest_of_the_file() -> None:
+    result = invoke("fix swarm.yaml --load 4x --n-plus 1 --accept db --write")
+
+    # 1.6 CPUs are 70% of 4.6 replicas with half a CPU each.
+    assert Path("stack.yml").read_text() == STACK.replace("replicas: 2", "replicas: 5")
+    assert result.exit_code == 0
+    assert invoke("run swarm.yaml --load 4x --advice none --seed 77").exit_code == 0
+
+
+@pytest.mark.slow
+def test_pinned_database_stays_pinned_and_gets_a_standby_as_a_manual_step() -> None:
+    result = invoke("fix swarm.yaml --n-plus 1 --format json")
+
+    fix = json.loads(result.stdout)
+    assert (result.exit_code, fix["patch"]) == (99, "")
+    assert [goal["after"]["status"] for goal in fix["goals"]] == ["pass", "fail"]
+    assert fix["manual_steps"][0]["title"]["code"] == "change.standby"
+    assert Path("stack.yml").read_text() == STACK
+
+
+@pytest.mark.slow
+def test_stack_file_without_a_scenario_is_patched() -> None:
+    fix = invoke_json("fix stack.yml --nodes 3x4 --load 30/s --cpu web=50ms --n-plus 1 --accept db")
+
+    assert fix["patch"].startswith("--- a/stack.yml")
+    assert fix["goals"][0]["after"]["status"] == "pass"
+
+
+@pytest.mark.slow
+def test_plan_names_the_risk_to_accept_and_then_passes() -> None:
+    plan = netsim.plan("swarm.yaml", n_plus=1)
+
+    assert plan.status == "fail"
+    assert [n.params for n in plan.notes if n.code == "analysis.accept_risk"] == [{"service": "db"}]
+    assert invoke("plan swarm.yaml --n-plus 1 --accept db").exit_code == 0
+
+
+@pytest.mark.slow
+def test_planted_defect_is_repaired(tmp_path: Path) -> None:
+    summaries = summarize([check_seed(1, ["fix"], tmp_path)])
+
+    assert [each for each in summaries if not each.is_met] == []
+    assert REPAIRED in [each.figure for each in summaries]
