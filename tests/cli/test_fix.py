@@ -74,7 +74,10 @@ def test_pinned_database_stays_pinned_and_gets_a_standby_as_a_manual_step() -> N
 
 @pytest.mark.slow
 def test_stack_file_without_a_scenario_is_patched() -> None:
-    fix = invoke_json("fix stack.yml --nodes 3x4 --load 30/s --cpu web=50ms --n-plus 1 --accept db")
+    options = "--nodes 1x4 --load 10/s --cpu web=150ms --zero-downtime --accept db --accept web"
+    Path("stack.yml").write_text(STACK.replace("node.hostname == node-1", "node.role == manager"))
+
+    fix = invoke_json(f"fix stack.yml {options}")
 
     assert fix["patch"].startswith("--- a/stack.yml")
     assert fix["goals"][0]["after"]["status"] == "pass"

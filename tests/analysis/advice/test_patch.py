@@ -102,11 +102,13 @@ def test_health_check_is_a_manual_step_because_its_command_is_unknown(scenario: 
 
 
 def test_serving_after_sigterm_overrides_the_preset(scenario: Scenario) -> None:
-    updating = load("swarm.yaml", {"operations": "[{at: 1s, update: {web: {image: shop:2}}}]"})
-    (change,) = PROPOSERS["change.serve_after_sigterm"](updating, "web")
+    update = {"operations": "[{at: 1s, update: {web: {image: shop:2}}}]"}
+    (change,) = PROPOSERS["change.serve_after_sigterm"](load("swarm.yaml", update), "web")
+
+    changed = load("swarm.yaml", {**update, **change.cli_overrides})
 
     assert scenario.services["web"].image.shutdown_time
-    assert load("swarm.yaml", change.cli_overrides).services["web"].image.shutdown_time is None
+    assert changed.services["web"].image.shutdown_time is None
 
 
 def test_excerpt_does_not_quote_neighboring_secrets(scenario: Scenario) -> None:

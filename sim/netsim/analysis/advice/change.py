@@ -190,7 +190,7 @@ def _is_service_change_safe(scenario: Scenario, name: str, key: PathTuple, value
         return False
     if value == "start-first" and any(p.mode == "host" for p in scenario.services[name].ports):
         return False  # The old task holds the port, so the new one would wait or change nodes.
-    if value == "host" and scenario.services[name].update_config.order == "start-first":
+    if key[:1] == ("ports",) and scenario.services[name].update_config.order == "start-first":
         return False
     if key[:1] in (("replicas",), ("mode",), ("autoscale",)) or value == "start-first":
         return can_add_copies(scenario, name)

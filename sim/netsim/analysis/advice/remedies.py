@@ -443,7 +443,8 @@ def _change_shutdown(scenario: Scenario, service: str, period_s: int) -> Scenari
         if isinstance(image, dict) and "shutdown_time" in image:
             path = ("operations", index, "update", service, "image")
             values[path] = {key: value for key, value in image.items() if key != "shutdown_time"}
-            overrides[format_key_path((*path, "shutdown_time"))] = "null"
+            if scenario.get_input_at((*path, "shutdown_time")) is not None:  # Not from a preset.
+                overrides[format_key_path((*path, "shutdown_time"))] = "null"
     step = message("change.serve_after_sigterm", service=service, period_s=period_s)
     return ScenarioChange(values, overrides, (step,))
 

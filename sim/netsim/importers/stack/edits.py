@@ -73,7 +73,7 @@ class StackEditor:
         service = self.stack.services[name]
         if key == ("placement", "constraints"):
             self._keep_constraints(stack, (*root, "deploy", *key), value)
-        elif key[0] == "ports" and text == "host":
+        elif key[0] == "ports" and "host" in text:
             self._publish_in_host_mode(stack, root)
         elif key in (("work", "workers"), ("work", "threads")):
             return self._scale_processes(stack, root, service, scale)

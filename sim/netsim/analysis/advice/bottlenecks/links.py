@@ -17,7 +17,8 @@ from netsim.core.messages import Message, message
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.overrides import to_yaml_text
+from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.nodes import BPS_PER_GBIT
 
 STANDARD_LINK_RATES_BPS = tuple(
@@ -68,14 +69,18 @@ def _propose_host_mode(trial: TrialMeasurements) -> Iterator[ScenarioChange]:
         return
     for name, service in trial.scenario.services.items():
         nodes = [task.node.name for task in trial.model.tasks_of(name)]
-        paths: list[PathTuple] = [
-            ("services", name, "ports", index, "mode")
+        ports: dict[PathTuple, Any] = {
+            ("services", name, "ports", index): port.model_copy(update={"mode": "host"})
             for index, port in enumerate(service.ports)
             if port.mode != "host" and port.published
-        ]
-        if paths and len(set(nodes)) == len(nodes) and set(trial.model.entry_nodes()) <= set(nodes):
-            step = message("change.host_mode", service=name)
-            yield ScenarioChange.from_keys_and_value(paths, "host", step)
+        }
+        if ports and len(set(nodes)) == len(nodes) and set(trial.model.entry_nodes()) <= set(nodes):
+            # A port such as "80:80" can be overridden only as a whole.
+            overrides = {
+                format_key_path(path): to_yaml_text(port.model_dump(exclude_defaults=True))
+                for path, port in ports.items()
+            }
+            yield ScenarioChange(ports, overrides, (message("change.host_mode", service=name),))
 
 
 def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
