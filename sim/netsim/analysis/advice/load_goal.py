@@ -20,6 +20,7 @@ from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import RunLength, find_feedback_period_ps
 from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.rejections import describe_invalid_scenario
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits import check_limits
@@ -87,7 +88,10 @@ class LoadAssessment(Assessment):
         candidates = self.suspects or [*self.list_exhausted(), *rank_bottleneck_candidates(trial)]
         # More client connections are no fix while the swarm is overloaded.
         may_blame_clients = self.suspects or self._overload == 1
-        for each in candidates:
+        # A longer timeout only turns errors into delays, unless errors are the only problem.
+        missed = (each.metric for each in self.outcome.checks if each.status == "fail")
+        may_wait = self.suspects or all(x.endswith((".errors", ".failed")) for x in missed)
+        for each in (c for c in candidates if may_wait or c.cause_code != "timeout"):
             if may_blame_clients or not each.is_on_load_generator:
                 yield from self._size_changes(trial, each)
 
@@ -107,6 +111,12 @@ class LoadAssessment(Assessment):
         )
         sized = trial.find_bottlenecks_with_fixes_for_overload(ratio)
         return (measured.find_candidate_for_same_resource(sized) or measured).proposed_changes
+
+    def find_full_client_pool(self) -> BottleneckCandidate | None:
+        """Return a load generator's connection pool that is full while the goal is missed."""
+        trial = None if self.is_met else self.outcome.trial
+        pools = (c for c in trial.bottleneck_candidates if c.is_on_load_generator) if trial else ()
+        return next((c for c in pools if c.utilization >= SATURATED_UTILIZATION), None)
 
     def list_exhausted(self) -> list[BottleneckCandidate]:
         """Return the resources, such as ports, that run out only after a run has ended."""

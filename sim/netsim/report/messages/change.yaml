@@ -116,6 +116,9 @@ standby_assumptions: This assumes a failover time of {{ failover_s | duration }}
 traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
 dns_refresh: >-
   The setting is valid= of nginx's resolver, refresh in Caddy, and timeout resolve in HAProxy.
+next_limit: >-
+  After this change, the bottleneck is the {{ resource }}. Enlarge that pool only if your
+  real clients open more connections.
 faster_failover: "set {{ settings }} for {{ replica_set }}"
 false_failovers: A shorter timeout also starts an election after a brief stall or network problem.
 open_firewall: >-
