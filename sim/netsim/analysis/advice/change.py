@@ -193,10 +193,16 @@ def _is_service_change_safe(scenario: Scenario, name: str, key: PathTuple, value
     if key[:1] == ("ports",) and scenario.services[name].update_config.order == "start-first":
         return False
     if key[:1] in (("replicas",), ("mode",), ("autoscale",)) or value == "start-first":
-        return can_add_copies(scenario, name)
+        return can_scale(scenario, name)
     if key == ("work", "threads"):
         return not (is_singleton(scenario, name) or is_data_store(scenario, name))
     return key[:1] != ("placement",) or can_move(scenario, name)
+
+
+def can_scale(scenario: Scenario, name: str) -> bool:
+    """Return whether more copies of a service are safe. A name such as `db` rules them out."""
+    is_suspect = identify_endpoint(scenario, name).is_stateful
+    return can_add_copies(scenario, name) and not is_suspect
 
 
 def change_replicas(service: str, old: int, new: int) -> ScenarioChange:

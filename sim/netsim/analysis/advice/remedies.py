@@ -16,6 +16,7 @@ from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
 from netsim.analysis.advice.catalog import list_changes_for_cause
 from netsim.analysis.advice.change import (
     ScenarioChange,
+    can_scale,
     change_memory_limit,
     change_node_count,
     change_replicas,
@@ -50,7 +51,6 @@ from netsim.scenario.programs import identify_endpoint, parse_image_version
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.safety import (
     NODE_BOUND_STORAGE,
-    can_add_copies,
     get_storage,
     is_assumed_service,
     is_data_store,
@@ -156,7 +156,7 @@ def propose_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioCha
         yield change
         for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
             old = scenario.services[name].replicas
-            if old > 1 and _can_scale(scenario, name):
+            if old > 1 and can_scale(scenario, name):
                 change = change.combine(change_replicas(name, old, old + 1))
         if change.parts:
             yield change
@@ -224,14 +224,10 @@ def _list_updated_services(scenario: Scenario, where: str) -> list[str]:
     return [where] if where in names else names
 
 
-def _can_scale(scenario: Scenario, name: str) -> bool:
-    return can_add_copies(scenario, name) and not identify_endpoint(scenario, name).is_stateful
-
-
 def propose_start_first(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose `start-first` updates, so that an old task serves while its successor starts."""
     for name in _list_updated_services(scenario, where):
-        if scenario.services[name].update_config.order == "stop-first" and _can_scale(
+        if scenario.services[name].update_config.order == "stop-first" and can_scale(
             scenario, name
         ):
             path = ("services", name, "update_config", "order")
@@ -484,7 +480,7 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
     service = scenario.services.get(where)
     if service is None or service.replicas != 1 or service.is_global:
         return
-    if _can_scale(scenario, where):
+    if can_scale(scenario, where):
         note = message("change.must_be_stateless", service=where)
         yield change_replicas(where, 1, 2)._replace(notes=(note,))
 
@@ -492,7 +488,7 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
 def propose_spare_replicas(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose half as many replicas again, so that the rest keep up while some are down."""
     service = scenario.services.get(where)
-    if service and service.replicas > 1 and not service.is_global and _can_scale(scenario, where):
+    if service and service.replicas > 1 and not service.is_global and can_scale(scenario, where):
         old = service.replicas
         change = change_replicas(where, old, math.ceil(SPARE_REPLICA_FACTOR * old))
         step = message("change.spare_replicas", **change.title.params)

@@ -153,7 +153,7 @@ class Fixer:
 
     def _add_aim(self, name: GoalName, goal: Goal[Any] | None, *, is_required: bool) -> Aim:
         self.on_step(message("fix.simulating", kind=name.kind, target=name.target))
-        before = describe_assessment(goal and self._search.assess(goal, self.changes))
+        before = describe_assessment(self._search.assess(goal, self.changes) if goal else None)
         self.aims.append(Aim(name, goal, is_required, before))
         return self.aims[-1]
 

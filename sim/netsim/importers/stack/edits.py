@@ -158,7 +158,7 @@ class StackEditor:
         """Yield the items of a list in all files, which Docker concatenates, the last one first."""
         for file in map(os.path.realpath, stack.files):
             items = parse_spans(self.texts[file]).find(path)
-            for index, item in reversed(items.list_children().items() if items else []):
+            for index, item in reversed(list(items.list_children().items()) if items else []):
                 yield file, (*path, index), item.target
 
     def _keep_constraints(self, stack: Stack, path: KeyPath, kept: tuple[str, ...]) -> None:
