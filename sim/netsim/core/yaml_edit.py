@@ -159,7 +159,7 @@ def _replace_data(data: Any, path: KeyPath, value: Any) -> Any:
     if not path:
         return value
     is_list = isinstance(path[0], int)
-    children = dict(enumerate(data)) if isinstance(data, list) else {}
+    children: dict[Any, Any] = dict(enumerate(data)) if isinstance(data, list) else {}
     children = dict(data) if isinstance(data, dict) else children
     children[path[0]] = _replace_data(children.get(path[0]), path[1:], value)
     children = {key: child for key, child in children.items() if child is not None}
