@@ -41,7 +41,8 @@ def test_examples_use_only_existing_options(command: str) -> None:
     assert {arg for arg in shlex.split(examples) if arg.startswith("-")} <= list_options(command)
 
 
-@pytest.mark.parametrize("command", sorted(COMMANDS.keys() - {"serve", "warmup"}))
+# fix writes only a patch, with --patch.
+@pytest.mark.parametrize("command", sorted(COMMANDS.keys() - {"fix", "serve", "warmup"}))
 def test_command_with_output_has_short_out_option(command: str) -> None:
     assert {"-o", "--out"} <= list_options(command)
 

@@ -9,6 +9,7 @@ import pytest
 from jinja2 import meta
 
 import netsim
+from netsim.analysis.advice.catalog import load_change_catalog
 from netsim.report.messages import create_environment, load_catalog
 
 PACKAGE = Path(netsim.__file__).parent
@@ -52,5 +53,6 @@ def test_every_call_names_a_template_and_passes_its_variables(calls, variables) 
 
 def test_every_template_is_used(calls, variables) -> None:
     used = {getattr(call.args[0], "value", None) for _, call in calls}
+    used |= {code for kind in load_change_catalog().values() for code in kind.side_effects}
 
     assert sorted(set(variables) - used) == []

@@ -490,18 +490,18 @@ def propose_spare_replicas(scenario: Scenario, where: str) -> Iterator[ScenarioC
     service = scenario.services.get(where)
     if service and service.replicas > 1 and not service.is_global and can_scale(scenario, where):
         old = service.replicas
-        change = change_replicas(where, old, math.ceil(SPARE_REPLICA_FACTOR * old))
-        step = message("change.spare_replicas", **change.title.params)
-        yield change._replace(instructions=(step,))
+        new = math.ceil(SPARE_REPLICA_FACTOR * old)
+        step = message("change.spare_replicas", service=where, old=old, new=new)
+        yield change_replicas(where, old, new)._replace(instructions=(step,))
 
 
 def propose_shorter_queues(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose more replicas of a service whose stopping tasks reset the requests in their queue."""
     if where in scenario.services and scenario.services[where].image.drops_queued_requests:
         for change in propose_spare_replicas(scenario, where):
-            yield change._replace(
-                instructions=(message("change.shorter_queues", **change.title.params),)
-            )
+            old, new = (change.title.params[key] for key in ("old", "new"))
+            step = message("change.shorter_queues", service=where, old=old, new=new)
+            yield change._replace(instructions=(step,))
 
 
 def propose_standby(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
