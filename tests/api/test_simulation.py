@@ -397,3 +397,45 @@ def test_autoscaler_process_makes_the_decisions_of_the_built_in_rule(seed: int) 
     ]
     assert [(step.at / 1e12, step.scale["web"]) for step in sim.scenario.operations] == expected
     assert len(expected) >= 3
+
+
+# 10 jobs per second arrive, and one worker finishes 4.
+JOB_QUEUE = """
+netsim: 1
+duration: 10s
+warmup: 0s
+nodes: {node: {role: manager, cores: 4}}
+queues: {jobs: {at: broker, prefetch: 3}}
+services:
+  broker: {}
+  web: {ports: ["8080:80"], calls: [{publish: jobs}]}
+  worker: {consume: jobs, work: {io_wait: 250ms, workers: 1}}
+load:
+  users: {from: outside, to: "web:8080", rate: {constant: 10/s}}
+"""
+
+
+def test_queue_view_shows_the_backlog_of_an_overloaded_consumer() -> None:
+    sim = create(JOB_QUEUE)
+    jobs = sim.queues["jobs"]
+
+    sim.env.run(until=5)
+
+    assert jobs.published == pytest.approx(50, abs=1)
+    assert jobs.acknowledged == pytest.approx(20, abs=1)
+    assert (jobs.in_progress, jobs.failed) == (1, 0)
+    assert jobs.waiting == jobs.published - jobs.acknowledged - 1
+    assert jobs.depth == jobs.waiting - 3
+    assert jobs.oldest_s == pytest.approx(jobs.depth / 10, abs=0.11)  # One job every 0.1 s.
+
+
+def test_reading_a_queue_does_not_change_the_result() -> None:
+    sim = create(JOB_QUEUE)
+
+    def watch() -> Process:
+        while sim.queues["jobs"].waiting >= 0:
+            yield sim.env.timeout(0.013)
+
+    sim.env.process(watch())
+
+    assert sim.run().queues == create(JOB_QUEUE).run().queues

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from html import escape
+from typing import TYPE_CHECKING
 
 from netsim.analysis.loading import InputFiles
 from netsim.analysis.plan import search as analysis
@@ -12,14 +13,38 @@ from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanData, PlanQuestion
 from netsim.analysis.run import Execution, ProgressCallbacks
 from netsim.api.json_document import JsonDocument
+from netsim.api.tables import flatten_threshold
 from netsim.report.html.plan_page import render_plan
+from netsim.report.messages import render
 from netsim.report.text.plan import render_plan_text
 from netsim.results.io import REPORT_FILE, write_text_files
 from netsim.scenario.overrides import Overrides
 
+if TYPE_CHECKING:
+    import pandas as pd
+
 
 class Plan(PlanData, JsonDocument):
     """The result of `netsim.plan`. The answer is in `summary`."""
+
+    @property
+    def frame(self) -> pd.DataFrame:
+        """A row for each load, node count or machine type that the search has considered.
+
+        `threshold` is the one that is closest to its limit or furthest beyond it. The columns that
+        start with `threshold_` describe it.
+        """
+        import pandas as pd
+
+        columns = ("machine", "count", "monthly_cost", "headroom") if self.candidates else ("at",)
+        rows = []
+        for point in self.candidates or self.points:
+            row = {key: getattr(point, key) for key in (*columns, "status", "runs", "bottleneck")}
+            row["reason"] = point.reason and render(point.reason)
+            worst = flatten_threshold(point.worst_threshold) if point.worst_threshold else {}
+            row["threshold"] = worst.pop("threshold", None)
+            rows.append(row | {f"threshold_{key}": value for key, value in worst.items()})
+        return pd.DataFrame(rows)
 
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write `plan.json` and `report.html` to a directory, and return their paths."""

@@ -5,11 +5,13 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any, Self
 
+from netsim.api.tables import build_table
 from netsim.report.save import result_to_dict, result_to_json, save_result
 from netsim.results import io
 from netsim.results.result import ResultData
 
 if TYPE_CHECKING:
+    import pandas as pd
     import plotly.graph_objects as go
 
 
@@ -18,7 +20,8 @@ class Result(ResultData):
 
     The sections of `result.json` are typed attributes, such as `summary` and `thresholds`. The
     sections `workloads`, `nodes` and `resources` are called `workload_metrics`, `node_metrics` and
-    `resource_metrics`, because the short names return pandas DataFrames.
+    `resource_metrics`, because the short names return pandas DataFrames. `table` returns the other
+    sections as DataFrames.
 
     Example:
         >>> import netsim
@@ -57,6 +60,23 @@ class Result(ResultData):
             OSError: A file cannot be written. No file is replaced then.
         """
         return save_result(self, directory)
+
+    def table(self, name: str) -> pd.DataFrame:
+        """Return a section of the result as a pandas DataFrame with one observation per row.
+
+        Args:
+            name: "routes" (a row for each route of each workload), "latency_breakdown" (for each
+                workload, percentile and stage), "services", "queues", "thresholds" or
+                "failure_matrix".
+
+        Returns:
+            The table, which is empty if the result has no data for it. A metric with a confidence
+            interval has the columns `NAME`, `NAME_low` and `NAME_high`.
+
+        Raises:
+            ValueError: There is no table with that name.
+        """
+        return build_table(self, name)
 
     def figure(self, name: str) -> go.Figure:
         """Return one of the report's charts as a Plotly figure.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Literal, Self
 
@@ -193,14 +193,8 @@ class ResultData(ResultModel):
 
         A metric with a confidence interval has the columns `NAME`, `NAME_low` and `NAME_high`.
         """
-        chart_data = {"attribution", "latency_histogram", "errors_over_time"}
-        rows = {
-            name: workload.model_dump(
-                exclude={key for key, value in workload if value is None} | chart_data
-            )
-            for name, workload in self.workload_metrics.items()
-        }
-        return build_data_frame({name: flatten_metrics(rows[name]) for name in rows}, "workload")
+        rows = flatten_workloads(self.workload_metrics.values())
+        return build_data_frame(dict(zip(self.workload_metrics, rows, strict=True)), "workload")
 
     @property
     def resources(self) -> pd.DataFrame:
@@ -249,6 +243,22 @@ def flatten_metrics(metrics: Mapping[str, Any], prefix: str = "") -> dict[str, A
         else:
             row |= flatten_metrics(value, name)
     return row
+
+
+def flatten_workloads(workloads: Collection[WorkloadMetrics]) -> list[dict[str, Any]]:
+    """Return a table row for each workload or route, without its own routes and chart data.
+
+    Each error that occurred in any of them has a count in every row.
+    """
+    nested = {"routes", "attribution", "latency_histogram", "errors_over_time"}
+    no_errors = dict.fromkeys(sorted({error for each in workloads for error in each.errors}), 0)
+    return [
+        flatten_metrics(
+            each.model_dump(exclude={key for key, value in each if value is None} | nested)
+            | {"errors": no_errors | each.errors}
+        )
+        for each in workloads
+    ]
 
 
 def build_data_frame(rows: dict[str, dict[str, Any]], index_name: str) -> pd.DataFrame:

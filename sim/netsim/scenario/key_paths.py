@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from itertools import islice, pairwise
 from typing import NoReturn
 
+from netsim.scenario.default_network import DEFAULT_NETWORK
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import (
     PathTuple,
@@ -131,6 +132,8 @@ class _OverrideWriter:
         valid_keys = list_valid_keys_at_path(parent)
         # The program's data file decides which options exist, and validation checks them.
         if key in (valid_keys or ()) or parent[-1:] in (("software_options",), ("client_options",)):
+            return key, 1
+        if (*parent, key) == ("networks", DEFAULT_NETWORK):  # It exists without being written.
             return key, 1
         if self.option == "--add":
             return (0 if _parse_list_index(key, 1) == 0 else key), 1

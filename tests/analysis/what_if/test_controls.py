@@ -7,6 +7,7 @@ import math
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.analysis.what_if.controls import (
     InvalidChangeError,
     build_overrides,
@@ -40,6 +41,74 @@ def test_every_number_is_read_back_from_the_changed_scenario() -> None:
     assert {path: changed[path] for path in values} == values
 
 
+def change_small_swarm(
+    web: str, values: dict[str, float | str | None], extra: str = ""
+) -> netsim.Scenario:
+    text = f"netsim: 1\nnodes: {{node: {{role: manager}}}}\nservices: {{web: {web}, db: {{}}}}\n"
+    return loads(text + extra, overrides=build_overrides(loads(text + extra), values))
+
+
+def test_every_choice_is_read_back_from_the_changed_scenario() -> None:
+    values = {
+        "services.api.update_config.order": "start-first",
+        "services.web.ports": "host",
+        "networks.shop.encrypted": "true",
+    }
+
+    changed = {
+        each.path: each.value for each in list_adjustable_settings(change_quickstart(values))
+    }
+
+    assert {path: changed[path] for path in values} == values
+
+
+@pytest.mark.parametrize(
+    ("web", "changes", "expected"),
+    [
+        ("{}", {"interval": 2, "start_period": 9}, (2, 9, 3)),
+        ("{}", {"start_period": 9}, None),
+        ("{healthcheck: {interval: 4s, retries: 7}}", {"start_period": 9}, (4, 9, 7)),
+        ("{healthcheck: {interval: 4s}}", {"interval": None, "start_period": 9}, None),
+        ("{healthcheck: {disable: true, retries: 7}}", {"interval": 2}, (2, 0, 7)),
+    ],
+)
+def test_interval_decides_whether_a_service_has_a_health_check(
+    web: str, changes: dict[str, float | None], expected: tuple[int, int, int] | None
+) -> None:
+    values = {f"services.web.healthcheck.{key}": value for key, value in changes.items()}
+
+    check = change_small_swarm(web, values).services["web"].enabled_healthcheck
+
+    times_s = check and (check.interval / PS_PER_S, check.start_period / PS_PER_S)
+    assert (check and (*times_s, check.retries)) == expected
+
+
+def test_port_mode_applies_to_ports_in_short_and_long_syntax() -> None:
+    web = '{ports: ["53:5353/udp", {published: 80, target: 8000}, {target: 9, mode: host}]}'
+
+    ports = change_small_swarm(web, {"services.web.ports": "host"}).services["web"].ports
+
+    assert [(each.published, each.target, each.protocol, each.mode) for each in ports] == [
+        (53, 5353, "udp", "host"),
+        (80, 8000, "tcp", "host"),
+        (None, 9, "tcp", "host"),
+    ]
+
+
+def test_implicit_default_network_can_be_encrypted() -> None:
+    scenario = change_small_swarm("{calls: [{to: db}]}", {"networks.default.encrypted": "true"})
+
+    assert scenario.networks["default"].encrypted
+
+
+def test_encryption_by_driver_option_can_be_turned_off() -> None:
+    networks = 'networks: {back: {options: {encrypted: ""}}}'
+
+    scenario = change_small_swarm("{}", {"networks.back.encrypted": "false"}, networks)
+
+    assert (scenario.networks["back"].encrypted, scenario.networks["back"].options) == (False, {})
+
+
 def test_new_cpu_time_keeps_the_shape_of_the_distribution() -> None:
     cpu = change_quickstart({"services.api.work.cpu": 12}).services["api"].work.cpu
 
@@ -64,6 +133,10 @@ def test_machine_type_replaces_the_hardware_in_the_file() -> None:
         {"services.web.replicas": 2.5},
         {"services.web.replicas": 51},
         {"services.web.replicas": None},
+        {"services.web.update_config.order": "{x: y}"},
+        {"services.web.healthcheck.interval": 0},
+        {"services.api.ports": "host"},
+        {"networks.shop.encrypted": 1},
         {"load": 240 * 33},
         {"load": math.nan},
     ],

@@ -13,16 +13,30 @@ from typing import Literal
 
 from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_S
+from netsim.network.drivers.overlay import is_encrypted
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.load_factor import compute_load_factor_for_rate
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.services import Healthcheck, ServiceSpec
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 ControlKind = Literal[
-    "load_rps", "load_factor", "count", "cores", "machine", "replicas", "cpus", "workers", "cpu_ms"
+    "load_rps",
+    "load_factor",
+    "count",
+    "cores",
+    "machine",
+    "replicas",
+    "cpus",
+    "workers",
+    "cpu_ms",
+    "order",
+    "check_interval_s",
+    "start_period_s",
+    "port_mode",
+    "encrypted",
 ]
 #: The load can be divided or multiplied by up to this factor. The page's slider has the same range.
 MAX_LOAD_FACTOR = 32
@@ -30,6 +44,7 @@ MAX_LOAD_FACTOR = 32
 #: that is more.
 MAX_COUNT_FACTOR, MIN_NODE_OR_REPLICA_SLIDER_LIMIT = 4, 50
 MAX_CORES, MAX_CPU_TIME_MS = 256, 10_000
+MIN_CHECK_INTERVAL_S, MAX_CHECK_TIME_S = 0.5, 600
 _INTEGER_KINDS = ("count", "cores", "replicas", "workers")
 #: These node group keys take precedence over a machine type, so choosing a type removes them.
 _KEYS_SET_BY_MACHINE = ("cores", "cpu_baseline", "cpu_model", "memory", "nic", "price")
@@ -45,10 +60,11 @@ class Control:
 
     Attributes:
         kind: What the setting means. `cpus` is the CPU limit of a task, and `cpu_ms` the mean CPU
-            time per request.
-        subject: The node group or service that it belongs to. Empty for the load.
+            time per request. `check_interval_s` and `start_period_s` belong to the health check.
+        subject: The node group, service or network that it belongs to. Empty for the load.
         path: The key path in the scenario, which also identifies the control.
-        value: The value in the file. None stands for no limit or no machine type.
+        value: The value in the file. None stands for no limit, no health check, no machine type,
+            or ports with different modes.
         low: The lowest number that is allowed.
         high: The highest number that is allowed.
         template: The YAML for the key, with `VALUE` in place of the new value.
@@ -65,14 +81,19 @@ class Control:
     choices: tuple[str, ...] = ()
 
     @property
+    def section(self) -> str:
+        """The top-level key of the scenario, such as `services`."""
+        return self.path.partition(".")[0]
+
+    @property
     def is_integer(self) -> bool:
         """Whether only whole numbers are allowed."""
         return self.kind in _INTEGER_KINDS
 
     def allows(self, value: float | str | None) -> bool:
-        """Return whether the setting can take this value. Only limits can be removed with None."""
+        """Return whether the setting can take this value. None removes a limit or a check."""
         if value is None:
-            return self.kind in ("cpus", "workers")
+            return self.kind in ("cpus", "workers", "check_interval_s")
         if isinstance(value, str):
             return value in self.choices
         is_in_range = not self.choices and self.low <= value <= self.high
@@ -88,7 +109,7 @@ class Control:
 def list_adjustable_settings(scenario: Scenario) -> Iterator[Control]:
     """Yield the settings that a user can change on the `netsim serve` page.
 
-    The load comes first, then the settings of node groups, and then those of services.
+    The load comes first, then the settings of node groups, services and networks.
     """
     if scenario.load:
         load = Control("load_factor", "", "load", 1, 1 / MAX_LOAD_FACTOR, MAX_LOAD_FACTOR)
@@ -110,6 +131,11 @@ def list_adjustable_settings(scenario: Scenario) -> Iterator[Control]:
         yield Control("machine", name, f"{path}.machine", group.machine, choices=machines)
     for name, service in scenario.services.items():
         yield from _list_adjustable_service_settings(name, service)
+        yield from _list_adjustable_deployment_settings(name, service)
+    for name, network in scenario.networks.items():
+        if network.driver == "overlay":
+            path, value = f"networks.{name}.encrypted", str(is_encrypted(network)).lower()
+            yield Control("encrypted", name, path, value, choices=("false", "true"))
 
 
 def _get_node_or_replica_slider_limit(count: int) -> int:
@@ -136,6 +162,29 @@ def _list_adjustable_service_settings(name: str, service: ServiceSpec) -> Iterat
         yield Control("cpu_ms", name, f"{path}.work.cpu", mean_ms, *bounds_ms, template)
 
 
+def _list_adjustable_deployment_settings(name: str, service: ServiceSpec) -> Iterator[Control]:
+    path = f"services.{name}"
+    if not service.is_job:
+        order, orders = service.update_config.order, ("stop-first", "start-first")
+        yield Control("order", name, f"{path}.update_config.order", order, choices=orders)
+        check = service.healthcheck or Healthcheck.defaults()
+        interval_s, period_s = check.interval / PS_PER_S, check.start_period / PS_PER_S
+        yield Control(
+            "check_interval_s",
+            name,
+            f"{path}.healthcheck.interval",
+            interval_s if service.enabled_healthcheck else None,
+            min(MIN_CHECK_INTERVAL_S, interval_s),
+            max(MAX_CHECK_TIME_S, interval_s),
+            "VALUEs",
+        )
+        key, high_s = f"{path}.healthcheck.start_period", max(MAX_CHECK_TIME_S, period_s)
+        yield Control("start_period_s", name, key, period_s, 0, high_s, "VALUEs")
+    if modes := {port.mode for port in service.ports}:
+        mode = modes.pop() if len(modes) == 1 else None
+        yield Control("port_mode", name, f"{path}.ports", mode, choices=("ingress", "host"))
+
+
 def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]) -> Overrides:
     """Return the overrides that give a scenario's controls new values.
 
@@ -155,16 +204,57 @@ def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]
         if not control.allows(value):
             expected = f"a value from {control.low:g} to {control.high:g}"
             raise InvalidChangeError(
-                f"{path}: expected {'a listed machine type' if control.choices else expected}"
+                f"{path}: expected {'one of the listed values' if control.choices else expected}"
             )
         if control.kind == "load_rps":
             load_rps = float(control.to_yaml(value))
         elif control.kind == "load_factor":
             load = float(control.to_yaml(value))
+        elif control.kind == "port_mode":
+            texts |= _set_port_mode(scenario, control.subject, control.to_yaml(value))
         else:
             texts[path] = control.to_yaml(value)
+        option = ("networks", control.subject, "options", "encrypted")
+        if control.kind == "encrypted" and scenario.get_input_at(option) is not None:
+            texts[".".join(option)] = "null"
         if control.kind == "machine":
             written = scenario.to_input_data()["nodes"][control.subject] or {}
             for key in filter(written.__contains__, _KEYS_SET_BY_MACHINE):
                 texts.setdefault(f"nodes.{control.subject}.{key}", "null")
+    for name, service in scenario.services.items():
+        texts.update(_merge_healthcheck_changes(f"services.{name}.healthcheck", service, texts))
     return Overrides(texts, load=load, load_rps=load_rps)
+
+
+def _set_port_mode(scenario: Scenario, service: str, mode: str) -> Iterator[tuple[str, str]]:
+    """Yield the overrides that publish all ports of a service in the given mode."""
+    for index, port in enumerate(scenario.services[service].ports):
+        path = f"services.{service}.ports[{index}]"
+        if port.mode == mode:
+            continue
+        if isinstance(scenario.get_input_at(("services", service, "ports", index)), dict):
+            yield f"{path}.mode", mode
+        else:  # The short syntax has no mode.
+            yield path, _format_mapping(port.model_dump(exclude_defaults=True) | {"mode": mode})
+
+
+def _merge_healthcheck_changes(
+    path: str, service: ServiceSpec, texts: dict[str, str]
+) -> dict[str, str]:
+    """Take the changes to a health check out of `texts`, and return the overrides for them.
+
+    The interval decides whether there is a check. Without one, the start period has no meaning.
+    """
+    keys = [key for key in ("interval", "start_period") if f"{path}.{key}" in texts]
+    changes = {key: texts.pop(f"{path}.{key}") for key in keys}
+    was_enabled, interval = service.enabled_healthcheck is not None, changes.get("interval")
+    if interval == "null" or not (interval or was_enabled):
+        return {f"{path}.disable": "true"} if was_enabled else {}
+    if service.healthcheck is None:
+        return {path: _format_mapping(changes)}
+    changes |= {} if was_enabled else {"disable": "false"}
+    return {f"{path}.{key}": text for key, text in changes.items()}
+
+
+def _format_mapping(values: Mapping[str, object]) -> str:
+    return "{" + ", ".join(f"{key}: {value}" for key, value in values.items()) + "}"

@@ -14,7 +14,7 @@ from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.run import summarize_single_run
 from netsim.api.result import Result
 from netsim.api.simulation.actions import FaultAndOperationMethods
-from netsim.api.simulation.views import ServiceView, WorkloadView
+from netsim.api.simulation.views import QueueView, ServiceView, WorkloadView
 from netsim.core.errors import EngineError
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import MAX_EVENT_RATE_PER_S, format_exact_duration
@@ -78,6 +78,7 @@ class Simulation(FaultAndOperationMethods):
         scenario: The scenario, including the faults and operations that were added so far.
         workloads: The live counters of each workload, by name.
         services: The live state of each service, by name.
+        queues: The live state of each message queue, by name.
         hosts: The devices of each node with their live counters, by node name or hostname. It is
             empty if the scenario has faults or operations but no load.
 
@@ -125,11 +126,13 @@ class Simulation(FaultAndOperationMethods):
         self.env: simpy.Environment = run.env
         self.services = {name: ServiceView(run, name) for name in self.scenario.services}
         self.workloads: dict[str, WorkloadView] = {}
+        self.queues: dict[str, QueueView] = {}
         self.hosts: Mapping[str, Host] = {}
         if (plane := run.data_plane) is not None:
             self._load = LoadControl(plane.memory)
             ids = self._load.workload_ids
             self.workloads = {name: WorkloadView(plane, ids[name]) for name in self.scenario.load}
+            self.queues = {name: QueueView(plane, name) for name in self.scenario.queues}
             self.hosts = attach_hosts(plane)
 
     def run(self) -> Result:

@@ -1,4 +1,4 @@
-"""Live views of a running simulation's workloads and services."""
+"""Live views of a running simulation's workloads, services and message queues."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Int64Array
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.dataplane.engine import DataPlane
-from netsim.simulation.dataplane.tables.ids import WorkloadId
+from netsim.simulation.dataplane.tables.ids import QueueId, WorkloadId
 from netsim.simulation.run import SimulationRun
 
 
@@ -142,3 +143,69 @@ class ServiceView:
             return []
         tasks = plane.topology.model.services.get(self._name, ())
         return [plane.get_worker_counters(task.name) for task in tasks]
+
+
+class QueueView:
+    """The live state of a message queue, summed over the tasks of its broker.
+
+    `published`, `acknowledged` and `failed` count from time 0 until the scenario's `duration`.
+    """
+
+    def __init__(self, data_plane: DataPlane, name: str) -> None:
+        self._plane, self._name = data_plane, name
+
+    @property
+    def depth(self) -> int:
+        """The number of messages at the broker, as `LLEN` or RabbitMQ's `messages_ready` shows."""
+        queues = self._plane.memory.run.message_queues
+        return sum(int(queues[row].depth) for row in self._list_rows())
+
+    @property
+    def waiting(self) -> int:
+        """The backlog: the messages at the broker, and those that consumers have prefetched."""
+        return self._read_totals().waiting
+
+    @property
+    def in_progress(self) -> int:
+        """The number of messages that are being processed, or await redelivery after a crash."""
+        totals = self._read_totals()
+        return totals.unfinished - totals.waiting
+
+    @property
+    def oldest_s(self) -> float:
+        """The age of the oldest message at the broker in seconds, or 0 if there is none."""
+        run = self._plane.memory.run
+        heads = (run.message_queues[row].messages.head for row in self._list_rows())
+        published_ps = (run.queue_entries[head].first for head in heads if head != NULL_ROW_INDEX)
+        return (run.now_ps - min(published_ps, default=run.now_ps)) / PS_PER_S
+
+    @property
+    def published(self) -> int:
+        """The number of messages that the broker has accepted."""
+        return self._read_totals().published
+
+    @property
+    def acknowledged(self) -> int:
+        """The number of messages that a consumer has processed successfully."""
+        return self._read_totals().acknowledged
+
+    @property
+    def failed(self) -> int:
+        """The number of messages that have failed in a consumer, or were dropped or lost."""
+        return self._read_totals().failed
+
+    def _list_rows(self) -> list[QueueId]:
+        rows = self._plane.memory.builder.queue_ids.items()
+        return [QueueId(row) for (name, _), row in rows if name == self._name]
+
+    def _read_totals(self) -> _QueueTotals:
+        totals = self._plane.accounting.read_queues()[:, self._list_rows()]
+        return _QueueTotals(*totals.sum(axis=1).tolist())
+
+
+class _QueueTotals(NamedTuple):
+    published: int
+    acknowledged: int
+    failed: int
+    unfinished: int
+    waiting: int

@@ -50,8 +50,11 @@ class Accounting:
         self._readings[run.now_ps] = (
             self._read_clients(),
             self._read_servers(),
-            self._read_queues(),
+            self.read_queues(),
         )
+        self.depth_by_queue.clear()
+        for (name, _), row in self._memory.builder.queue_ids.items():
+            self.depth_by_queue[name] += run.message_queues[row].depth
         self.due_ps = [at_ps for at_ps in self.due_ps if run.now_ps < at_ps <= run.duration_ps]
 
     def collect_accounts(self) -> dict[Place, Account]:
@@ -139,14 +142,13 @@ class Accounting:
         waiting = np.maximum(0, in_progress - servers["max_workers"])
         return np.array([started, completed, failed, in_progress, waiting])
 
-    def _read_queues(self) -> Int64Array:
+    def read_queues(self) -> Int64Array:
+        """Return the current totals of `Account`, with a column for each queue at each broker."""
         memory, run = self._memory, self._memory.run
         totals = np.zeros((len(Account._fields) - 1, run.message_queues.rows), np.int64)
         unacked_by_queue = self._redelivery.count_unacked_messages()
-        self.depth_by_queue.clear()
         for key, row in memory.builder.queue_ids.items():
             queue = run.message_queues[row]
-            self.depth_by_queue[key[0]] += queue.depth
             waiting, taken = queue.depth, unacked_by_queue.get(row, 0)
             failed = queue.failed_count + queue.dropped_count + queue.lost_count
             for delivery in memory.topology.deliveries[key]:

@@ -89,7 +89,7 @@ class DataPlane(DataPlaneState):
         self._has_sessions = bool(topology.scenario.sessions)
         core_counts = list(map(len, topology.resources.cores_by_machine.values()))
         self._first_core_by_machine = np.cumsum([0, *core_counts[:-1]])
-        self._accounting = Accounting(self.memory, self.redelivery)
+        self.accounting = Accounting(self.memory, self.redelivery)
         has_filters = self.link_conditions.drop_rules or self.memory.run.outside.path_mtu_cache_size
         if has_filters or topology.scenario.outside.has_packet_faults:
             apply_commands.sync_link_conditions_to_tables(self)
@@ -109,12 +109,12 @@ class DataPlane(DataPlaneState):
         memory, pending, now_ps = self.memory, self.pending_commands.heap, self.now_ps
         self.stopped = self.stopped or self.progress(now_ps)
         while not self.stopped:
-            reading_ps = self._accounting.due_ps[-1:]
+            reading_ps = self.accounting.due_ps[-1:]
             due_ps = min(until_ps, pending[0][0] if pending else until_ps, *reading_ps)
             self.stopped = due_ps > now_ps and not memory.advance(due_ps, self.progress)
             now_ps = memory.run.now_ps
             if reading_ps and now_ps >= reading_ps[0]:
-                self._accounting.read_counters()
+                self.accounting.read_counters()
             while pending and pending[0][0] <= now_ps:
                 command = heappop(pending)[2]
                 self._run_command(command)
@@ -207,7 +207,7 @@ class DataPlane(DataPlaneState):
     def end_measured_period(self) -> None:
         """Stop recording statistics now instead of at the scenario's end. The load goes on."""
         self.memory.run.duration_ps = self.topology.request_stats.duration_ps = self.now_ps
-        self._accounting.read_counters()
+        self.accounting.read_counters()
 
     def count_finished_requests(self) -> npt.NDArray[np.int64]:
         """Return how many requests of each workload have finished so far, and how many failed.
@@ -262,10 +262,10 @@ class DataPlane(DataPlaneState):
     def collect_run_statistics(self, *, complete: bool) -> RunRecord:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         record = collect_run_record(self.memory, complete=complete)
-        record.accounts = self._accounting.collect_accounts()
-        record.connections = self._accounting.collect_connection_usage()
+        record.accounts = self.accounting.collect_accounts()
+        record.connections = self.accounting.collect_connection_usage()
         for name, queue in record.queues.items():  # They have drained since the load ended.
-            queue.depth_at_end_of_run = self._accounting.depth_by_queue[name]
+            queue.depth_at_end_of_run = self.accounting.depth_by_queue[name]
         record.job_interruptions = self.redelivery.list_job_interruptions()
         record.sessions = session_control.collect_session_records(self.memory)
         return record

@@ -1,0 +1,101 @@
+"""The DataFrames of a result have one observation per row, and agree with its typed sections."""
+
+from __future__ import annotations
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from tests.analysis.sample_results import make_plan
+from tests.report.simulated_results import simulate
+
+SHOP = """
+netsim: 1
+duration: 4s
+warmup: 1s
+runs: 2
+nodes: {node: {role: manager, cores: 4}}
+queues: {jobs: {at: broker}}
+services:
+  broker: {}
+  worker: {consume: jobs}
+  web:
+    ports: ["80:80"]
+    routes:
+      /: {work: {cpu: 1ms}}
+      /buy: {work: {cpu: 20ms}, calls: [{publish: jobs}]}
+load:
+  readers: {from: outside, to: "web:80/", rate: 40/s}
+  buyers: {from: outside, to: "web:80/buy", rate: 10/s}
+  hasty: {from: outside, to: "web:80/buy", rate: 5/s, timeout: 10ms}
+thresholds: [buyers.latency.p50 < 5ms]
+"""
+
+
+@pytest.fixture(scope="module")
+def result() -> netsim.Result:
+    return netsim.run(loads(SHOP), advice="none")
+
+
+@pytest.mark.parametrize(
+    "name", ["routes", "latency_breakdown", "services", "queues", "thresholds"]
+)
+def test_table_has_only_scalar_cells(result: netsim.Result, name: str) -> None:
+    cells = result.table(name).to_numpy().ravel()
+
+    assert len(cells) > 0
+    assert all(isinstance(cell, str | int | float | None) for cell in cells.tolist())
+
+
+def test_routes_are_rows_instead_of_columns(result: netsim.Result) -> None:
+    routes = result.table("routes").set_index(["workload", "route"])
+
+    assert not [column for column in result.workloads if "buy" in column]
+    assert routes.loc[("buyers", "/buy"), "sent"] == result.workloads.loc["buyers", "sent"]
+
+
+def test_error_that_only_another_workload_has_counts_as_zero(result: netsim.Result) -> None:
+    timeouts = result.workloads["errors_timeout"]
+
+    assert (timeouts["readers"], timeouts["hasty"]) == (0, result.workloads.loc["hasty", "sent"])
+
+
+def test_latency_stages_add_up_to_the_percentile(result: netsim.Result) -> None:
+    stages = result.table("latency_breakdown").query("workload == 'buyers' & percentile == 'p50'")
+
+    p50_s = result.workloads.loc["buyers", "latency_s_p50"]
+    assert stages["time_s"].sum() == pytest.approx(p50_s, rel=0.02)  # A bin is 0.8% wide.
+
+
+def test_thresholds_include_the_default_ones(result: netsim.Result) -> None:
+    thresholds = result.table("thresholds")
+
+    assert thresholds.query("not is_default")["status"].tolist() == ["fail"]
+    assert len(thresholds) == len(result.thresholds) > 1
+
+
+def test_table_without_data_has_its_key_columns(result: netsim.Result) -> None:
+    assert result.table("failure_matrix").to_dict() == {"kind": {}, "target": {}}
+
+
+def test_unknown_table_is_refused_with_the_valid_names(result: netsim.Result) -> None:
+    with pytest.raises(ValueError, match="failure_matrix"):
+        result.table("matrix")
+
+
+@pytest.mark.slow
+def test_failure_matrix_has_a_row_for_each_case() -> None:
+    result = netsim.Result.wrap(simulate("steady"))
+
+    table = result.table("failure_matrix")
+
+    rows = result.summary.failure_matrix
+    assert table["target"].tolist() == [row.target for row in rows]
+    assert table.loc[0, "failed_requests"] == rows[0].failed_requests.value
+    assert table.loc[0, "cause"] == rows[0].cause.code
+
+
+def test_plan_has_a_row_for_each_point() -> None:
+    plan = netsim.Plan.wrap(make_plan())
+
+    assert plan.frame[["at", "status"]].values.tolist() == [[p.at, p.status] for p in plan.points]
