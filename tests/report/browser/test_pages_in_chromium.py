@@ -183,6 +183,42 @@ def test_report_prints_on_a_few_pages(tab: ChromiumTab) -> None:
 
 
 @pytest.mark.slow
+def test_printed_report_has_its_assumptions_and_whole_charts(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("steady")), DESKTOP_SIZE)
+
+    # Browsers print at the width of the paper, and give the charts no time to redraw.
+    is_shown, overhangs_px = tab.evaluate(
+        """(() => {
+          dispatchEvent(new Event("beforeprint"));
+          for (const rule of document.styleSheets[0].cssRules)
+            for (const inner of rule.cssRules ?? [])
+              if (inner.media?.mediaText === "print") inner.media.mediaText = "all";
+          document.body.style.width = "700px";
+          const right = (element) => element.getBoundingClientRect().right;
+          return [
+            document.querySelector("#reproduce li").checkVisibility(),
+            charts.flatMap(chart => [...chart.querySelectorAll(".main-svg text")]
+              .filter(label => label.textContent).map(label => right(label) - right(chart))),
+          ];
+        })()"""
+    )
+
+    assert is_shown
+    assert max(overhangs_px) <= 1
+
+
+@pytest.mark.slow
+def test_service_map_shows_the_bottleneck_on_a_phone(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("steady")), PHONE_SIZE)
+
+    box = tab.evaluate(
+        "document.querySelector('.service-map .bottleneck').getBoundingClientRect().toJSON()"
+    )
+
+    assert 0 <= box["left"] < box["right"] <= PHONE_SIZE[0]
+
+
+@pytest.mark.slow
 def test_markup_in_a_result_creates_no_elements(tab: ChromiumTab, tmp_path: Path) -> None:
     tab.open(render_run(make_hostile(simulate("fault"), tmp_path)), DESKTOP_SIZE)
 

@@ -71,6 +71,23 @@ def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_fi
     expect(page.locator("#playback .timeline .longest")).to_have_count(1)
 
 
+def test_deployment_settings_become_flags(page: Page) -> None:
+    expect(page.get_by_label("Start period (s) of web")).to_be_hidden()
+    page.get_by_label("Update order of web").select_option("start-first")
+    page.get_by_label("Health check every (s) of web").fill("2")
+    page.get_by_label("Start period (s) of web").fill("30")
+    page.get_by_label("Port mode of web").select_option("host")
+    page.get_by_label("Encryption of default").select_option("on")
+    wait_for_stage(page, "final")
+
+    assert sorted(shlex.split(copy(page, "Copy flags"))[1::2]) == [
+        "networks.default.encrypted=true",
+        "services.web.healthcheck={interval: 2s, start_period: 30s}",
+        "services.web.ports[0].mode=host",
+        "services.web.update_config.order=start-first",
+    ]
+
+
 def test_only_the_last_of_many_rapid_changes_is_shown(page: Page) -> None:
     page.evaluate("""async () => {
       window.shown = [];

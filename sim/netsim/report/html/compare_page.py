@@ -40,7 +40,9 @@ def render_comparison(comparison: ComparisonData) -> str:
     judged = [change for change in comparison.differences if change.can_be_regression]
     limited = {each.metric for each in after.thresholds if not each.implicit}
     # A metric with a threshold comes first, and the default percentile before the other ones.
-    judged.sort(key=lambda change: (not _is_limited(change, limited), "p99" not in change.metric))
+    judged.sort(
+        key=lambda change: (not _is_limited(change, limited), not change.metric.endswith(".p99"))
+    )
     return render_page(
         "compare.html.j2",
         figures,

@@ -51,4 +51,25 @@ matchMedia("screen and (prefers-color-scheme: dark)").addEventListener("change",
 addEventListener("toggle", ({ target }) => {
   if (target.open) target.querySelectorAll(".chart").forEach(drawChart);
 }, true);
+
+// Paper cannot be clicked, so the closed sections are printed too, except for the many timelines.
+addEventListener("beforeprint", () => {
+  const closed = document.querySelectorAll("details:not([open], .timelines *)");
+  for (const each of closed) each.open = true;
+  charts.filter((chart) => chart.checkVisibility()).forEach(drawChart);
+  const images = document.querySelectorAll(".chart .main-svg");
+  for (const svg of images) {
+    svg.setAttribute("viewBox", `0 0 ${svg.getAttribute("width")} ${svg.getAttribute("height")}`);
+  }
+  addEventListener("afterprint", () => {
+    for (const each of closed) each.open = false;
+    for (const svg of images) svg.removeAttribute("viewBox");
+  }, { once: true });
+});
+
+// A service map that is wider than the screen starts at the bottleneck.
+for (const frame of document.querySelectorAll(".service-map:has(.bottleneck)")) {
+  const box = frame.querySelector(".bottleneck").getBoundingClientRect();
+  frame.scrollLeft = box.left - frame.getBoundingClientRect().left - (frame.clientWidth - box.width) / 2;
+}
 drawCharts();
