@@ -4,6 +4,21 @@ on:
     tags: ["v*"]
   workflow_dispatch:
 jobs:
+  release:
+    # The source distribution and the portable wheel, on the oldest and the newest Python.
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: |
+            3.11
+            3.15
+      - run: .ci/release python3.11 python3.15
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: dist
   wheel:
     # Wheels that include the compiled engine for x86-64 and ARM.
     strategy:

@@ -72,6 +72,7 @@ def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_fi
 
 
 def test_deployment_settings_become_flags(page: Page) -> None:
+    page.set_viewport_size({"width": 390, "height": 844})
     expect(page.get_by_label("Start period (s) of web")).to_be_hidden()
     page.get_by_label("Update order of web").select_option("start-first")
     page.get_by_label("Health check every (s) of web").fill("2")
@@ -86,6 +87,7 @@ def test_deployment_settings_become_flags(page: Page) -> None:
         "services.web.ports[0].mode=host",
         "services.web.update_config.order=start-first",
     ]
+    assert page.evaluate("document.documentElement.scrollWidth") == 390
 
 
 def test_only_the_last_of_many_rapid_changes_is_shown(page: Page) -> None:

@@ -204,9 +204,7 @@ def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
         cause, measured = _explain_plan_point_pass_or_fail(plan, point)
         yield label, cause, (measured + _describe_tested_load_or_nodes(plan, point)).strip()
         if point.bottleneck and (point.utilization or 0.0) >= MIN_BOTTLENECK_UTILIZATION:
-            resource = replace_node_names(
-                render(resource_label(point.bottleneck)), plan.hostnames | point.hostnames
-            )
+            resource = _name_bottleneck(plan, point)
             usage = f"{format_percent(point.utilization, 2)} utilized"
             yield "Bottleneck", resource, usage + _describe_tested_load_or_nodes(plan, point)
         if point.errors:
@@ -283,8 +281,16 @@ def _explain_plan_point_pass_or_fail(plan: PlanData, point: PlanPoint) -> tuple[
     if threshold is None:
         return MISSING_VALUE_TEXT, ""
     if threshold.implicit and threshold.value is None:
+        if threshold.status == "pass" and threshold.metric == "capacity" and point.bottleneck:
+            usage = f"{format_percent(point.utilization, 2)} utilized"
+            return _name_bottleneck(plan, point), usage
         return render(threshold.implicit), ""
     return threshold.text, f"measured {format_quantity(threshold.value, threshold.unit)}"
+
+
+def _name_bottleneck(plan: PlanData, point: PlanPoint) -> str:
+    label = render(resource_label(point.bottleneck or ""))
+    return replace_node_names(label, plan.hostnames | point.hostnames)
 
 
 def _describe_tested_load_or_nodes(plan: PlanData, point: PlanPoint) -> str:
