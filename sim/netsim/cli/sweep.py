@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from enum import StrEnum
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 
@@ -142,7 +142,7 @@ def run_sweep(
             execution=Execution(jobs=jobs, dask_address=dask),
             progress=progress,
         )
-    gate = fail_on.value if fail_on else None
+    gate: Literal["any", "all"] | None = None if fail_on is None else fail_on.value
     write_summary(lambda: render_sweep_markdown(result, gate), summary_file)
     report_path = None
     if out is not None:

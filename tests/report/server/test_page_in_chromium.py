@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-import yaml
 from bs4 import BeautifulSoup
 from playwright.sync_api import Page, expect
 
@@ -61,9 +60,7 @@ def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_fi
     assert len(expected) == 4  # This crash is also the worst one, so the two share a tile.
     assert page.locator("#summary .tile .value").all_inner_texts() == expected
     assert flags[:2] == ["--load", "35.7/s"]
-    assert yaml.safe_load(copy(page, "Copy override file")) == {
-        "services": {"web": {"deploy": {"replicas": 2}}}
-    }
+    assert "+    deploy: {replicas: 2}" in copy(page, "Copy diff").splitlines()
     expect(page.locator('[data-node="node-2"]')).to_have_attribute("data-state", "Down")
     expect(page.locator(".node .chip:not(.stopped)")).to_have_count(2)
     expect(page.locator("#baseline .badge")).to_have_class("badge pass")

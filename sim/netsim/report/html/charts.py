@@ -220,8 +220,9 @@ def build_bar_chart(
     series = {name: values for name, values in series.items() if values}
     categories = list(dict.fromkeys(label for values in series.values() for label in values))
     labels = [escape_label(label) for label in categories]
+    rows = max(3, len(categories))  # Plotly cuts off the axis labels of a lower chart.
     figure = create_figure(
-        50 + len(categories) * (10 + 16 * len(series)) + (30 if len(series) > 1 else 0),
+        50 + rows * (10 + 16 * len(series)) + (30 if len(series) > 1 else 0),
         xaxis=build_axis(unit),
         yaxis={
             "type": "category",

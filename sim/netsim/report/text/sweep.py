@@ -233,8 +233,8 @@ def format_point_metric(point: SweepPoint, metric: str) -> str:
     if metric == PRICE_METRIC:
         return format_monthly_cost(value, point.currency)
     if metric == MAX_LOAD_METRIC and metric in point.metrics:
-        ends = (point.get_number(f"{metric}.{end}") for end in ("low", "high"))
-        return format_max_load(Estimate(value, *ends))
+        low, high = (point.get_number(f"{metric}.{end}") for end in ("low", "high"))
+        return format_max_load(Estimate(value, low, high))
     if metric == "failure_matrix.failed_requests" and metric in point.metrics:
         is_lasting = point.metrics["failure_matrix.outcome"] == "not_recovered"
         effect = "no recovery" if is_lasting else f"{round(value or 0):,} failed"
