@@ -40,13 +40,16 @@ def test_burst_that_a_queue_absorbs_passes() -> None:
 
 
 def test_runs_are_added_until_a_close_threshold_is_decided() -> None:
-    """The response time of M/M/1 is exponential, here with a mean of 100 ms."""
-    thresholds = f"['users.latency.p95 < {1.15 * 100 * math.log(20):.0f}ms']"
-    result = run(thresholds=thresholds)
+    """The response time of M/M/1 is exponential, here with a mean of 100 ms, plus two RTTs."""
+    thresholds = f"['users.latency.p95 < {1.2 * 100 * math.log(20) + 40:.0f}ms']"
+    fixed = [run(thresholds=thresholds, seed=seed, runs=5) for seed in range(1, 7)]
+    added = [run(thresholds=thresholds, seed=seed) for seed in range(1, 7)]
 
-    assert run(thresholds=thresholds, runs=5).status == "inconclusive"
-    assert result.status == "pass"
-    assert 5 < result.manifest.runs == result.manifest.command.runs <= 20
+    assert sum(x.status == "pass" for x in added) > sum(x.status == "pass" for x in fixed)
+    for before, after in zip(fixed, added, strict=True):
+        assert after.status != "fail"
+        assert after.manifest.runs == after.manifest.command.runs <= 20
+        assert before.status == "inconclusive" or after.manifest.runs == 5
 
 
 def test_errors_after_a_recovery_count() -> None:

@@ -47,7 +47,7 @@ from netsim.simulation.runner.run import (
     run_replications,
     select_and_compile_engine,
 )
-from netsim.simulation.runner.stopping import build_stopping_rule
+from netsim.simulation.runner.stopping import StoppingRule, build_stopping_rule
 from netsim.simulation.runner.threads import ThreadPool
 
 
@@ -173,7 +173,8 @@ def run(
     is_fixed = runs or stopping.precision or baseline or not stopping.allow_early_stop
     is_fixed = is_fixed or work.engine == "flow"
     rules = [] if is_fixed else build_verdict_rules(model, may_add_runs=level != "none")
-    attempts = [(each.model, each) for each in rules] or [(model, rule)]
+    attempts: list[tuple[Model, StoppingRule]] = [(each.model, each) for each in rules]
+    attempts = attempts or [(model, rule)]
     has_matrix = failure_matrix and level != "none"
     tracker = ProgressTracker(
         scenario, cost, progress.on_progress, advice=level != "none", matrix=has_matrix

@@ -99,7 +99,7 @@ class Cluster:
                     return None
                 self._reconnect(client)
             else:
-                return None if answer is None else self._unpack(*answer)  # type: ignore[no-any-return]
+                return None if answer is None else self._unpack(*answer)
         raise EngineError(f"the Dask scheduler at {self._address} keeps losing the simulations")
 
     def _wait(self, future: Any, stop: Callable[[], bool]) -> tuple[str, Any] | None:
