@@ -129,6 +129,7 @@ def drop_worker_queue(run: RunState, server_id: ServerId) -> None:
         primitives.release_operation_attempt_or_transfer(run, op, row_id)
 
 
+@accesses_free_rows
 def is_open_to_server(conn: ConnectionRow, server_id: ServerId) -> bool:
     """Return whether a row is a connection that both the client and the task have open."""
     return (
