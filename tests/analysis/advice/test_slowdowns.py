@@ -126,7 +126,9 @@ def test_latency_is_not_blamed_on_jobs_and_celery_has_processes() -> None:
 
     assert outcome.trial.metrics.bottleneck.resource.startswith("worker.")
     assert Path(find_resource_behind_worst_check(latency)).match("web.*/cpu_limit")
-    change = find_candidate(outcome, "workers", "worker").proposed_changes[0]
+    # Replicas come first, because each has its own memory limit.
+    *replicas, change = find_candidate(outcome, "workers", "worker").proposed_changes
+    assert ("services", "worker", "replicas") in replicas[0].values_by_key_path
     assert change.instructions[0].params["process_setting"] == "--concurrency"
     assert [note.code for note in change.notes] == ["change.processes_need_memory"]
 
