@@ -16,6 +16,7 @@ from netsim.analysis.advice.advise import (
     CompletedSimulation,
     build_capacity_and_advice_summary,
 )
+from netsim.analysis.advice.placement_range import list_placement_warnings
 from netsim.analysis.early_stopping import build_verdict_rules
 from netsim.analysis.experiment.run_length import find_feedback_period_ps
 from netsim.analysis.experiment.steady_state import has_constant_load
@@ -321,6 +322,7 @@ def _complete_result(
     checks = reevaluate_matrix_thresholds(scenario, result.thresholds, summary)
     if result.status == "pass":
         checks = [*checks, *judge_peak_load(scenario, summary)]
+    warnings = [*warnings, *list_placement_warnings(summary)]
     update = {
         "findings": collect_findings(measured_model, [*warnings, *result.warnings]),
         "summary": summary.model_copy(update={"not_modeled": scenario.not_modeled}),

@@ -332,6 +332,14 @@ risk:
       The MTU between the nodes is too small for the ingress network, as is usual on a VPN. The entry node tells each external client
       by ICMP. If a firewall drops that, small requests work and large ones hang. Older kernels do not send a valid error at all.
     fix: Recreate the ingress network with com.docker.network.driver.mtu set to the MTU between the nodes.
+  placement-not-kept:
+    title: Listed placement is not used
+    why: Tasks start where `swarm.tasks` says only if it lists exactly the scenario's nodes, and each node can run its tasks.
+    fix: Correct `swarm.tasks`, or remove it to simulate a new deployment.
+  placement-order:
+    title: Tasks fit only in some deployment orders
+    why: Swarm schedules services in a random order and never moves a task to make room, so a task can stay pending although all would fit.
+    fix: Add capacity, or keep other services off the nodes that the service needs.
   fragments:
     title: Packets are fragmented
     why: Encapsulated packets exceed the MTU and are fragmented. This costs CPU time, and one lost fragment loses the packet.
@@ -445,6 +453,11 @@ simulation:
     messages: [run_warning.interrupted, run_warning.advice_interrupted]
     why: The result covers only the work that had finished.
     fix: Run the scenario again.
+  placement-overloaded:
+    title: A likely placement cannot handle the load
+    messages: [run_warning.placement_overloaded]
+    why: Swarm spreads tasks by their number, not by their CPU usage, and breaks ties at random. Some deployments put busy tasks on the same node.
+    fix: Keep busy services apart with constraints or CPU reservations, or add capacity.
   short-duration:
     title: Duration is too short for a verdict
     messages: [run_warning.followed_up]

@@ -17,7 +17,7 @@ from netsim.network.model.addresses import (
 from netsim.network.model.entities import Model, PlacedService, PublishedPort, SwarmNode, Task
 from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
-from netsim.network.model.placement import InitialTaskPlacer
+from netsim.network.model.placement import choose_placement
 from netsim.network.model.problems import ModelError, ModelProblems
 from netsim.network.path.reachability import update_cached_reachability
 from netsim.network.path.reachability_checks import check_reachability
@@ -236,11 +236,11 @@ def find_new_task_networks(
 def _place_tasks(
     scenario: Scenario, nodes: dict[str, SwarmNode], problems: ModelProblems
 ) -> dict[str, list[Task]]:
-    placer = InitialTaskPlacer(nodes.values(), problems)
+    placement = choose_placement(scenario, nodes, problems)
     return {
         name: [
-            Task(f"{name}.{slot}", name, slot, node, spec, spec.networks)
-            for slot, node in enumerate(placer.place_service(name, spec), 1)
+            Task(f"{name}.{slot}", name, slot, nodes[node], spec, spec.networks)
+            for slot, node in enumerate(placement[name], 1)
         ]
         for name, spec in scenario.services.items()
     }

@@ -37,6 +37,7 @@ from netsim.analysis.advice.outcome import (
     judge_trial,
     list_failing_workloads,
 )
+from netsim.analysis.advice.placement_range import add_placement_range
 from netsim.analysis.advice.recommendations import CapacityExperiment, SimulatedChange
 from netsim.analysis.advice.retry_storm import find_retry_storm
 from netsim.analysis.advice.root_cause import (
@@ -369,6 +370,8 @@ class _SummaryBuilder:
         load_rps = findings.load_rps = compute_load_rps(scenario, records)
         findings.load_status = _classify_load_status(search, bottleneck)
         findings.capacity = self._describe_capacity(scenario, search, bottleneck, load_rps)
+        if trial := search.outcome_by_load_factor[1.0].trial:
+            findings.capacity = add_placement_range(findings.capacity, trial.model)
         findings.causes = (current_cause.bottleneck.to_cause(),) if current_cause else ()
         findings.notes = tuple(list_capacity_caveats(scenario, search.sustained_load_factor))
         if search.outcome_by_load_factor[1.0].status == "fail":

@@ -203,6 +203,7 @@ class TrialRunner:
         blank = dict.fromkeys(SERVICE_KEYS_THAT_KEEP_ROUTES)
         services = {name: vars(spec) | blank for name, spec in model.scenario.services.items()}
         swarm = vars(model.scenario) | dict.fromkeys(KEYS_THAT_KEEP_ROUTES) | {"services": services}
+        swarm["placement"] = model.placement
         for other, routes in self._packet_routes_by_swarm:
             if other == swarm:
                 return replace(model, packet_routes=routes)

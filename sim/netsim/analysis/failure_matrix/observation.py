@@ -14,7 +14,9 @@ from netsim.analysis.experiment.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case, count_task_requests
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
 from netsim.network.model.entities import Model
+from netsim.network.model.placement import keep_placement
 from netsim.results.metrics.recovery import (
     RECOVERY_CHECK_WINDOW_MIN_REQUESTS,
     RECOVERY_CHECK_WINDOW_PS,
@@ -171,7 +173,9 @@ class FailureCaseSimulator:
             observed_s: float, watch: EndOfRunTest | None = None, *, load: bool = True
         ) -> FailureCaseRun | None:
             changes = {"duration": math.ceil(lead_s + observed_s) * PS_PER_S}
-            base = variant if load else variant.with_workloads({})
+            base = variant
+            if not load:  # The load decides which placement is typical.
+                base = keep_placement(variant, build_model(variant)).with_workloads({})
             return self._simulate(base.model_copy(update=changes), case, run_index, watch)
 
         def is_affordable(observed_s: float) -> bool:

@@ -90,6 +90,7 @@ def _anonymize_node(node: RecordedNode, names: _NamePlaceholders) -> RecordedNod
     return replace(
         node,
         hostname=names.get_placeholder("node", node.hostname),
+        tasks=[names.get_placeholder("service", name) for name in node.tasks],
         labels=labels,
         engine_labels=engine_labels,
     )

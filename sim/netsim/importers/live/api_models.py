@@ -7,6 +7,7 @@ Docker Engine 20.10.24, 26.1.5, 28.5.2 and 29.7.2. Field aliases are the keys in
 from __future__ import annotations
 
 import re
+from bisect import insort
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -47,6 +48,7 @@ class RecordedNode:
         labels: The node labels.
         engine_labels: The labels of the Docker daemon.
         kernel: The output of `uname -r`. Empty unless the node's own daemon was queried.
+        tasks: The full name of the service of each task that runs on the node.
     """
 
     id: str
@@ -60,6 +62,7 @@ class RecordedNode:
     labels: dict[str, str] = field(default_factory=dict)
     engine_labels: dict[str, str] = field(default_factory=dict)
     kernel: str = ""
+    tasks: list[str] = field(default_factory=list)
 
 
 @dataclass(slots=True)
@@ -209,16 +212,18 @@ def parse_stack_names(response: Iterable[Mapping[str, Any]]) -> list[str]:
     )
 
 
-def count_running_tasks(
-    tasks: Iterable[Mapping[str, Any]], services: Iterable[Mapping[str, Any]]
-) -> dict[str, int]:
-    """Count the running tasks of each service. The API also lists stopped tasks."""
+def add_running_tasks(
+    swarm: RecordedSwarm, tasks: Iterable[Mapping[str, Any]], services: Iterable[Mapping[str, Any]]
+) -> None:
+    """Record the running tasks of each service and node. The API also lists stopped tasks."""
     names = {item["ID"]: item["Spec"]["Name"] for item in services}
-    counts = dict.fromkeys(sorted(names.values()), 0)
+    nodes = {node.id: node for node in swarm.nodes}
+    swarm.running_tasks = dict.fromkeys(sorted(names.values()), 0)
     for task in tasks:
-        if task["Status"]["State"] == "running" and task["ServiceID"] in names:
-            counts[names[task["ServiceID"]]] += 1
-    return counts
+        if task["Status"]["State"] == "running" and (name := names.get(task["ServiceID"])):
+            swarm.running_tasks[name] += 1
+            if node := nodes.get(task.get("NodeID", "")):
+                insort(node.tasks, name)
 
 
 def parse_container_response(response: Mapping[str, Any], host: str) -> RecordedContainer:

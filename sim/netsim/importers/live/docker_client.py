@@ -15,7 +15,7 @@ from netsim.core.formatting import format_count
 from netsim.importers.live.api_models import (
     RecordedContainer,
     RecordedSwarm,
-    count_running_tasks,
+    add_running_tasks,
     parse_container_response,
     parse_networks_response,
     parse_nodes_response,
@@ -181,7 +181,7 @@ def _read_swarm_state_from_manager(client: Any, swarm: RecordedSwarm) -> None:
         if name in used
     }
     swarm.namespaces = parse_stack_names(services)
-    swarm.running_tasks = count_running_tasks(client.tasks(), services)
+    add_running_tasks(swarm, client.tasks(), services)
 
 
 def _sample_container_stats(engine: DaemonConnection) -> None:

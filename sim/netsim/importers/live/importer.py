@@ -19,6 +19,7 @@ from netsim.importers.live.nodes import (
     build_node_groups,
     find_most_common_engine_release,
     is_known_engine_release,
+    list_tasks_by_node,
 )
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.usage import ContainerUsage, measure_node_usage, measure_service_usage
@@ -125,6 +126,9 @@ def import_swarm(
         full: plain.names.get(full if stack.parts else short, short)
         for full, short in strip_stack_prefixes(swarm, list(swarm.services)).items()
     }
+    draft.tasks_by_node = list_tasks_by_node(
+        swarm, {full: name for full, name in names.items() if name in plain.services}
+    )
     usages = {
         names[full]: (full, usage)
         for full, usage in measure_service_usage(swarm).items()

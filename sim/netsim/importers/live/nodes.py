@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Mapping
+from itertools import count
 
 from netsim.core.units import UnitError, format_memory
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
@@ -66,6 +68,27 @@ def build_node_groups(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]
             settings["engine"] = engine
         by_name[name] = settings
     return by_name, remarks
+
+
+def list_tasks_by_node(swarm: RecordedSwarm, names: Mapping[str, str]) -> dict[str, list[str]]:
+    """Return the value of `swarm.tasks`, or an empty mapping if there is nothing to keep.
+
+    `names` gives the scenario's name of each service. A recording without the nodes' tasks still
+    has the containers of the daemons that it reached.
+    """
+    nodes = {node.hostname: node.tasks for node in swarm.nodes if node.state == "ready"}
+    if not any(nodes.values()):
+        nodes = {host: [x.service for x in swarm.containers if x.host == host] for host in nodes}
+    slots = {
+        full: count(1)
+        for full, settings in swarm.services.items()
+        if full in names and settings.get("deploy", {}).get("mode", "replicated") == "replicated"
+    }
+    tasks = {
+        host: [f"{names[full]}.{next(slots[full])}" for full in sorted(services) if full in slots]
+        for host, services in nodes.items()
+    }
+    return tasks if len(tasks) > 1 and any(tasks.values()) else {}
 
 
 def shorten_version_to_release(version: str) -> str:

@@ -72,6 +72,7 @@ class ScenarioDraft:
         queues: The settings of each message queue.
         replica_sets: The settings of each replica set.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
+        tasks_by_node: The value of `swarm.tasks`, if the placement is known.
         measurement_comment_by_path: A comment for each measured value, by its dotted path.
         origin: What a scenario without stack files was imported from.
         capacities: The CPUs and workers that each service of the stack has in total.
@@ -89,6 +90,7 @@ class ScenarioDraft:
     queues: dict[str, object] = field(default_factory=dict)
     replica_sets: dict[str, dict[str, Any]] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
+    tasks_by_node: dict[str, list[str]] = field(default_factory=dict)
     measurement_comment_by_path: dict[str, str] = field(default_factory=dict)
     origin: str = "a running swarm"
     capacities: dict[str, ServiceCapacity] = field(default_factory=dict)

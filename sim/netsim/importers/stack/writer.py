@@ -102,7 +102,7 @@ def format_draft_as_yaml_blocks(
         *([f"env_file: {format_single_line_yaml(list(env_files))}"] if env_files else []),
         f"duration: {draft.duration_s}s",
         "runs: 3",
-        *([f"swarm: {format_single_line_yaml(draft.swarm)}"] if draft.swarm else []),
+        *_format_swarm(draft),
     ]
     parts = [
         YamlBlock("", tuple(head)),
@@ -120,6 +120,15 @@ def format_draft_as_yaml_blocks(
     if draft.load:
         parts.append(_format_section("load", draft.load, assumptions, "rate"))
     return parts
+
+
+def _format_swarm(draft: ScenarioDraft) -> Iterator[str]:
+    if draft.tasks_by_node:
+        yield from _format_section("swarm", draft.swarm, {}).lines
+        yield "  tasks:  # As recorded. Remove this to simulate a new deployment."
+        yield from (f"  {x}" for x in _format_section("", draft.tasks_by_node, {}).lines[1:])
+    elif draft.swarm:
+        yield f"swarm: {format_single_line_yaml(draft.swarm)}"
 
 
 def _derive_scenario_name(file: str) -> str:

@@ -41,12 +41,15 @@ class Demand:
         response_time_s: The mean response time of each of those workloads without queueing.
         limiting: The resources that set `max_load_factor`, with the lowest mean utilization that
             they can have together.
+        cpus: The CPUs that each service and container uses, including the kernel's work for it,
+            and that each node uses for the routing mesh or its own clients.
     """
 
     resources: tuple[ResourceDemand, ...]
     rps_by_workload: dict[str, float]
     response_time_s: dict[str, float]
     limiting: tuple[ResourceDemand, ...]
+    cpus: dict[str, float]
 
     @property
     def max_load_factor(self) -> float:
@@ -68,7 +71,8 @@ def compute_demand(model: Model) -> Demand:
     minimum = Usage(
         ResponseTimes(certain, is_lower_bound=True), _get_certain_rps(certain.scenario, rps)
     )
-    return Demand(Usage(times, rps).list_utilizations(), rps, time_s, minimum.find_tightest_set())
+    usage, limiting = Usage(times, rps), minimum.find_tightest_set()
+    return Demand(usage.list_utilizations(), rps, time_s, limiting, dict(usage.cpus_by_name))
 
 
 def compute_min_cpus(scenario: Scenario, rps_by_workload: dict[str, float]) -> dict[str, float]:

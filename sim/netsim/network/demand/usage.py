@@ -43,6 +43,7 @@ class Usage(Ledger):
     def __init__(self, times: ResponseTimes, rps_by_workload: Mapping[str, float]) -> None:
         super().__init__()
         self.times, self.model, self.rps_by_workload = times, times.model, rps_by_workload
+        self.cpus_by_name = defaultdict[str, float](float)
         self._max_mtu_bytes = max(group.nic.mtu for group in self.model.scenario.nodes.values())
         self._pool_keys = {
             (*self.model.scenario.get_endpoint_path(name), *path): (name, index)
@@ -99,6 +100,9 @@ class Usage(Ledger):
     def _add_node_cpu(self, names: Sequence[str], cpus: float) -> None:
         """Add CPU time to the physical machines, and to the part of them that a node may use."""
         physical, allowed = [], []
+        for name in names:
+            task = self.model.tasks.get(name)
+            self.cpus_by_name[task.endpoint if task else name] += cpus / len(names)
         for name, share in share_by_node(self.model, names).items():
             if node := self.model.nodes.get(name):
                 cores = node.physical_machine_core_count * (node.speed_with_busy_smt_sibling or 1)

@@ -23,6 +23,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     nic_rates,
     node_loss,
     open_files,
+    placements,
     ports,
     racks,
     single_points,

@@ -1,8 +1,9 @@
 """The initial state of a swarm, which every simulation engine starts from.
 
 Read `entities` first: it defines `Model`. `netsim.network.build` fills it in using `nodes`,
-`placement` (with the scheduler rules in `ranking`) and `addresses`, and collects errors in
-`problems`. `fabric` has the racks and sites, and `mtu_checks` finds packets that are too large.
+`placement` (which picks one of the `deployments` that the scheduler rules in `ranking` allow) and
+`addresses`, and collects errors in `problems`. `fabric` has the racks and sites, and `mtu_checks`
+finds packets that are too large.
 `swarm_constants` and `gossip_load` hold the control plane's timings and idle traffic, and
 `resource_labels` gives resources readable names.
 """

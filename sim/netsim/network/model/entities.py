@@ -225,6 +225,11 @@ class Model:
             return self.services[name]
         return [self.containers[name]] if name in self.containers else []
 
+    @property
+    def placement(self) -> dict[str, tuple[str, ...]]:
+        """By service, the node of each of its tasks."""
+        return {name: tuple(x.node.name for x in tasks) for name, tasks in self.services.items()}
+
     def count_replica_set_voters(self, replica_set: str) -> int:
         """Return how many tasks can vote for a replica set's primary when none has failed.
 

@@ -1,54 +1,104 @@
-"""Places the tasks of the initial deployment, using the scheduler rules in `ranking`."""
+"""Chooses a typical placement among those that Swarm may choose, whatever the order of keys.
+
+Placements are compared by the CPU utilization of their busiest node. The callers-first order is
+used if it is typical, because it stays the same when a scenario is changed a little.
+"""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Mapping
 
-from netsim.network.model.entities import SwarmNode
+from netsim.network.model.cpu_load import CpuLoad, estimate_cpu_shares
+from netsim.network.model.deployments import Deployment, Deployments, get_deployments
+from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
-from netsim.network.model.ranking import TaskPlacementRanker
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.problems import join_quoted
-from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.root import Scenario
+
+#: A placement is typical if a third of these samples are no better and a third are no worse.
+SAMPLES_FOR_TYPICAL_PLACEMENT = 21
+#: Utilizations that differ by less than this factor count as equal.
+EQUAL_UTILIZATION_RATIO = 1.02
 
 
-class InitialTaskPlacer(TaskPlacementRanker):
-    """A scheduler that places services one at a time and reports tasks that fit nowhere."""
+def choose_placement(
+    scenario: Scenario, nodes: Mapping[str, SwarmNode], problems: ModelProblems
+) -> Mapping[str, tuple[str, ...]]:
+    """Return the node of each task of each service, in slot order.
 
-    def __init__(self, nodes: Iterable[SwarmNode], problems: ModelProblems) -> None:
-        """Start with no tasks on `nodes`. Tasks that fit nowhere are reported to `problems`."""
-        super().__init__(nodes)
-        self.problems = problems
+    If no order of the services was found in which all tasks fit, the tasks that are left over are
+    reported to `problems`.
+    """
+    deployments, order = get_deployments(scenario, nodes.values()), _sort_callers_first(scenario)
+    chosen = deployments.deploy_in_order(order)
+    if len(nodes) > 1:
+        load = CpuLoad(scenario, nodes, estimate_cpu_shares(scenario))
+        chosen = _find_typical(deployments, chosen, load)
+    if chosen.errors:  # Few orders may leave room for the services that have the least choice.
+        other = deployments.deploy_in_order(sorted(order, key=deployments.count_eligible_nodes))
+        chosen = chosen if other.errors else other
+    for name, reason in chosen.errors.items():
+        path: tuple[str, ...] = ("services", name)
+        help = "add nodes, run fewer replicas, or relax the reservations and placement rules"
+        if not deployments.count_eligible_nodes(name):
+            path += ("placement",)
+            help = f"no node matches {join_quoted(scenario.services[name].placement.constraints)}"
+            if "node.labels." in help:
+                help += '; add the label under "labels" of a node group'
+        problem = f'cannot schedule task "{name}.{len(chosen.nodes[name]) + 1}": {reason}'
+        problems.report(path, "NO_SUITABLE_NODE", problem, help)
+    return chosen.nodes
 
-    def place_service(self, name: str, service: ServiceSpec) -> list[SwarmNode]:
-        """Choose a node for each task of a service, and return the nodes in task order.
 
-        If a task fits on no node, a problem is reported and the remaining tasks are not placed.
-        """
-        eligible = self.eligible_nodes(service)
-        tasks_by_node: Counter[str] = Counter()
-        rejecting_nodes = None
-        if service.is_global:
-            placed: list[SwarmNode] = []
-            for node in eligible:
-                if self.find_node_rejection_reason(node, service, tasks_by_node) is not None:
-                    rejecting_nodes = [node]
-                    break
-                self.add_tasks(node, service, tasks_by_node)
-                placed.append(node)
-        else:
-            placed = self.place_tasks(service, tasks_by_node, service.initial_task_count)
-        if len(placed) < (
-            max(1, len(eligible)) if service.is_global else service.initial_task_count
-        ):
-            path: tuple[str, ...] = ("services", name)
-            help = "add nodes, run fewer replicas, or relax the reservations and placement rules"
-            if not eligible and service.placement.constraints:
-                path += ("placement",)
-                help = f"no node matches {join_quoted(service.placement.constraints)}"
-                if "node.labels." in help:
-                    help += '; add the label under "labels" of a node group'
-            reason = self.explain_no_suitable_node(service, tasks_by_node, rejecting_nodes)
-            problem = f'cannot schedule task "{name}.{len(placed) + 1}": {reason}'
-            self.problems.report(path, "NO_SUITABLE_NODE", problem, help)
-        return placed
+def keep_placement(scenario: Scenario, model: Model) -> Scenario:
+    """Return a copy of a scenario whose tasks start on the same nodes as those of a model."""
+    tasks: dict[str, list[str]] = {name: [] for name in model.nodes}
+    for task in model.tasks.values():
+        if task.service:
+            tasks[task.node.name].append(task.name)
+    swarm = scenario.swarm.replace(tasks={node: tuple(names) for node, names in tasks.items()})
+    return scenario.model_copy(update={"swarm": swarm})
+
+
+def _find_typical(deployments: Deployments, preferred: Deployment, load: CpuLoad) -> Deployment:
+    """Return `preferred` if it is typical of the samples without errors, or else their median."""
+    own = load.compute_peak(preferred.nodes)
+    if not own and not preferred.errors:
+        return preferred
+    count = deployments.count_affordable_samples(SAMPLES_FOR_TYPICAL_PLACEMENT)
+    samples: list[tuple[float, int]] = []
+    no_better = no_worse = 0
+    for number in range(count):
+        if not (sample := deployments.sample(number)).errors:
+            samples.append((utilization := load.compute_peak(sample.nodes), number))
+            no_better += utilization * EQUAL_UTILIZATION_RATIO >= own
+            no_worse += utilization <= own * EQUAL_UTILIZATION_RATIO
+        most_samples = len(samples) + count - 1 - number
+        if not preferred.errors and 3 * min(no_better, no_worse) >= most_samples:
+            return preferred
+    return deployments.sample(sorted(samples)[len(samples) // 2][1]) if samples else preferred
+
+
+def _sort_callers_first(scenario: Scenario) -> list[str]:
+    """Return the services breadth first from the entry points of the call graph, then by name."""
+    callees = {
+        name: [resolve_target_to_endpoint(scenario, call.to) for _, call in iter_calls(spec)]
+        for name, spec in scenario.services.items()
+    }
+    called = {name for names in callees.values() for name in names}
+    loaded = {resolve_target_to_endpoint(scenario, load.to) for load in scenario.load.values()}
+    loaded |= {load.from_.partition(".")[0] for load in scenario.load.values()}
+
+    def rank(name: str) -> tuple[object, ...]:
+        is_published = bool(scenario.services[name].ports)
+        return name in called, not is_published, name not in loaded, not callees[name], name
+
+    order: dict[str, None] = {}
+    for root in sorted(callees, key=rank):
+        queue = [root]
+        for name in queue:
+            if name in callees and name not in order:
+                order[name] = None
+                queue += callees[name]
+    return list(order)

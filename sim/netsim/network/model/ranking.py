@@ -5,15 +5,16 @@ host-mode ports, and the maximum number of replicas per node. For each placement
 scheduler then keeps the label value that has the fewest tasks of the service. It ranks the
 remaining nodes by recent failures, by tasks of the service, and by total tasks.
 
-SwarmKit breaks ties by the random order of a Go map. The initial deployment uses the order of the
-nodes instead. See filter.go, nodeset.go and scheduler.go in swarmkit's manager/scheduler.
+SwarmKit breaks ties by the random order of a Go map. See filter.go, nodeset.go and scheduler.go in
+swarmkit's manager/scheduler.
 """
 
 from __future__ import annotations
 
 import heapq
+import itertools
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -55,6 +56,20 @@ class TaskRequirements(NamedTuple):
     host_ports: set[tuple[int, str]]
 
 
+class _PreferenceTree(NamedTuple):
+    """Some nodes, and their branches by the values of the next label to spread over."""
+
+    nodes: list[SwarmNode]
+    branches: list[_PreferenceTree]
+
+
+def _build_tree(nodes: list[SwarmNode], preferences: Sequence[str]) -> _PreferenceTree:
+    by_value: dict[str, list[SwarmNode]] = {}
+    for node in nodes if preferences else ():
+        by_value.setdefault(get_node_label_value(node, preferences[0]), []).append(node)
+    return _PreferenceTree(nodes, [_build_tree(x, preferences[1:]) for x in by_value.values()])
+
+
 class TaskPlacementRanker:
     """Tracks the tasks and reservations on each node, and finds the best node for a new task.
 
@@ -70,10 +85,20 @@ class TaskPlacementRanker:
         self.host_ports: Counter[tuple[str, int, str]] = Counter()
         # Keyed by id() of the spec. Each entry holds on to its spec, so that the id is not reused.
         self._requirements_cache: dict[int, tuple[ServiceSpec, TaskRequirements]] = {}
+        self._eligible: dict[tuple[str, ...], list[SwarmNode]] = {}
+        self._trees: dict[object, _PreferenceTree] = {}
+
+    def without_tasks(self) -> TaskPlacementRanker:
+        """Return a ranker for the same nodes that has no tasks, and shares this one's caches."""
+        other = TaskPlacementRanker(self.nodes)
+        other._eligible, other._trees = self._eligible, self._trees
+        return other
 
     def eligible_nodes(self, service: ServiceSpec) -> list[SwarmNode]:
-        """Return the nodes that meet a service's placement constraints."""
-        return [node for node in self.nodes if meets_constraints(node, service)]
+        """Return the nodes that meet a service's placement constraints. Callers share the list."""
+        if (key := service.placement.constraints) not in self._eligible:
+            self._eligible[key] = [node for node in self.nodes if meets_constraints(node, service)]
+        return self._eligible[key]
 
     def nodes_with_capacity(
         self, nodes: list[SwarmNode], service: ServiceSpec, tasks_by_node: Mapping[str, int]
@@ -111,7 +136,7 @@ class TaskPlacementRanker:
         max_replicas = service.placement.max_replicas_per_node
         return (
             NodeRejectionReason.REPLICAS
-            if max_replicas and tasks_by_node[node.name] >= max_replicas
+            if max_replicas and tasks_by_node.get(node.name, 0) >= max_replicas
             else None
         )
 
@@ -175,49 +200,62 @@ class TaskPlacementRanker:
         return f"no suitable node ({details})" if details else "no suitable node"
 
     def place_tasks(
-        self, service: ServiceSpec, tasks_by_node: Counter[str], count: int
+        self,
+        service: ServiceSpec,
+        tasks_by_node: Counter[str],
+        count: int,
+        draw: Callable[[], float] | None = None,
     ) -> list[SwarmNode]:
-        """Place `count` more tasks of a replicated service and return the nodes that got one."""
-        eligible = self.eligible_nodes(service)
-        placed: list[SwarmNode] = []
-        if service.placement.preferences:
-            while len(placed) < count:
-                candidates = self.nodes_with_capacity(eligible, service, tasks_by_node)
-                if not candidates:
-                    break
-                placed.append(
-                    self.find_best_nodes_for_next_task(
-                        candidates, eligible, service, tasks_by_node
-                    )[0]
-                )
-                self.add_tasks(placed[-1], service, tasks_by_node)
-            return placed
-        # A heap suffices: only the chosen node changes its rank, and a full node stays full.
-        heap = [
-            (tasks_by_node[node.name], self.task_counts[node.name], node.index, node)
-            for node in eligible
-        ]
-        heapq.heapify(heap)
-        needs_filter = not self._needs_no_capacity_check(service)
-        while len(placed) < count:
-            while (
-                needs_filter
-                and heap
-                and self.find_node_rejection_reason(heap[0][3], service, tasks_by_node) is not None
-            ):
-                heapq.heappop(heap)
-            if not heap:
-                break
-            service_tasks, total, index, node = heap[0]
-            if needs_filter:
-                self.add_tasks(node, service, tasks_by_node)
+        """Place `count` more tasks of a replicated service and return the nodes that got one.
+
+        `draw` returns random numbers that break ties. Without it, the first node wins.
+        """
+        placement, placed = service.placement, []
+        key = (placement.constraints, placement.preferences)
+        if key not in self._trees:
+            self._trees[key] = _build_tree(self.eligible_nodes(service), placement.preferences)
+        draw = draw or itertools.count().__next__
+        best = self._iter_best_nodes(self._trees[key], service, tasks_by_node, draw)
+        for node in itertools.islice(best, count):
+            self.add_tasks(node, service, tasks_by_node)
             placed.append(node)
-            heapq.heapreplace(heap, (service_tasks + 1, total + 1, index, node))
-        if not needs_filter:  # No filter reads the reservations, so update each node only once.
-            added = Counter(node.name for node in placed)
-            for node in (node for node in eligible if node.name in added):
-                self.add_tasks(node, service, tasks_by_node, added[node.name])
         return placed
+
+    def _iter_best_nodes(
+        self,
+        tree: _PreferenceTree,
+        service: ServiceSpec,
+        tasks_by_node: Mapping[str, int],
+        draw: Callable[[], float],
+    ) -> Iterator[SwarmNode]:
+        """Yield the node for each further task, which the caller must add before the next one.
+
+        Heaps suffice, because only the chosen node changes its rank and a full node stays full.
+        """
+        own, total = tasks_by_node.get, self.task_counts.get
+        branches = [
+            (
+                sum(own(node.name, 0) for node in branch.nodes) if tasks_by_node else 0,
+                draw(),
+                self._iter_best_nodes(branch, service, tasks_by_node, draw),
+            )
+            for branch in tree.branches
+        ]
+        heapq.heapify(branches)
+        while branches:
+            tasks, tie, nodes = heapq.heappop(branches)
+            if node := next(nodes, None):
+                yield node
+                heapq.heappush(branches, (tasks + 1, tie, nodes))
+        leaves = () if tree.branches else tree.nodes
+        heap = [(own(node.name, 0), total(node.name, 0), draw(), node) for node in leaves]
+        heapq.heapify(heap)
+        always_fits = self._needs_no_capacity_check(service)
+        while heap:
+            tasks, all_tasks, tie, node = heapq.heappop(heap)
+            if always_fits or not self.find_node_rejection_reason(node, service, tasks_by_node):
+                yield node
+                heapq.heappush(heap, (tasks + 1, all_tasks + 1, tie, node))
 
     def add_tasks(
         self, node: SwarmNode, service: ServiceSpec, tasks_by_node: Counter[str], count: int = 1

@@ -39,6 +39,8 @@ title: >-
     "oversubscription": "Rack uplinks (Gbit/s)",
     "passthru": "Macvlan passthru containers",
     "path-mtu": "Path MTU of the routing mesh",
+    "placement-not-kept": "Listed placement",
+    "placement-order": "Room in any deployment order",
     "published-port": "Port conflict",
     "published-ports": "Published ports",
     "reserved-port": "Port reserved by Docker",
@@ -339,3 +341,14 @@ path_mtu: >-
   Only packets of up to {{ mtu_bytes }} bytes fit the tunnels of network {{ network }}, but its tasks announce more.
   This works only through ICMP and needs a recent kernel. Each new client pays a round trip for its first large
   request, and such requests hang if ICMP is filtered.
+
+# Placement
+placement_order: >-
+  A task of {{ service }} stays pending in {{ failures }} of {{ deployments }} sampled deployments, because other
+  services are scheduled first: "{{ scheduler_error }}". The simulation uses one in which all tasks fit.
+fix_placement_order: >-
+  Add capacity, or use constraints to keep other services off the nodes that {{ service }} needs.
+placement_not_kept: >-
+  {% if tasks %}Some tasks in swarm.tasks do not exist or cannot run on their node, and are scheduled afresh:
+  {{ tasks | join(", ") }}.{% else %}swarm.tasks does not list exactly the nodes of this scenario, so all tasks
+  are placed as in a new deployment.{% endif %}

@@ -6,6 +6,9 @@ advice_interrupted: >-
 followed_up: >-
   The runs ended too soon for a verdict, so the default checks are based on runs of
   {{ duration_s | duration }}. All figures refer to the original duration.
+placement_overloaded: >-
+  About {{ share | percent }} of the placements that Swarm may choose cannot handle this load. The worst
+  handles about {{ low_rps | number(2) }} req/s. Keep busy services apart with constraints or CPU reservations.
 short_warmup: >-
   The warm-up of {{ warmup_s | duration }} is too short for {{ workload }}
   {%- if others %} and {{ others | length | plural("other workload") }}: the{% else %}: its{% endif %} latency takes another

@@ -34,6 +34,7 @@ from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 MIN_THROTTLED_FRACTION_SHOWN = 0.01
 # A range from uncertain network costs is shown if its ends differ by more than this factor.
 MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE = 1.25
+MIN_PLACEMENT_RATIO_TO_SHOW_RANGE = 1.1
 MAX_NETWORK_RANGES_SHOWN = 8
 MAX_SLOWDOWNS_PER_KIND = 2
 MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
@@ -95,7 +96,10 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         uncertainty = f"{possible}, depending on the assumed values"
     elif rps.low is not None and rps.high is not None:
         uncertainty = f"95% CI {format_rps_range(rps.low, rps.high)}"
-    detail = ", ".join(filter(None, (uncertainty, headroom)))
+    by_placement, placed = "", summary.capacity.placement_range_rps
+    if placed and placed.high > MIN_PLACEMENT_RATIO_TO_SHOW_RANGE * placed.low:
+        by_placement = f"{format_rps_range(placed.low, placed.high, 2)} by placement"
+    detail = ", ".join(filter(None, (uncertainty, headroom, by_placement)))
     prefix = "about " if summary.assumptions else ""
     return KeyFigure("Max load", prefix + value, detail)
 

@@ -17,6 +17,15 @@ from netsim.scenario.findings import Finding
 LoadStatus = Literal["ok", "near_capacity", "overloaded", "failing", "idle", "unknown"]
 
 
+class CapacityRange(ResultModel):
+    """The maximum load in requests per second, across inputs that are not known."""
+
+    low: RoundedFloat
+    """In the worst case."""
+    high: RoundedFloat
+    """In the best case."""
+
+
 class Capacity(ResultModel):
     """The highest load that meets the thresholds while all nodes are up."""
 
@@ -33,6 +42,12 @@ class Capacity(ResultModel):
     """The threshold or condition that fails first above the maximum load."""
     unmet_at_peak: tuple[str, ...] = ()
     """The metrics of the checks that fail if the current peak load lasts."""
+    placement_range_rps: CapacityRange | None = None
+    """The range across sampled placements that Swarm may choose. It is the simulated maximum load,
+    scaled by the calculated utilization of the busiest resource. Null without a maximum load, or if
+    the bottleneck is a link."""
+    overloaded_placement_share: RoundedFloat | None = None
+    """The share of those placements whose maximum load is below the current load."""
 
 
 class CurvePoint(ResultModel):
@@ -110,15 +125,6 @@ class Recommendation(ResultModel):
     recovery. Otherwise the figures before the change are those of the result."""
 
 
-class CapacityRange(ResultModel):
-    """The maximum load in requests per second across the ranges of the assumed inputs."""
-
-    low: RoundedFloat
-    """With the most influential inputs at their worst values."""
-    high: RoundedFloat
-    """With the most influential inputs at their best values."""
-
-
 class AssumedInput(ResultModel):
     """An input that the stack file does not give, and its effect on the maximum load."""
 
@@ -188,7 +194,8 @@ class Summary(ResultModel):
     failure_matrix_note: Message | None = None
     """Why the matrix is empty or incomplete."""
     range_per_s: CapacityRange | None = None
-    """Null if no input is assumed."""
+    """The maximum load with the most influential assumed inputs at their worst and best values.
+    Null if no input is assumed."""
     assumptions: tuple[AssumedInput, ...] = ()
     """The assumed inputs, the most influential first."""
     not_modeled: tuple[Finding, ...] = ()

@@ -47,6 +47,7 @@ BPS_PER_GBIT = 10**9
 MAX_BURST_CREDIT_BYTES = 4 * 2**40
 #: Docker Engine needs Linux 3 or later.
 MIN_KERNEL_MAJOR_VERSION = 3
+TASK_NAME_PATTERN = r".+\.[1-9][0-9]{0,8}"
 
 NIC_OFFLOAD_NAMES = (
     "tso",
@@ -518,6 +519,17 @@ def _parse_cert_expiry(value: Any) -> int:
     return duration_ps
 
 
+def _parse_task_name(value: Any) -> str:
+    if not (isinstance(value, str) and re.fullmatch(TASK_NAME_PATTERN, value)):
+        raise UnitError("BAD_VALUE", "the name of a service and a slot number, such as web.1")
+    return value
+
+
+TaskName = Annotated[
+    str, ValueParser(_parse_task_name, build_string_json_schema(f"^{TASK_NAME_PATTERN}$"))
+]
+
+
 class SwarmSpec(SchemaModel):
     """Swarm-wide settings, named after the options of `docker swarm init`."""
 
@@ -560,4 +572,9 @@ class SwarmSpec(SchemaModel):
     )
     default_addr_pool_mask_length: Annotated[int, make_integer_range_parser(8, 30)] = Field(
         default=24, description="Prefix length of the subnets taken from the pools."
+    )
+    tasks: dict[NonEmptyText, tuple[TaskName, ...]] = Field(
+        default={},
+        description="The tasks that each node runs at the start, such as `worker-1: [web.1]`. It "
+        "applies only if every node is listed. Other tasks get a typical placement.",
     )

@@ -1,0 +1,58 @@
+"""Estimates the maximum load with the other placements that Swarm may choose."""
+
+from __future__ import annotations
+
+from statistics import fmean
+
+from netsim.core.cause import CauseCode
+from netsim.core.criteria import BUSY_UTILIZATION
+from netsim.core.messages import Message, message
+from netsim.network.demand import compute_demand
+from netsim.network.model.cpu_load import CpuLoad
+from netsim.network.model.deployments import LIKELY_SHARE, get_deployments
+from netsim.network.model.entities import Model
+from netsim.results.schema.summary import Capacity, CapacityRange, Summary
+
+#: With this many samples, a placement that Swarm chooses one time in 20 is missed once in 170.
+PLACEMENT_SAMPLES = 100
+
+
+def add_placement_range(capacity: Capacity, model: Model) -> Capacity:
+    """Return a copy of the simulated capacity of a model, with its range across placements.
+
+    The maximum load is taken to be reached at the same utilization of the busiest resource in every
+    placement. If the bottleneck is not in the demand model, a placement matters only once it
+    saturates a node. Only CPU time moves with the tasks, so there is no range if a link is the
+    bottleneck.
+    """
+    factor, rps = capacity.factor.value, capacity.rps.value
+    code = capacity.cause and capacity.cause.code
+    if not (factor and rps) or code in (CauseCode.LINK, CauseCode.BURST_CREDIT):
+        return capacity
+    demand = compute_demand(model)
+    load = CpuLoad(model.scenario, model.nodes, demand.cpus)
+    others = (x.utilization for x in demand.resources if x.kind not in ("cpu", "cpu_credits"))
+    fixed = max(others, default=0.0)
+    own = max(fixed, load.compute_peak(model.placement))
+    is_limiting = code == CauseCode.CPU or own * factor >= BUSY_UTILIZATION
+    deployments = get_deployments(model.scenario, model.nodes.values())
+    count = deployments.count_affordable_samples(PLACEMENT_SAMPLES)
+    samples = (each for each in map(deployments.sample, range(count)) if not each.errors)
+    peaks = filter(None, (max(fixed, load.compute_peak(each.nodes)) for each in samples))
+    ratios = [own / x if is_limiting else min(1.0, 1 / (x * factor)) for x in peaks] or [1.0]
+    update = {
+        "placement_range_rps": CapacityRange(low=rps * min(1, *ratios), high=rps * max(1, *ratios)),
+        "overloaded_placement_share": fmean(ratio * factor < 1 for ratio in ratios),
+    }
+    return capacity.model_copy(update=update)
+
+
+def list_placement_warnings(summary: Summary) -> list[Message]:
+    """Return a warning if the simulated placement handles the load, but a likely one does not."""
+    capacity = summary.capacity
+    if not (capacity and capacity.placement_range_rps) or summary.is_load_assumed:
+        return []
+    share, low_rps = capacity.overloaded_placement_share or 0, capacity.placement_range_rps.low
+    if share < LIKELY_SHARE or (capacity.factor.value or 0) < 1:
+        return []
+    return [message("run_warning.placement_overloaded", share=share, low_rps=low_rps)]
