@@ -79,6 +79,7 @@ class SwarmConstants:
     awareness_max: int
     gossip_interval_ps: int
     gossip_step_ps: int
+    deployment_start_spread_ps: int
     gossip_nodes: int
     member_packet_bytes: int
     member_message_bytes: int

@@ -103,8 +103,9 @@ class LoadBalancerHealthChecks(SwarmComponent):
     def _run_checks(self, target: HealthCheckTarget) -> SimpyProcessGenerator:
         check, failures, since_ps = self._check, 0, self.env.now_ps
         assert check is not None
-        # The first check is at the start of the warm-up. It sees changes made at the same instant.
-        delay_ps = (-self.scenario.warmup_ps - self.env.now_ps) % check.interval
+        # A node's checks have a random phase. A check sees changes made at the same instant.
+        phase_ps = self.rng.derive_stream_key(target.node, "load balancer check phase")
+        delay_ps = (phase_ps - self.env.now_ps) % check.interval
         while True:
             yield self.env.timeout_ps(delay_ps, AFTER_OTHER_EVENTS)
             passes, delay_ps = self._would_pass_health_check(target), check.interval

@@ -16,28 +16,23 @@ from netsim.network.linux.conntrack.keys import (
 from netsim.network.linux.conntrack.templates import drop_all_persistence_templates
 from netsim.network.linux.ipvs import service
 from netsim.network.linux.ipvs.dispatch import notify_scheduler
-from netsim.network.linux.ipvs.layout import (
-    EVENT_SERVICE_STARTED,
-    Destination,
-    virtual_service_at,
-)
+from netsim.network.linux.ipvs.layout import EVENT_SERVICE_STARTED, virtual_service_at
 
 
 @entry_point
 def start_virtual_service(
-    table: Int64Array, virtual_service_id: int, first: int, weights: Int64Array
+    table: Int64Array, virtual_service_id: int, dest_ids: Int64Array, weights: Int64Array
 ) -> None:
     """Start an IPVS virtual service's scheduler and add the service's initial backends.
 
-    The backend records are consecutive and start at offset `first`. `weights` has the weight of
-    each, and a backend with a negative weight is not added.
+    `dest_ids` has the backends' records in list order, and `weights` the weight of each. A backend
+    with a negative weight is not added.
     """
     tables = layout.conntrack_state_at(table)
     notify_scheduler(tables, virtual_service_id, -1, EVENT_SERVICE_STARTED)
     for index in range(len(weights) - 1, -1, -1):
         if weights[index] >= 0:
-            dest_id = first + index * Destination.WIDTH
-            service.add_destination(tables, virtual_service_id, dest_id, weights[index], 0)
+            service.add_destination(tables, virtual_service_id, dest_ids[index], weights[index], 0)
 
 
 @entry_point

@@ -245,7 +245,7 @@ class FlowTable:
         drops_entries_at_random: bool = False,
         node: int = 0,
         keeps_entries_of_removed_backends: bool = False,
-        order: Sequence[int] | None = None,
+        order: Sequence[int] | Int64Array | None = None,
     ) -> int:
         """Create an IPVS load balancer for one virtual service on one node, and return its ID.
 
@@ -265,7 +265,8 @@ class FlowTable:
             node: The ID of the node.
             keeps_entries_of_removed_backends: Whether entries outlive their destination until a
                 packet hits them.
-            order: The destinations' numbers in the order of DNS answers. By default, ascending.
+            order: The destinations' numbers in the order of the list and of DNS answers. By
+                default, ascending. For lazily allocated ones, use `set_initial_order`.
         """
         listed = (
             np.zeros((0, 2), np.int64)
@@ -316,14 +317,26 @@ class FlowTable:
             return balancer_id
         balancer.backend_id_list_offset, balancer.dest_count = dest_list, len(listed)
         numbers = np.arange(len(listed)) if order is None else np.array(order, np.int64)
-        self.memory[dest_list:][: len(listed)] = first + numbers * Destination.WIDTH
+        self.memory[dest_list:][: len(listed)] = dest_ids = first + numbers * Destination.WIDTH
         rows = self.memory[first : first + len(listed) * Destination.WIDTH].view(Destination.DTYPE)
         rows["number"], rows["addr"], rows["next"] = np.arange(len(listed)), listed[:, 0], -1
-        if scheduler == "rr" and len(listed) and (listed[:, 1] >= 0).all():
+        if scheduler == "rr" and order is None and len(listed) and (listed[:, 1] >= 0).all():
             self._build_destination_linked_list(virtual_service_id, first, rows, listed[:, 1])
         else:
-            start_virtual_service(self.memory, virtual_service_id, first, listed[:, 1].copy())
+            start_virtual_service(self.memory, virtual_service_id, dest_ids, listed[numbers, 1])
         return balancer_id
+
+    def store_order(self, order: Int64Array) -> int:
+        """Store a permutation of destination numbers, and return its ID for `set_initial_order`."""
+        first = self._allocate_zeroed_integers(2 * len(order))
+        self.memory[first : first + len(order)] = order
+        self.memory[first + len(order) + order] = np.arange(len(order))
+        return first
+
+    def set_initial_order(self, balancer_id: int, order_id: int) -> None:
+        """Set the list order of a new balancer that allocates its destinations lazily."""
+        service_id = self.memory[balancer_id + layout.IpvsBalancer.PLACES["virtual_service_id"]]
+        self.memory[service_id + VirtualService.PLACES["initial_order_offset"]] = order_id
 
     def read_newest_balancer(self, balancer_id: int) -> Int64Array:
         """Return the records that `add_balancer` has just created, for `copy_balancer`."""

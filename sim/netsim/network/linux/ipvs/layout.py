@@ -32,7 +32,9 @@ class VirtualService(Row, line=False):
     changed: int  # The address of its `changed` function, or 0 if it has none.
     # The remaining fields are for lists that allocate records on first use (`lazy_destinations`).
     initial_count: int  # The destinations below this number were in the list at the start.
-    next_unallocated_dest_number: int  # The first of them that round robin has not reached yet.
+    next_unallocated_position: int  # The first place in that list that round robin has not reached.
+    #: The offset of their numbers in list order, followed by their positions. 0 if they ascend.
+    initial_order_offset: int
     dest_states_offset: int  # The offset of the destinations' states.
     backend_state_capacity: int  # The number of states that fit there.
     #: The most recently removed destination. `next_removed_backend_id` links the others.

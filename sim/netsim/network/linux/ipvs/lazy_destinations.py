@@ -1,8 +1,8 @@
 """Allocates the records of identical destinations on first use.
 
 Every node has its own list of destinations, which can be thousands long. Round robin visits the
-initial destinations in the order of their numbers, so those without a record are always the end of
-the list. A change to one of them is stored in two bits, its state. Only round robin supports this,
+initial destinations in the order of that list, so those without a record are always the end of
+it. A change to one of them is stored in two bits, its state. Only round robin supports this,
 because the other schedulers look at every destination.
 """
 
@@ -38,9 +38,16 @@ def get_state(tables: MemoryBlockReference, service: VirtualService, number: int
         state = cell >> 2 * (number % DEST_STATES_PER_INT64) & 3
         if state != STATE_UNCHANGED:
             return state
-    if number < service.next_unallocated_dest_number:
+    if number >= service.initial_count:
+        return STATE_ABSENT
+    position = number
+    if service.initial_order_offset:
+        position = view_ints_at(tables, service.initial_order_offset)[
+            service.initial_count + number
+        ]
+    if position < service.next_unallocated_position:
         return STATE_RECORD_ALLOCATED
-    return STATE_UNCHANGED if number < service.initial_count else STATE_ABSENT
+    return STATE_UNCHANGED
 
 
 def set_state(
@@ -75,18 +82,19 @@ def allocate_next_backend_record(tables: MemoryBlockReference, service: VirtualS
     or -1 if all backends have one.
     """
     dest_id = NULL_ROW_INDEX
-    while (
-        dest_id == NULL_ROW_INDEX and service.next_unallocated_dest_number < service.initial_count
-    ):
-        state = get_state(tables, service, service.next_unallocated_dest_number)
+    while dest_id == NULL_ROW_INDEX and service.next_unallocated_position < service.initial_count:
+        number = service.next_unallocated_position
+        if service.initial_order_offset:
+            number = view_ints_at(tables, service.initial_order_offset)[number]
+        state = get_state(tables, service, number)
         if state <= STATE_DRAINED:
-            dest_id = create_destination(tables, service, service.next_unallocated_dest_number)
+            dest_id = create_destination(tables, service, number)
             dest = dest_at(tables, dest_id)
             dest.flags = DEST_FLAG_AVAILABLE
             dest.weight = int(state == STATE_UNCHANGED)
             dest.last_weight = 1
             insert_after(tables, service.destinations, service.destinations.tail, dest_id)
-        service.next_unallocated_dest_number += 1
+        service.next_unallocated_position += 1
     return dest_id
 
 

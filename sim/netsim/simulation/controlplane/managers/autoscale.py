@@ -61,11 +61,16 @@ class Autoscaler(SwarmComponent):
     def _run_autoscale_rule(
         self, plane: DataPlane, name: str, rule: Autoscale
     ) -> SimpyProcessGenerator:
-        # The first sample, at the end of the warm-up, only reads the counters.
-        service, cooldown_until_ps, scaling = self.store.services[name], rule.interval, None
+        # The timer has a random phase. Its last tick in the warm-up only reads the counters, or its
+        # first tick afterward if the warm-up is too short.
+        first_ps = self.rng.derive_stream_key(name, "autoscale phase") % rule.interval
+        if first_ps - rule.interval >= self.env.now_ps:
+            first_ps -= rule.interval
+        service, scaling = self.store.services[name], None
+        cooldown_until_ps = first_ps + rule.interval
         metric = "workers" if rule.target.requests is None else "requests"
         previous = 0
-        for at_ps in range(0, self.scenario.duration, rule.interval):
+        for at_ps in range(first_ps, self.scenario.duration, rule.interval):
             yield self.env.timeout_ps(at_ps - self.env.now_ps, SAMPLING_EVENT_PRIORITY)
             counter = sum(
                 plane.get_worker_counters(task_name)[metric == "workers"]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from itertools import zip_longest
@@ -28,6 +28,7 @@ from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.setup.backend_order import sample_backend_orders
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 
 #: The address of the first external client, from the benchmarking range of RFC 2544.
@@ -108,7 +109,7 @@ class BackendChange(NamedTuple):
 class ReplicatedBackendList:
     """All copies of one service's backend list, such as the one in each node's IPVS.
 
-    The copies differ only because changes reach them at different times.
+    The copies differ only because changes reach them at different times, also before the run.
 
     Attributes:
         kind: Who keeps the copies: nodes, the external load balancer or callers.
@@ -123,6 +124,8 @@ class ReplicatedBackendList:
             they are first needed.
         initial_count: How many of those backends were in the list at the start.
         initial_records_by_node_group: For round-robin IPVS, the records of a new copy.
+        orders: For IPVS, the result of `sample_backend_orders`, or None until it is first needed.
+        order_ids: The IDs of those rows of `orders` that are stored in the `FlowTable`.
     """
 
     kind: BackendListKind
@@ -135,6 +138,8 @@ class ReplicatedBackendList:
     backend_addresses_and_weights: Int64Array | None = None
     initial_count: int = 0
     initial_records_by_node_group: dict[str, Int64Array] = field(default_factory=dict)
+    orders: Int64Array | None = None
+    order_ids: dict[int, int] = field(default_factory=dict)
 
 
 def _compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -> Int64Array:
@@ -165,10 +170,13 @@ class ConntrackAndIpvsRegistry:
     Args:
         model: The run's own model.
         runtime_tasks: The names of the tasks that have been added to that model so far.
+        make_key: Returns the run's random key for a name and a purpose.
     """
 
-    def __init__(self, model: Model, runtime_tasks: Collection[str]) -> None:
-        self.model, self.runtime_tasks = model, runtime_tasks
+    def __init__(
+        self, model: Model, runtime_tasks: Collection[str], make_key: Callable[[str, str], int]
+    ) -> None:
+        self.model, self.runtime_tasks, self._make_key = model, runtime_tasks, make_key
         self.table = FlowTable(model.outside.clients + len(model.tasks))
         self.node_ids = {name: self.table.add_node() for name in model.nodes}
         self._balancer_ids: dict[BackendListKey, int] = {}
@@ -241,8 +249,27 @@ class ConntrackAndIpvsRegistry:
                 row = self._add_ipvs_service(owner, copies, random_key)
                 if copies.scheduler is None:
                     known[group] = self.table.read_newest_balancer(row)
+            if copies.scheduler is None and copies.initial_count > 1:
+                index, order = self._get_initial_order(owner, copies)
+                if index not in copies.order_ids:
+                    copies.order_ids[index] = self.table.store_order(order)
+                self.table.set_initial_order(row, copies.order_ids[index])
             self._register_backend_list(key, row, copies, owner)
         return self._balancer_ids[key]
+
+    def _get_initial_order(
+        self, owner: str, copies: ReplicatedBackendList
+    ) -> tuple[int, Int64Array]:
+        """Return the index and the values of the row of `copies.orders` that a node uses."""
+        if copies.orders is None:
+            names = copies.backends.names[: copies.initial_count]
+            copies.orders = sample_backend_orders(
+                [self.model.tasks[name].node.index for name in names],
+                len(self.model.nodes),
+                self._make_key(copies.backends.endpoint, "backend order"),
+            )
+        index = self.model.nodes[owner].index % len(copies.orders)
+        return index, copies.orders[index]
 
     def _add_ipvs_service(self, owner: str, copies: ReplicatedBackendList, random_key: int) -> int:
         """Create the records of an IPVS service with the kernel settings of node `owner`."""
@@ -250,12 +277,16 @@ class ConntrackAndIpvsRegistry:
         service = self.model.scenario.services.get(endpoint)
         vip = self.model.networks[copies.reach.network].vips.get(endpoint, "")
         kernel = self.model.get_kernel_settings(owner)
+        destinations, order = self._get_initial_destinations(copies), None
+        if copies.scheduler and copies.initial_count > 1:
+            later = np.arange(copies.initial_count, len(copies.backends.names))
+            order = np.concatenate((self._get_initial_order(owner, copies)[1], later))
         return self.table.add_balancer(
             random_key,
             copies.scheduler or "rr",
             0 if service is None else sum(_IPVS_FLAGS[flag] for flag in service.ipvs.flags),
             address_to_int(vip) if vip else 0,
-            self._get_initial_destinations(copies),
+            destinations,
             reuse_mode=int(kernel["conn_reuse_mode"]),
             drops_syn_with_reused_port=sysctls.drops_syn_on_port_reuse(kernel["version"]),
             expire_nodest=bool(kernel["expire_nodest_conn"]),
@@ -265,6 +296,7 @@ class ConntrackAndIpvsRegistry:
             keeps_entries_of_removed_backends=sysctls.keeps_orphaned_ipvs_entries(
                 kernel["version"]
             ),
+            order=order,
         )
 
     def get_or_create_dns_backend_list_id(

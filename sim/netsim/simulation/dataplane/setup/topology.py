@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import insort
+from functools import partial
 
 from netsim.network.build import TaskAddedDuringRun, add_runtime_task, copy_model_with_runtime_tasks
 from netsim.network.model.entities import Model, Task
@@ -84,7 +85,9 @@ class Topology:
             name: getattr(model.find_initial_replica_set_primary(name), "name", None)
             for name in scenario.replica_sets
         }
-        self.flow_tables = ConntrackAndIpvsRegistry(model, self.runtime_tasks)
+        self.flow_tables = ConntrackAndIpvsRegistry(
+            model, self.runtime_tasks, partial(make_random_stream_key, seed, replication)
+        )
         #: The calls with API discovery, which have a client for each backend of their set.
         self.discovering_clients: dict[BackendSet, list[SimulatedClient]] = {}
         # By service or container, and the `id` of its spec.
