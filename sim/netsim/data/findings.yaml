@@ -370,7 +370,7 @@ risk:
     fix: Add spines, use faster uplinks, or put fewer nodes in the rack.
   uneven-balancing:
     title: Some tasks receive no traffic
-    why: IPVS balances connections, not requests, and round robin starts at the same task on every node. A few keep-alive connections reach only the first tasks, and a gRPC channel reaches only one.
+    why: IPVS balances connections, not requests, and round robin tends to start at the same tasks on every node. A few keep-alive connections reach only the first tasks, and a gRPC channel reaches only one.
     fix: Use more connections, reconnect regularly, or let the client balance over the tasks.
   single-point.addresses:
     title: No spare IP addresses for a node failure

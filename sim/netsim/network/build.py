@@ -14,6 +14,7 @@ from netsim.network.model.addresses import (
     create_networks_with_subnets,
     ingress_network_name,
 )
+from netsim.network.model.cpu_load import estimate_cpu_shares
 from netsim.network.model.entities import Model, PlacedService, PublishedPort, SwarmNode, Task
 from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
@@ -32,12 +33,17 @@ __all__ = [
     "build_model",
     "copy_model_with_runtime_tasks",
     "replace_services",
+    "reuse_model",
 ]
 
 # The range from which the swarm assigns published ports (manager/allocator/portallocator.go).
 FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
 # Containers get their ports from Linux's net.ipv4.ip_local_port_range, which starts here.
 FIRST_EPHEMERAL_PORT = 32768
+# Building a model does not read these keys of a scenario.
+KEYS_UNUSED_BY_BUILD = ("duration", "warmup", "runs", "thresholds", "faults", "operations")
+# It reads these keys of a workload only for the services' shares of the CPU time.
+WORKLOAD_INTENSITY_KEYS = ("rate", "users", "think_time", "sessions", "start")
 
 
 class TaskAddedDuringRun(NamedTuple):
@@ -147,6 +153,27 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
         check_packet_sizes(model, problems)
     problems.raise_if_any()
     return model
+
+
+def reuse_model(model: Model, scenario: Scenario) -> Model | None:
+    """Return what `build_model` would for a variant of a model's scenario, without building it.
+
+    The result is None unless the variant differs only in its length, events, thresholds or the
+    level of its load. It shares the nodes, tasks and packet routes of `model`.
+    """
+
+    def list_inputs(each: Scenario) -> tuple[object, ...]:
+        blank = dict.fromkeys(WORKLOAD_INTENSITY_KEYS)
+        workloads = {name: vars(load) | blank for name, load in each.workloads.items()}
+        others = vars(each) | dict.fromkeys((*KEYS_UNUSED_BY_BUILD, "load"))
+        return each.ignores_limits, workloads, others
+
+    old = model.scenario
+    if list_inputs(old) != list_inputs(scenario):
+        return None
+    if old.load != scenario.load and estimate_cpu_shares(old) != estimate_cpu_shares(scenario):
+        return None
+    return replace(model, scenario=scenario)
 
 
 def replace_services(model: Model, placed: dict[str, PlacedService]) -> Model:

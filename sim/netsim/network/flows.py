@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -16,7 +17,12 @@ from netsim.network.devices.switch import (
     DIRECTION_WAN,
     fabric_port_name,
 )
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, nic_tx_queue_name
+from netsim.network.model.entities import (
+    OUTSIDE_ENDPOINT,
+    Model,
+    cached_per_model,
+    nic_tx_queue_name,
+)
 from netsim.network.path.reachability import (
     Reachability,
     UnreachableError,
@@ -95,6 +101,7 @@ class LinkCrossing(NamedTuple):
         return packets, 8 * (self.message_bytes + packets * header_bytes)
 
 
+@cached_per_model
 def list_flows(model: Model) -> list[Flow]:
     """Return the workloads, except bulk transfers, and their calls, with callers first.
 
@@ -135,7 +142,9 @@ def get_node_name(model: Model, name: str) -> str:
 
 def share_by_node(model: Model, names: Sequence[str]) -> dict[str, float]:
     """Return the fraction of these tasks or hosts that is on each node, or "outside"."""
-    return sum_by_key((get_node_name(model, name), 1 / len(names)) for name in names)
+    tasks = model.tasks
+    counts = Counter([tasks[name].node.name if name in tasks else name for name in names])
+    return {node: count / len(names) for node, count in counts.items()}
 
 
 class _Domain(NamedTuple):
@@ -163,18 +172,35 @@ def _list_domains(model: Model, name: str) -> tuple[_Domain, ...]:
     )
 
 
+def _share_by_domain(model: Model, names: tuple[str, ...]) -> list[dict[_Domain, float]]:
+    """Return the fraction of these tasks or hosts in each domain, for each level of domains."""
+    domains, known = _get_domains_and_known_shares(model)
+    if names not in known:
+        shares = share_by_node(model, names).items()
+        known[names] = [sum_by_key((domains[n][level], x) for n, x in shares) for level in range(4)]
+    return known[names]
+
+
+@cached_per_model
+def _get_domains_and_known_shares(
+    model: Model,
+) -> tuple[dict[str, tuple[_Domain, ...]], dict[tuple[str, ...], list[dict[_Domain, float]]]]:
+    return {name: _list_domains(model, name) for name in (*model.nodes, OUTSIDE_ENDPOINT)}, {}
+
+
 def iter_link_crossings(model: Model, flow: Flow) -> Iterator[LinkCrossing]:
     """Yield the links that a flow's requests and responses take.
 
     A message uses a domain's links if exactly one of its ends is inside. Working with the shares of
     the domains avoids a path for each pair of tasks.
     """
-    stops = [share_by_node(model, names) for names in flow.stops]
-    domains = {name: _list_domains(model, name) for stop in stops for name in stop}
-    for ends in pairwise(stops):
+    for stops in pairwise(flow.stops):
+        ends = [_share_by_domain(model, tuple(names)) for names in stops]
         # External hosts reach every site without the WAN.
-        for level in range(3 if any(OUTSIDE_ENDPOINT in end for end in ends) else 4):
-            near, far = (sum_by_key((domains[n][level], x) for n, x in e.items()) for e in ends)
+        for level in range(3 if any(OUTSIDE_ENDPOINT in names for names in stops) else 4):
+            near, far = (end[level] for end in ends)
+            if near.keys() == far.keys() and len(near) == 1 and level:
+                continue
             directions = (near, far), (far, near)
             for size, (senders, receivers) in zip(flow.message_bytes, directions, strict=False):
                 leaving = _cross(senders, receivers, size, is_inbound=False)

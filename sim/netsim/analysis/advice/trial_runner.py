@@ -13,7 +13,7 @@ from netsim.analysis.advice.trial import Trial
 from netsim.analysis.experiment.run_length import find_feedback_period_ps
 from netsim.core.messages import message
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, t_quantile
-from netsim.network.build import build_model
+from netsim.network.build import build_model, reuse_model
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.thresholds import ThresholdResult
@@ -115,7 +115,7 @@ class TrialRunner:
         self.runs = self.events = 0
         self.event_budget = math.inf
         self._on_trial, self._count_lock = on_trial, threading.Lock()
-        self._packet_routes_by_swarm: list[tuple[object, dict[object, object]]] = []
+        self._first_model_by_swarm: list[tuple[object, Model]] = []
 
     def __enter__(self) -> TrialRunner:
         """Return the runner itself."""
@@ -150,7 +150,7 @@ class TrialRunner:
             The outcome. An invalid variant fails, and an interrupted one is inconclusive.
         """
         try:
-            model = self.share_packet_routes(build_model(scenario))
+            model = self.get_model(scenario)
         except ScenarioError as error:
             reason = message("overload.invalid", problem=error.problems[0].summary)
             return TrialOutcome("fail", reason=reason)
@@ -192,11 +192,20 @@ class TrialRunner:
         Raises:
             ScenarioError: The variant is invalid.
         """
-        model = self.share_packet_routes(build_model(scenario))
+        model = self.get_model(scenario)
         job = SimulationJob(model, engine, self.seed, is_trial=True, is_finished=is_finished)
         record = simulate_replication(job, run_index, self.pool, self.stop)
         self._update_run_and_event_counts([record] if record else [])
         return record
+
+    def get_model(self, scenario: Scenario) -> Model:
+        """Return a variant's model, which is built only if no earlier one can be reused.
+
+        Raises:
+            ScenarioError: The variant is invalid.
+        """
+        reused = (reuse_model(model, scenario) for _, model in self._first_model_by_swarm)
+        return next(filter(None, reused), None) or self.share_packet_routes(build_model(scenario))
 
     def share_packet_routes(self, model: Model) -> Model:
         """Let a model share its packet routes with the trials of the same swarm, and return it."""
@@ -204,10 +213,10 @@ class TrialRunner:
         services = {name: vars(spec) | blank for name, spec in model.scenario.services.items()}
         swarm = vars(model.scenario) | dict.fromkeys(KEYS_THAT_KEEP_ROUTES) | {"services": services}
         swarm["placement"] = model.placement
-        for other, routes in self._packet_routes_by_swarm:
+        for other, first in self._first_model_by_swarm:
             if other == swarm:
-                return replace(model, packet_routes=routes)
-        self._packet_routes_by_swarm.append((swarm, model.packet_routes))
+                return replace(model, packet_routes=first.packet_routes)
+        self._first_model_by_swarm.append((swarm, model))
         return model
 
     def _update_run_and_event_counts(self, records: Sequence[RunRecord]) -> None:

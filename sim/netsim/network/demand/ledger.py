@@ -7,8 +7,6 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable
 from typing import NamedTuple
 
-from netsim.core.grouping import sum_by_key
-
 
 class ResourceDemand(NamedTuple):
     """The expected use of one resource.
@@ -42,24 +40,30 @@ class Resource(NamedTuple):
 
 
 class Ledger:
-    """The demand for each resource, and for each set of resources that can share some work."""
+    """The demand for each resource, or for each set of resources that can share some work.
 
-    def __init__(self) -> None:
+    `find_tightest_set` needs `keeps_sets`, and `list_utilizations` needs the opposite.
+    """
+
+    def __init__(self, *, keeps_sets: bool) -> None:
+        self._keeps_sets = keeps_sets
         self._by_resource: dict[Resource, float] = defaultdict(float)
         self._by_set: dict[frozenset[Resource], float] = defaultdict(float)
 
     def add(self, amounts: Iterable[tuple[Resource, float]]) -> None:
         """Add work that is expected to be split like this, but that any of the resources can do."""
-        split = sum_by_key(amounts)
-        if (total := sum(split.values())) > 0:
-            self._by_set[frozenset(split)] += total
-            for resource, amount in split.items():
+        if not self._keeps_sets:
+            for resource, amount in amounts:
                 self._by_resource[resource] += amount
+        elif (split := list(amounts)) and (total := sum(amount for _, amount in split)) > 0:
+            self._by_set[frozenset(resource for resource, _ in split)] += total
 
     def list_utilizations(self) -> tuple[ResourceDemand, ...]:
         """Return the utilization of each resource with the expected split, the busiest first."""
         rows = (
-            ResourceDemand(r.name, r.kind, x / r.capacity) for r, x in self._by_resource.items()
+            ResourceDemand(r.name, r.kind, x / r.capacity)
+            for r, x in self._by_resource.items()
+            if x
         )
         busiest: dict[str, ResourceDemand] = {}
         for row in sorted(rows, key=lambda row: (-row.utilization, row.name)):

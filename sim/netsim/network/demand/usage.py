@@ -14,7 +14,7 @@ from netsim.network.demand.times import ResponseTimes
 from netsim.network.devices import Nic
 from netsim.network.flows import Flow, iter_link_crossings, share_by_node
 from netsim.network.limits import connections
-from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.network.path_builder import UDP_IP_HEADER_BYTES
 from netsim.scenario.call_graph import group_calls_by_pool, list_route_handlers
@@ -41,7 +41,7 @@ class Usage(Ledger):
     """
 
     def __init__(self, times: ResponseTimes, rps_by_workload: Mapping[str, float]) -> None:
-        super().__init__()
+        super().__init__(keeps_sets=times.is_lower_bound)
         self.times, self.model, self.rps_by_workload = times, times.model, rps_by_workload
         self.cpus_by_name = defaultdict[str, float](float)
         self._max_mtu_bytes = max(group.nic.mtu for group in self.model.scenario.nodes.values())
@@ -51,16 +51,21 @@ class Usage(Ledger):
             for index, calls in enumerate(group_calls_by_pool(spec))
             for path in calls
         }
+        # Many flows share a stop, so its CPU time is added up before it is split among the nodes.
+        self._cpus_by_stop = defaultdict[tuple[str, ...], float](float)
+        self._link_bits, self._link_packets = _list_link_capacities(self.model)
         self._add_services()
         for flow, transit in times.transits.items():
             rps = flow.compute_rps(rps_by_workload)
             for stop, node_s, task_s in zip(flow.stops, *transit[1:], strict=False):
-                self._add_node_cpu(stop, rps * node_s)
+                self._cpus_by_stop[tuple(stop)] += rps * node_s
                 self._add_to_tasks(stop, ("cpu_limit", "threads"), rps * task_s)
             self._add_to_tasks(flow.stops[-1], ("workers",), rps * sum(transit.task_cpu_s[-1:]))
             self._add_pool(flow, rps)
             self._add_call_limits(flow, rps)
             self._add_links(flow, rps)
+        for names, cpus in self._cpus_by_stop.items():
+            self._add_node_cpu(names, cpus)
         self._add_connection_tables()
 
     def _add_services(self) -> None:
@@ -83,7 +88,7 @@ class Usage(Ledger):
                     waiting += rps * (handler.io_wait.mean / PS_PER_S + calls_s)
             if total_rps and spec.work.wakeup_cpu and not self.times.is_lower_bound:
                 cpus += _estimate_wakeup_cpus(spec.work.wakeup_cpu, total_rps, cpus, len(tasks))
-            self._add_node_cpu(tasks, cpus)
+            self._cpus_by_stop[tuple(tasks)] += cpus
             self._add_to_tasks(tasks, ("cpu_limit", "threads"), cpus)
             self._add_to_tasks(tasks, ("workers",), cpus + waiting)
 
@@ -164,21 +169,17 @@ class Usage(Ledger):
         return len(sources) + (OUTSIDE_ENDPOINT in sources) * (self.model.outside.clients - 1)
 
     def _add_links(self, flow: Flow, rps: float) -> None:
-        specs, is_bound = build_link_specs_by_resource_name(self.model), self.times.is_lower_bound
+        is_bound = self.times.is_lower_bound
         leanest = self._max_mtu_bytes - UDP_IP_HEADER_BYTES, Nic.header_bytes + UDP_IP_HEADER_BYTES
         for crossing in iter_link_crossings(self.model, flow):
             if is_bound and not crossing.is_certain:
                 continue
             packets, bits = crossing.count_packets_and_bits(*(leanest if is_bound else ()))
-            by_bits, by_packets = [], []
-            for name, share in crossing.share_by_link.items():
-                link, kind = specs[name], "switch" if name.startswith("switch/") else "nic_tx"
-                bps = link.baseline_bps or link.rate_bps or math.inf
-                pps = link.packets_per_s or math.inf
-                by_bits.append((Resource(name, kind, bps, "bits"), rps * share * bits))
-                by_packets.append((Resource(name, kind, pps, "packets"), rps * share * packets))
-            self.add(by_bits)
-            self.add(by_packets)
+            shares = crossing.share_by_link
+            for links, amount in (self._link_bits, bits), (self._link_packets, packets):
+                # Work that may take a link without a limit bounds nothing.
+                if links and (not is_bound or shares.keys() <= links.keys()):
+                    self.add([(links[k], rps * amount * x) for k, x in shares.items() if k in links])
 
     def _add_connection_tables(self) -> None:
         factor = _ASYMPTOTIC_LOAD_FACTOR if self.times.is_lower_bound else 1.0
@@ -195,6 +196,18 @@ class Usage(Ledger):
                 if limit.max and limit.used >= math.sqrt(factor):  # Else it does not grow at all.
                     table = Resource(f"{limit.where}/{kind}", kind, limit.max, limit.key_path)
                     self.add([(table, limit.used / factor)])
+
+
+def _list_link_capacities(model: Model) -> tuple[dict[str, Resource], dict[str, Resource]]:
+    """Return by name the links that have a limit on bits, and those that have one on packets."""
+    by_bits, by_packets = {}, {}
+    for name, link in build_link_specs_by_resource_name(model).items():
+        kind = "switch" if name.startswith("switch/") else "nic_tx"
+        if bps := link.baseline_bps or link.rate_bps:
+            by_bits[name] = Resource(name, kind, bps, "bits")
+        if link.packets_per_s:
+            by_packets[name] = Resource(name, kind, link.packets_per_s, "packets")
+    return by_bits, by_packets
 
 
 def _estimate_wakeup_cpus(wakeup_ps: int, rps: float, cpus: float, task_count: int) -> float:

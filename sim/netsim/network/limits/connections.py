@@ -24,7 +24,8 @@ from netsim.network.linux.sysctl import (
     reuses_time_wait_ports,
 )
 from netsim.network.linux.tcp import load_tcp_constants
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, cached_per_model
+from netsim.network.path.attachments import shared_networks
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.scenario.call_graph import group_calls_by_pool, iter_callers, resolve_target_to_endpoint
 from netsim.scenario.fan_out import RequestFanOut, list_session_calls
@@ -67,6 +68,7 @@ class ConnectionUsageEstimate(NamedTuple):
     on_demand: tuple[CallSpec, float] | None = None
 
 
+@cached_per_model
 def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
     """Estimate the connections of every workload and of the calls that its requests cause."""
     scenario = model.scenario
@@ -371,7 +373,11 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
     ports: dict[tuple[str, str], float] = defaultdict(float)
     key_paths: dict[tuple[str, str], PathTuple] = {}
     for demand in estimate_connection_usage(model):
-        for task in model.tasks_of(demand.source):
+        tasks, target = model.tasks_of(demand.source), demand.destination
+        is_service = target.name in model.services and not target.node
+        if tasks and is_service and shared_networks(model, tasks[0], target.name):
+            continue
+        for task in tasks:
             if is_masqueraded(model, task.name, demand.destination):
                 used: float = demand.keep_alive_connection_count
                 if _closed_connections_hold_nat_ports(model, task.node.name):
@@ -436,8 +442,8 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
 def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
     """Find services in which some tasks get no traffic, because clients keep too few connections.
 
-    Every node that accepts routing mesh connections does its own round robin, and all nodes start
-    at the same task. With few keep-alive connections per node, only the first tasks get any.
+    Every node that accepts routing mesh connections does its own round robin, and the nodes list
+    the tasks in similar orders. With few keep-alive connections per node, the last tasks get none.
     """
     node_count = len(nodes_receiving_external_traffic(model))
     for name, load in model.scenario.load.items():

@@ -124,10 +124,10 @@ fix_ipvs_idle: >-
   Close idle connections sooner (idle: 10min), enable TCP keepalive, or bypass IPVS with
   endpoint_mode: dnsrr or host-mode ports.
 round_robin_coverage: >-
-  Only {{ reached | number }} of the {{ tasks | number }} tasks of {{ service }}
-  {{ "receives" if reached == 1 else "receive" }} traffic from {{ workload }}. It has
+  As few as {{ reached | number }} of the {{ tasks | number }} tasks of {{ service }}
+  may receive traffic from {{ workload }}. It has
   {{ connections | plural("keep-alive connection") }} for {{ entry_nodes }} entry nodes, and round
-  robin starts at the same task on every node.
+  robin tends to start at the same tasks on every node.
 channel_coverage: >-
   At most {{ reached | number }} of the {{ tasks | number }} tasks of {{ service }}
   {{ "receives" if reached == 1 else "receive" }} requests from {{ caller }}. They share

@@ -61,16 +61,14 @@ class Autoscaler(SwarmComponent):
     def _run_autoscale_rule(
         self, plane: DataPlane, name: str, rule: Autoscale
     ) -> SimpyProcessGenerator:
-        # The timer has a random phase. Its last tick in the warm-up only reads the counters, or its
-        # first tick afterward if the warm-up is too short.
-        first_ps = self.rng.derive_stream_key(name, "autoscale phase") % rule.interval
-        if first_ps - rule.interval >= self.env.now_ps:
-            first_ps -= rule.interval
-        service, scaling = self.store.services[name], None
-        cooldown_until_ps = first_ps + rule.interval
+        # The first sample, at the end of the warm-up, only reads the counters. The timer has a
+        # random phase, and skips a tick that would have less than half an interval to measure.
+        phase_ps = self.rng.derive_stream_key(name, "autoscale phase") % rule.interval
+        first_ps = phase_ps + rule.interval // 2 + 1
+        service, cooldown_until_ps, scaling = self.store.services[name], first_ps, None
         metric = "workers" if rule.target.requests is None else "requests"
         previous = 0
-        for at_ps in range(first_ps, self.scenario.duration, rule.interval):
+        for at_ps in (0, *range(first_ps, self.scenario.duration, rule.interval)):
             yield self.env.timeout_ps(at_ps - self.env.now_ps, SAMPLING_EVENT_PRIORITY)
             counter = sum(
                 plane.get_worker_counters(task_name)[metric == "workers"]
@@ -81,10 +79,11 @@ class Autoscaler(SwarmComponent):
             # Like the HPA, leave a service alone that has been scaled to zero.
             if at_ps < cooldown_until_ps or not replicas or (scaling and scaling.is_alive):
                 continue
+            window_ps = first_ps if at_ps == first_ps else rule.interval
             if metric == "requests":
-                total = increase * PS_PER_S / rule.interval
+                total = increase * PS_PER_S / window_ps
             else:
-                total = increase / (rule.interval * service.spec.work.workers)
+                total = increase / (window_ps * service.spec.work.workers)
             desired = compute_desired_replicas(rule, total, replicas)
             if desired != replicas:
                 self.decisions.append(ScalingDecision(at_ps, name, desired))
