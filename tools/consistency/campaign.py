@@ -22,6 +22,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     failure_matrix,
     fix,
     gate,
+    key_order,
     max_load,
     queues,
     verdicts,

@@ -14,7 +14,6 @@ from netsim.analysis.experiment.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case, count_task_requests
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
-from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.network.model.placement import keep_placement
 from netsim.results.metrics.recovery import (
@@ -46,8 +45,6 @@ PERMANENT_OUTAGE_OBSERVATION_S = 60
 #: requests, within the limits below. Slow requests and jobs make the warm-up longer.
 REQUESTS_BEFORE_FAULT = 300
 MIN_TIME_BEFORE_FAULT_S, MAX_TIME_BEFORE_FAULT_S = 1, 30
-#: Spreads the events of successive runs evenly over the phase of periodic checks.
-GOLDEN_RATIO = (math.sqrt(5) - 1) / 2
 #: What a run costs apart from its events, in events. An event takes about a microsecond.
 RUN_SETUP_COST_IN_EVENTS, NODE_SETUP_COST_IN_EVENTS, TASK_SETUP_COST_IN_EVENTS = 50_000, 2_000, 500
 
@@ -159,11 +156,9 @@ class FailureCaseSimulator:
             MAX_TIME_BEFORE_FAULT_S,
         )
         at_ps = round(lead_s * PS_PER_S)
-        check = scenario.outside.load_balancer.healthcheck
-        phase_ps = (run_index * GOLDEN_RATIO % 1) * (check.interval if check else PS_PER_S)
         # Sessions need the whole warm-up to connect.
         warmup_ps = scenario.warmup_ps if scenario.sessions else min(scenario.warmup_ps, at_ps)
-        warmup_ps = max(warmup_ps, estimate_settling_ps(scenario)) + round(phase_ps)
+        warmup_ps = max(warmup_ps, estimate_settling_ps(scenario))
         before_s = warmup_ps / PS_PER_S + lead_s
         variant = case.add_to(scenario, at_ps).model_copy(update={"warmup": warmup_ps})
 
@@ -175,7 +170,7 @@ class FailureCaseSimulator:
             changes = {"duration": math.ceil(lead_s + observed_s) * PS_PER_S}
             base = variant
             if not load:  # The load decides which placement is typical.
-                base = keep_placement(variant, build_model(variant)).with_workloads({})
+                base = keep_placement(variant, self.runner.get_model(variant)).with_workloads({})
             return self._simulate(base.model_copy(update=changes), case, run_index, watch)
 
         def is_affordable(observed_s: float) -> bool:

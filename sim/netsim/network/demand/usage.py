@@ -179,7 +179,9 @@ class Usage(Ledger):
             for links, amount in (self._link_bits, bits), (self._link_packets, packets):
                 # Work that may take a link without a limit bounds nothing.
                 if links and (not is_bound or shares.keys() <= links.keys()):
-                    self.add([(links[k], rps * amount * x) for k, x in shares.items() if k in links])
+                    self.add(
+                        [(links[k], rps * amount * x) for k, x in shares.items() if k in links]
+                    )
 
     def _add_connection_tables(self) -> None:
         factor = _ASYMPTOTIC_LOAD_FACTOR if self.times.is_lower_bound else 1.0

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import numpy as np
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -30,17 +31,28 @@ LATER_BACKEND_COUNT = 3
 
 
 def list_chosen_backends(
-    backend_count: int, steps: list[tuple[str | int, int, int]], *, is_lazy: bool
+    order: list[int], steps: list[tuple[str | int, int, int]], *, is_lazy: bool
 ) -> list[int]:
     """Apply the steps to a round-robin service and return the backend of each new connection."""
+    backend_count = len(order)
     stepper, backends = ConntrackStepper(1), []
     weights = [1] * backend_count + [-1] * LATER_BACKEND_COUNT
     dests = backend_count if is_lazy else list(enumerate(weights))
     # A last round reaches the drained backends, which have reserved a record until then.
     steps = [*steps, ("choose", len(weights) + 1, 0)]
     balancer = stepper.add_balancer(
-        1, "rr", 0, 1, dests, reuse_mode=0, drops_syn_with_reused_port=False, expire_nodest=True
+        1,
+        "rr",
+        0,
+        1,
+        dests,
+        reuse_mode=0,
+        drops_syn_with_reused_port=False,
+        expire_nodest=True,
+        order=None if is_lazy else [*order, *range(backend_count, len(weights))],
     )
+    if is_lazy:
+        stepper.set_initial_order(balancer, stepper.store_order(np.array(order)))
     initially_free = stepper.tables.free_record_count
     for now, (action, number, weight) in enumerate(steps, 1):
         if action == "choose":
@@ -68,9 +80,9 @@ def list_chosen_backends(
 
 
 @settings(deadline=None, max_examples=100)
-@given(st.integers(1, 12), STEP_SEQUENCES)
+@given(st.integers(1, 12).flatmap(lambda count: st.permutations(range(count))), STEP_SEQUENCES)
 @example(
-    3,
+    [0, 1, 2],
     [
         ("choose", 2, 0),
         (layout.CHANGE_REMOVE_DESTINATION, 1, 0),
@@ -80,7 +92,7 @@ def list_chosen_backends(
     ],
 )
 @example(
-    5,
+    [4, 2, 3, 0, 1],
     [
         (layout.CHANGE_REMOVE_DESTINATION, 2, 0),
         (layout.CHANGE_REMOVE_DESTINATION, 3, 0),
@@ -90,8 +102,8 @@ def list_chosen_backends(
     ],
 )
 def test_lazy_and_eager_destinations_give_same_choices(
-    count: int, steps: list[tuple[str | int, int, int]]
+    order: list[int], steps: list[tuple[str | int, int, int]]
 ) -> None:
-    assert list_chosen_backends(count, steps, is_lazy=True) == list_chosen_backends(
-        count, steps, is_lazy=False
+    assert list_chosen_backends(order, steps, is_lazy=True) == list_chosen_backends(
+        order, steps, is_lazy=False
     )

@@ -1,0 +1,179 @@
+"""Tests of the initial placement: what Swarm may choose, and the typical choice among that."""
+
+from __future__ import annotations
+
+import itertools
+from collections import Counter
+
+import pytest
+
+from netsim.analysis.advice.placement_range import add_placement_range, list_placement_warnings
+from netsim.analysis.loading import loads
+from netsim.core.stats.intervals import Estimate
+from netsim.network.build import build_model, reuse_model
+from netsim.network.model.deployments import get_deployments
+from netsim.network.model.placement import keep_placement
+from netsim.network.model.ranking import TaskPlacementRanker
+from netsim.results.schema.summary import Capacity, Summary
+from tests.network.limits.helpers import find_limits, model_of
+
+#: The two busy services use 1.4 CPUs each, so they overload a node that they share.
+SERVICES = (
+    "  web: {ports: ['80:80'], work: {cpu: 14ms}, calls: [{to: db}]}\n",
+    "  db: {work: {cpu: 14ms}}\n",
+    "  cron: {}\n",
+    "  backup: {}\n",
+)
+THREE_NODES = """nodes: {node: {role: manager, count: 3, cores: 2}}
+load: {users: {from: outside, to: 'web:80', rate: 100/s}}
+services:
+"""
+TWO_BUSY = THREE_NODES + "".join(SERVICES)
+LISTED = "swarm: {tasks: {node-1: [cron.1], node-2: [], node-3: [web.1, db.1]}}\n"
+
+
+def test_order_of_services_does_not_change_the_placement() -> None:
+    placements = [
+        model_of(THREE_NODES + "".join(order)).placement
+        for order in itertools.permutations(SERVICES)
+    ]
+    assert all(each == placements[0] for each in placements)
+    assert placements[0]["web"] != placements[0]["db"]
+
+
+def test_rare_placement_is_not_chosen_even_if_callers_first_gives_it() -> None:
+    """In call order, the first and the fourth service share a node. That has a chance of 1 in 6."""
+    services = """  web: {ports: ['80:80'], work: {cpu: 14ms}, calls: [{to: a}, {to: b}, {to: db}]}
+  a: {work: {cpu: 10us}}
+  b: {work: {cpu: 10us}}
+"""
+    model = model_of(THREE_NODES + services + SERVICES[1])
+    in_order = get_deployments(model.scenario, model.nodes.values()).deploy_in_order(
+        ["web", "a", "b", "db"]
+    )
+    assert in_order.nodes["web"] == in_order.nodes["db"]
+    assert model.placement["web"] != model.placement["db"]
+
+
+def test_samples_include_the_placements_of_four_real_deployments() -> None:
+    """The tasks on four nodes of a real swarm, regardless of which node had which."""
+    measured = ["ad a bc c", "b c ac ad", "ab c c ad", "c ac d ab"]
+    model = model_of(
+        "nodes: {n: {role: manager, count: 4}}\n"
+        "services: {a: {replicas: 2}, b: {}, c: {replicas: 2}, d: {}}\n"
+    )
+    sampled = set()
+    for each in map(get_deployments(model.scenario, model.nodes.values()).sample, range(100)):
+        tasks = ("".join(x for x in "abcd" if node in each.nodes[x]) for node in model.nodes)
+        sampled.add(tuple(sorted(tasks)))
+    assert {tuple(sorted(each.split())) for each in measured} <= sampled
+
+
+def test_heaps_choose_a_node_that_the_full_ranking_allows() -> None:
+    model = model_of(
+        """nodes:
+  m: {role: manager, count: 3, cores: 1}
+  w: {count: 7, cores: 4, labels: {zone: [a, a, b, c], rack: [x, y, z]}}
+services:
+  web:
+    replicas: 0
+    resources: {reservations: {cpus: 1}}
+    placement: {preferences: [{spread: node.labels.zone}, {spread: node.labels.rack}]}
+"""
+    )
+    nodes, spec = list(model.nodes.values()), model.scenario.services["web"]
+    placed = TaskPlacementRanker(nodes).place_tasks(spec, Counter(), 40)
+    assert len(placed) == 3 + 7 * 4
+    ranker, counts = TaskPlacementRanker(nodes), Counter[str]()
+    for node in placed:
+        fitting = ranker.nodes_with_capacity(nodes, spec, counts)
+        allowed = [
+            best
+            for picks in itertools.product(range(4), repeat=2)
+            for best in ranker.find_best_nodes_for_next_task(
+                fitting, nodes, spec, counts, pick=lambda tied, k=iter(picks): next(k) % len(tied)
+            )
+        ]
+        assert node in allowed
+        ranker.add_tasks(node, spec, counts)
+
+
+@pytest.mark.parametrize(("listed", "low_rps", "share"), [("", 70, 1 / 6), (LISTED, 140, 0)])
+def test_range_covers_the_placements_that_swarm_may_choose(
+    listed: str, low_rps: float, share: float
+) -> None:
+    """One of the six pairs of services shares a node. If it is web and db, capacity halves."""
+    apart = listed.replace("node-2: [], node-3: [web.1, db.1]", "node-2: [web.1], node-3: [db.1]")
+    capacity = Capacity(rps=Estimate(140.0), factor=Estimate(1.4))
+    capacity = add_placement_range(capacity, model_of(apart + TWO_BUSY))
+    assert capacity.placement_range_rps
+    assert capacity.placement_range_rps.low == pytest.approx(low_rps, rel=0.03)
+    assert capacity.placement_range_rps.high == pytest.approx(140, rel=0.03)
+    # Two standard errors of a share of 100 samples.
+    assert capacity.overloaded_placement_share == pytest.approx(share, abs=0.075)
+    warnings = list_placement_warnings(Summary.model_construct(capacity=capacity))
+    assert [each.code for each in warnings] == ["run_warning.placement_overloaded"] * (share > 0)
+
+
+def test_listed_tasks_stay_and_others_go_to_the_emptiest_node() -> None:
+    assert model_of(LISTED + TWO_BUSY).placement == {
+        "web": ("node-3",),
+        "db": ("node-3",),
+        "cron": ("node-1",),
+        "backup": ("node-2",),
+    }
+    assert not find_limits(LISTED + TWO_BUSY, "placement-not-kept")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        LISTED + TWO_BUSY.replace("count: 3", "count: 5"),
+        LISTED.replace("cron.1", "typo.1") + TWO_BUSY,
+        LISTED
+        + TWO_BUSY.replace(
+            "cron: {}", "cron: {placement: {constraints: [node.hostname == node-2]}}"
+        ),
+    ],
+    ids=["other nodes", "unknown service", "constraint"],
+)
+def test_listed_tasks_that_are_not_kept_are_reported(text: str) -> None:
+    assert len(find_limits(text, "placement-not-kept")) == 1
+
+
+def test_kept_placement_survives_the_removal_of_the_load() -> None:
+    model = model_of(LISTED + TWO_BUSY)
+    scenario = keep_placement(loads("netsim: 1\n" + TWO_BUSY), model).with_workloads({})
+    assert build_model(scenario).placement == model.placement
+
+
+def test_task_that_fits_only_if_it_comes_first_is_placed_and_reported() -> None:
+    text = """nodes: {n: {role: manager, count: 2, cores: 1}}
+services:
+  app: {resources: {reservations: {cpus: 1}}}
+  db: {resources: {reservations: {cpus: 1}}, placement: {constraints: [node.hostname == n-1]}}
+"""
+    assert model_of(text).placement == {"app": ("n-2",), "db": ("n-1",)}
+    assert [each.where for each in find_limits(text, "placement-order")] == ["db"]
+
+
+@pytest.mark.parametrize(
+    ("overrides", "is_reused"),
+    [
+        ({"load.users.rate": "37/s", "duration": "3s"}, True),
+        ({"faults": "[{at: 1s, crash: node-1}]"}, True),
+        ({"services.db.replicas": 2}, False),
+        ({"load.users.from": "cron"}, False),
+        ({"load.more": "{from: cron, to: db, rate: 5/s}"}, False),
+    ],
+)
+def test_model_is_reused_only_if_building_it_again_gives_the_same(
+    overrides: dict[str, object], is_reused: bool
+) -> None:
+    model = build_model(loads("netsim: 1\n" + TWO_BUSY))
+    variant = loads("netsim: 1\n" + TWO_BUSY, overrides)
+    reused = reuse_model(model, variant)
+    assert (reused is not None) == is_reused
+    if reused:
+        assert reused.scenario is variant
+        assert reused.tasks == build_model(variant).tasks
