@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import itertools
 from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import partial
 
 import pytest
 
@@ -30,6 +32,10 @@ services:
 """
 TWO_BUSY = THREE_NODES + "".join(SERVICES)
 LISTED = "swarm: {tasks: {node-1: [cron.1], node-2: [], node-3: [web.1, db.1]}}\n"
+
+
+def pick_next(picks: Iterator[int], tied: Sequence[int]) -> int:
+    return next(picks) % len(tied)
 
 
 def test_order_of_services_does_not_change_the_placement() -> None:
@@ -91,7 +97,7 @@ services:
             best
             for picks in itertools.product(range(4), repeat=2)
             for best in ranker.find_best_nodes_for_next_task(
-                fitting, nodes, spec, counts, pick=lambda tied, k=iter(picks): next(k) % len(tied)
+                fitting, nodes, spec, counts, pick=partial(pick_next, iter(picks))
             )
         ]
         assert node in allowed
@@ -168,10 +174,10 @@ services:
     ],
 )
 def test_model_is_reused_only_if_building_it_again_gives_the_same(
-    overrides: dict[str, object], is_reused: bool
+    overrides: dict[str, object], *, is_reused: bool
 ) -> None:
     model = build_model(loads("netsim: 1\n" + TWO_BUSY))
-    variant = loads("netsim: 1\n" + TWO_BUSY, overrides)
+    variant = loads("netsim: 1\n" + TWO_BUSY, overrides=overrides)
     reused = reuse_model(model, variant)
     assert (reused is not None) == is_reused
     if reused:
