@@ -32,3 +32,10 @@ def pytest_collection_finish() -> None:
     """Exclude the imported modules and collected tests from garbage collection."""
     gc.collect()
     gc.freeze()
+
+
+@pytest.fixture
+def autoscaler_on_the_beat(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make autoscalers decide at multiples of their interval, instead of at a random phase."""
+    method = "netsim.simulation.controlplane.managers.autoscale.Autoscaler.draw_first_evaluation_ps"
+    monkeypatch.setattr(method, lambda self, service, interval_ps: interval_ps)

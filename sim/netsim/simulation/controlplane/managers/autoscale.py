@@ -58,13 +58,19 @@ class Autoscaler(SwarmComponent):
             if spec.autoscale is not None:
                 self.env.process(self._run_autoscale_rule(plane, name, spec.autoscale))
 
+    def draw_first_evaluation_ps(self, service: str, interval_ps: int) -> int:
+        """Return when a rule is first evaluated, which sets the random phase of its timer.
+
+        Counters start with the measured period, so this is after at least half an interval.
+        """
+        phase_ps = self.rng.derive_stream_key(service, "autoscale phase") % interval_ps
+        return phase_ps + interval_ps // 2 + 1
+
     def _run_autoscale_rule(
         self, plane: DataPlane, name: str, rule: Autoscale
     ) -> SimpyProcessGenerator:
-        # The first sample, at the end of the warm-up, only reads the counters. The timer has a
-        # random phase, and skips a tick that would have less than half an interval to measure.
-        phase_ps = self.rng.derive_stream_key(name, "autoscale phase") % rule.interval
-        first_ps = phase_ps + rule.interval // 2 + 1
+        # The first sample, at the end of the warm-up, only reads the counters.
+        first_ps = self.draw_first_evaluation_ps(name, rule.interval)
         service, cooldown_until_ps, scaling = self.store.services[name], first_ps, None
         metric = "workers" if rule.target.requests is None else "requests"
         previous = 0
