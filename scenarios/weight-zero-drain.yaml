@@ -14,7 +14,7 @@ outside: {clients: 200, rtt: 5ms}
 networks:
   shop: {}
 services:
-  web: {replicas: 4, networks: [shop], ports: ["8080:80"], work: {cpu: 1ms}, image: {shutdown_time: 0s}}
+  web: {replicas: 4, networks: [shop], ports: ["8080:80"], work: {cpu: 1ms}, image: {shutdown_time: 0s}, placement: {constraints: [node.role == worker]}}
   files: {replicas: 4, networks: [shop], ports: ["8081:80"], work: {cpu: 1ms, io_wait: 6s, workers: 200}, image: {shutdown_time: 0s}}
 load:
   short: {from: outside, to: "web:8080", rate: {poisson: 100/s}, connection: new, timeout: 10s}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import os
 
+import numpy as np
 import pytest
 from hypothesis import settings
 
@@ -35,7 +36,22 @@ def pytest_collection_finish() -> None:
 
 
 @pytest.fixture
-def autoscaler_on_the_beat(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make autoscalers decide at multiples of their interval, instead of at a random phase."""
-    method = "netsim.simulation.controlplane.managers.autoscale.Autoscaler.draw_first_evaluation_ps"
-    monkeypatch.setattr(method, lambda self, service, interval_ps: interval_ps)
+def fixed_timer_phases(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Start the load balancer's checks with the warm-up, and the autoscalers' timers after it."""
+    monkeypatch.setattr(
+        "netsim.simulation.coupling.lb_health_checks.LoadBalancerHealthChecks.draw_phase_ps",
+        lambda self, node: -self.scenario.warmup_ps,
+    )
+    monkeypatch.setattr(
+        "netsim.simulation.controlplane.managers.autoscale.Autoscaler.draw_first_evaluation_ps",
+        lambda self, service, interval_ps: interval_ps,
+    )
+
+
+@pytest.fixture
+def fixed_backend_order(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make every node list the initial tasks as if they had started one by one, in slot order."""
+    monkeypatch.setattr(
+        "netsim.simulation.dataplane.setup.flow_tables.sample_backend_orders",
+        lambda task_nodes, node_count, key: np.arange(len(task_nodes))[None],
+    )

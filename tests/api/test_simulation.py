@@ -386,7 +386,7 @@ def autoscale(sim: netsim.Simulation, name: str, target: float, low: int, high: 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2, 3])
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaler_process_makes_the_decisions_of_the_built_in_rule(seed: int) -> None:
     file = REPO_ROOT / "scenarios" / "autoscaling.yaml"
     built_in = netsim.run(file, runs=1, seed=seed, advice="none")

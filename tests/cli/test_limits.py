@@ -95,7 +95,7 @@ def test_run_places_tasks_and_checks_limits_only_once() -> None:
     """Each takes seconds with 100,000 tasks."""
     rule = Mock(return_value=[])
     with (
-        patch.object(build, "InitialTaskPlacer", wraps=build.InitialTaskPlacer) as placer,
+        patch.object(build, "choose_placement", wraps=build.choose_placement) as placer,
         patch.object(limits, "LIMIT_RULES", [rule]),
     ):
         result = invoke(f"run full.yaml {FEWER_TASKS} --advice none")

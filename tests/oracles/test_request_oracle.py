@@ -22,6 +22,9 @@ from netsim.scenario import Scenario
 from tests.helpers import SECOND_PS, load_scenario_text, simulate_data_plane
 from tests.oracles.request_oracle import OracleSimulation, RequestOutcomes
 
+# The oracle has one backend order for all nodes.
+pytestmark = pytest.mark.usefixtures("fixed_backend_order")
+
 PS_PER_NS = 1000
 SCENARIO_TEMPLATE = """
 netsim: 1

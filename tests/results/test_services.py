@@ -63,7 +63,7 @@ def test_unfinished_job_has_no_end_time() -> None:
     assert job["finished_at_s"] == {"value": None, "low": None, "high": None, "samples": [None] * 3}
 
 
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_only_the_autoscaled_service_reports_its_replicas() -> None:
     # 60 req/s at 10 req/s per task: 2 replicas for the first 5 s, then 6 for 15 s.
     services = netsim.run(loads(AUTOSCALED)).services

@@ -11,6 +11,7 @@ import yaml
 
 import netsim
 from netsim.cli.main import main
+from netsim.network.build import build_model
 from tests.importers.live.fake_daemons import (
     SECRET,
     VERSIONS,
@@ -83,6 +84,24 @@ def test_measured_usage_matches_true_usage(
                 name,
                 key,
             )
+
+
+def test_imported_tasks_stay_on_their_nodes(tmp_path: Path) -> None:
+    data = load_api_recording("29.7.2")
+    import_live(tmp_path, data)
+    model = build_model(netsim.load(tmp_path / "shop.yaml"))
+    for service in ("api", "web"):
+        recorded = [
+            host
+            for host, responses in data["nodes"].items()
+            for path in responses
+            if path.startswith("/containers/json")
+            for container in responses[path][0]
+            if container["Names"][0].startswith(f"/shop_{service}.")
+        ]
+        nodes = [task.node for task in model.services[service]]
+        assert sorted(node.hostname or node.name for node in nodes) == sorted(recorded)
+    assert model.scenario.swarm.tasks
 
 
 def test_kernel_version_of_queried_daemon_is_imported(tmp_path: Path) -> None:

@@ -129,8 +129,9 @@ def test_client_idle_timeout_bounds_the_idle_time() -> None:
 
 
 @pytest.mark.parametrize(("pool", "reached"), [(2, 1), (6, 3), (7, 4), (16, 4)])
+@pytest.mark.usefixtures("fixed_backend_order")
 def test_predicted_round_robin_coverage_matches_the_simulation(pool: int, reached: int) -> None:
-    """Each of the two entry nodes gets half of the connections and starts at the same task."""
+    """Each of the two entry nodes gets half of the connections. At worst, they share an order."""
     text = """duration: 2s
 warmup: 1s
 runs: 1

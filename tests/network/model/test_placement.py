@@ -166,18 +166,21 @@ services:
 @pytest.mark.parametrize(
     ("overrides", "is_reused"),
     [
-        ({"load.users.rate": "37/s", "duration": "3s"}, True),
+        ({"load.users.rate": "40/s", "load.more.rate": "2/s", "duration": "3s"}, True),
         ({"faults": "[{at: 1s, crash: node-1}]"}, True),
         ({"services.db.replicas": 2}, False),
         ({"load.users.from": "cron"}, False),
-        ({"load.more": "{from: cron, to: db, rate: 5/s}"}, False),
+        ({"load.more.rate": "50/s"}, False),
     ],
 )
 def test_model_is_reused_only_if_building_it_again_gives_the_same(
     overrides: dict[str, object], *, is_reused: bool
 ) -> None:
-    model = build_model(loads("netsim: 1\n" + TWO_BUSY))
-    variant = loads("netsim: 1\n" + TWO_BUSY, overrides=overrides)
+    text = "netsim: 1\n" + TWO_BUSY.replace(
+        "load: {", "load: {more: {from: cron, to: db, rate: 5/s}, "
+    )
+    model = build_model(loads(text))
+    variant = loads(text, overrides=overrides)
     reused = reuse_model(model, variant)
     assert (reused is not None) == is_reused
     if reused:

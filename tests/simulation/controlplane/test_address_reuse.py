@@ -119,6 +119,7 @@ TWO_SERVICES_YAML = """netsim: 1
 duration: 20s
 warmup: 0s
 nodes: {m: {role: manager, count: 3, cores: 4}}
+swarm: {tasks: {m-1: [web.1], m-2: [db.1], m-3: []}}
 networks: {shop: {}}
 services:
   web: {replicas: 1, networks: [shop]}

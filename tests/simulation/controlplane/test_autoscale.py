@@ -88,7 +88,7 @@ def test_desired_replicas_follow_hpa_formula(total: float, replicas: int, expect
     assert compute_desired_replicas(make_autoscale_rule(), total, replicas) == expected
 
 
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_constant_load_is_met_in_one_scaling_step(tmp_path: Path) -> None:
     """100 req/s at a target of 20 req/s per task needs 5 tasks from the first evaluation."""
     result = simulate_with_load(autoscale_scenario_yaml(), tmp_path)
@@ -99,7 +99,7 @@ def test_constant_load_is_met_in_one_scaling_step(tmp_path: Path) -> None:
     assert sum(row["what"] == "running" for row in result.timeline) == 3
 
 
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_worker_utilization_target_follows_utilization_law(tmp_path: Path) -> None:
     """600 req/s of 10 ms keep 6 workers busy, so a 50% target needs 6 tasks of 2 workers.
 
@@ -120,7 +120,7 @@ def test_worker_utilization_target_follows_utilization_law(tmp_path: Path) -> No
     assert (at, step) in ((10.0, "4 to 6"), (10.0, "4 to 7"))
 
 
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaler_follows_load_up_and_down_and_respects_cooldown(tmp_path: Path) -> None:
     """The load is 100 req/s, 200 from 12 s and 40 from 42 s; evaluations are 5 s apart."""
     wave = (
@@ -141,7 +141,7 @@ def test_autoscaler_follows_load_up_and_down_and_respects_cooldown(tmp_path: Pat
     assert decisions[-1][1].endswith(" to 2")
 
 
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_scaling_decision_does_not_change_earlier_requests(tmp_path: Path) -> None:
     """Requests that finish before the decision at 15 s are the same as without any decision."""
     logs = [
@@ -158,7 +158,7 @@ def test_scaling_decision_does_not_change_earlier_requests(tmp_path: Path) -> No
     assert not np.array_equal(logs[0].finish_ps, logs[1].finish_ps)
 
 
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaler_corrects_a_manual_change_of_the_replicas(tmp_path: Path) -> None:
     model = build_model(load_scenario_text(autoscale_scenario_yaml(duration=12), tmp_path))
     run = SimulationRun(model, 3, 0)
@@ -168,7 +168,7 @@ def test_autoscaler_corrects_a_manual_change_of_the_replicas(tmp_path: Path) -> 
     assert steps == [(5.0, "2 to 5"), (10.0, "9 to 5")]
 
 
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_two_services_can_scale_at_the_same_time(tmp_path: Path) -> None:
     source = (
         autoscale_scenario_yaml()
@@ -185,7 +185,7 @@ def test_two_services_can_scale_at_the_same_time(tmp_path: Path) -> None:
     assert decisions == [(5.0, "api"), (5.0, "web")]
 
 
-@pytest.mark.usefixtures("autoscaler_on_the_beat")
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaled_sender_keeps_its_total_request_rate(tmp_path: Path) -> None:
     """The service sends 60 req/s while it scales up at 5 s and down after its load ends."""
     source = (

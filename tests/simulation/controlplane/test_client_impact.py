@@ -297,6 +297,7 @@ def simulate_load_balancer_checks(
     return [(c.kind, c.subject, c.at_ps / PS_PER_S) for c in commands if c.kind in kinds]
 
 
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_load_balancer_removes_node_after_three_failed_checks_and_restores_it(
     tmp_path: Path,
 ) -> None:

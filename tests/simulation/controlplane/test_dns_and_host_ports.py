@@ -166,6 +166,7 @@ def test_dns_lookup_cost_follows_current_record_count(tmp_path: Path) -> None:
     assert costs_ps[-1] == cost.fixed_ps + cost.per_packet_ps
 
 
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_host_port_of_killed_task_is_refused_until_load_balancer_removes_it(tmp_path: Path) -> None:
     """A third of the connections is refused until three checks, 2 s apart, have failed."""
     result = simulate_at_rate(
@@ -183,6 +184,7 @@ def test_host_port_of_killed_task_is_refused_until_load_balancer_removes_it(tmp_
     assert len(worker_pools) == 3  # No resource is created for the replacement task.
 
 
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_host_port_of_crashed_node_times_out_until_load_balancer_removes_it(tmp_path: Path) -> None:
     log = (
         simulate_at_rate(host_port_scenario_yaml("faults: [{at: 5s, crash: w-2}]\n"), tmp_path)
@@ -237,6 +239,7 @@ def test_update_waits_for_host_port_to_become_free(order: str, tmp_path: Path) -
     assert outcomes_between(result.workloads["users"].log) <= {"completed", "refused"}
 
 
+@pytest.mark.usefixtures("fixed_timer_phases")
 def test_host_port_health_checks_produce_add_and_remove_commands(tmp_path: Path) -> None:
     """The only task is killed at 10 s, and its successor starts on the same node about 10 s later.
 

@@ -85,7 +85,7 @@ def test_vip_uses_round_robin_and_tasks_name_is_random(tmp_path: Path) -> None:
         counts[target] = count_served_by_task(
             simulate_data_plane(scenario, build_model(scenario), 1, 0)
         )
-    assert counts["rr"] == [399, 400, 400, 400, 400]
+    assert sorted(counts["rr"]) == [399, 400, 400, 400, 400]
     assert counts["tasks.rr"] != counts["rr"]
     assert chisquare(counts["tasks.rr"]).pvalue > 1e-6
 

@@ -88,6 +88,7 @@ def count_served(record: RunRecord, service: str, count: int) -> list[int]:
 
 @pytest.mark.parametrize("initial_count", [0, 1])
 @pytest.mark.parametrize("method", ACCESS_METHODS)
+@pytest.mark.usefixtures("fixed_backend_order")
 def test_created_tasks_share_the_load_like_initial_tasks(
     method: str, initial_count: int, tmp_path: Path
 ) -> None:

@@ -100,12 +100,15 @@ class LoadBalancerHealthChecks(SwarmComponent):
         kind = CommandKind.EXTERNAL_LB_ADD if is_added else CommandKind.EXTERNAL_LB_REMOVE
         self.channel.send(DataPlaneCommand(kind, node, self.env.now_ps))
 
+    def draw_phase_ps(self, node: str) -> int:
+        """Return a random time at which a node is checked. It is the same throughout a run."""
+        return self.rng.derive_stream_key(node, "load balancer check phase")
+
     def _run_checks(self, target: HealthCheckTarget) -> SimpyProcessGenerator:
         check, failures, since_ps = self._check, 0, self.env.now_ps
         assert check is not None
-        # A node's checks have a random phase. A check sees changes made at the same instant.
-        phase_ps = self.rng.derive_stream_key(target.node, "load balancer check phase")
-        delay_ps = (phase_ps - self.env.now_ps) % check.interval
+        # A check sees changes made at the same instant.
+        delay_ps = (self.draw_phase_ps(target.node) - self.env.now_ps) % check.interval
         while True:
             yield self.env.timeout_ps(delay_ps, AFTER_OTHER_EVENTS)
             passes, delay_ps = self._would_pass_health_check(target), check.interval
