@@ -9,6 +9,14 @@ nodes:
 networks:
   frontend: {driver: overlay}
   backend: {driver: overlay}
+swarm:
+  tasks:  # The tests crash nodes by name.
+    manager-1: [api.1, redis.1]
+    manager-2: [api.2]
+    worker-1: [web.1, api.3]
+    worker-2: [web.2, api.4]
+    worker-3: [web.3, worker.1]
+    worker-4: [web.4, worker.2, db.1]
 services:
   traefik:
     mode: global

@@ -98,6 +98,7 @@ def test_imported_tasks_stay_on_their_nodes(tmp_path: Path) -> None:
             if path.startswith("/containers/json")
             for container in responses[path][0]
             if container["Names"][0].startswith(f"/shop_{service}.")
+            and container["State"] == "running"
         ]
         nodes = [task.node for task in model.services[service]]
         assert sorted(node.hostname or node.name for node in nodes) == sorted(recorded)
