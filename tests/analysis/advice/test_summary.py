@@ -194,7 +194,9 @@ def test_removing_a_constraint_is_recommended_if_the_pinned_node_crashes(crash_i
     assert (summary.causes[0].code, summary.causes[0].where) == ("no_suitable_node", "db")
     assert recommendation.set == {"services.db.placement.constraints": "[]"}
     assert recommendation.before.error_rate > 0.5
-    assert recommendation.after.error_rate < 0.1
+    # The task is still on the node that crashes, but it can now be replaced.
+    assert recommendation.before.outcome == "not_recovered"
+    assert recommendation.after.outcome == "recovered"
 
 
 class TestLoadGeneratorPool:
