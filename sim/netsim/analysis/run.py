@@ -138,7 +138,7 @@ def run(
     first_run: int = 1,
     engine: str = "auto",
     advice: str | None = None,
-    failure_matrix: bool = True,
+    failure_matrix: bool | None = None,
     baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
@@ -176,7 +176,7 @@ def run(
     rules = [] if is_fixed else build_verdict_rules(model, may_add_runs=level != "none")
     attempts: list[tuple[Model, StoppingRule]] = [(each.model, each) for each in rules]
     attempts = attempts or [(model, rule)]
-    has_matrix = failure_matrix and level != "none"
+    has_matrix = level != "none" if failure_matrix is None else failure_matrix
     tracker = ProgressTracker(
         scenario, cost, progress.on_progress, advice=level != "none", matrix=has_matrix
     )
@@ -266,7 +266,7 @@ def _analyze(
     with_capacity: list[Summary] = []
 
     def start_matrix(failing_workloads: Sequence[str] = (), processes: int = 0) -> None:
-        if command.failure_matrix and level != "none" and not finish_matrix:
+        if command.has_failure_matrix and not finish_matrix:
             matrix = start_failure_matrix(
                 completed,
                 level,

@@ -21,7 +21,7 @@ def run(
     first_run: int = 1,
     engine: str = "auto",
     advice: str | None = None,
-    failure_matrix: bool = True,
+    failure_matrix: bool | None = None,
     baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
@@ -38,8 +38,8 @@ def run(
             for bulk transfers only) or "auto".
         advice: The effort spent on the capacity search and recommendations: "none", "quick" or
             "full". As on the command line, defaults to `$NETSIM_ADVICE` and then to "quick".
-        failure_matrix: Whether to simulate the loss of each distinct node and a rolling update of
-            each service. The advice level "none" also turns this off.
+        failure_matrix: Whether to test the loss of each node and zone, a rolling update of each
+            service, and a drain of all nodes. By default, only the advice level "none" does not.
         baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
         stopping: A rule that adds runs until a target precision is reached.
         execution: The number of threads or a Dask address. By default, all cores are used.

@@ -64,14 +64,14 @@ def run_scenario(
         ),
     ] = None,
     failure_matrix: Annotated[
-        bool,
+        bool | None,
         declare_option(
             "--failure-matrix/--no-failure-matrix",
-            "Simulate the loss of each node and a rolling update of each service. Equivalent nodes "
-            "are simulated once. Default: on, except with --advice none.",
+            "Test the loss of each node and zone, a rolling update of each service, and a drain of "
+            "all nodes. Default: on, except with --advice none.",
             ANALYSIS_HELP_HEADING,
         ),
-    ] = True,
+    ] = None,
     baseline: Annotated[
         Path | None,
         declare_option(

@@ -340,6 +340,10 @@ risk:
     title: Tasks fit only in some deployment orders
     why: Swarm schedules services in a random order and never moves a task to make room, so a task can stay pending although all would fit.
     fix: Add capacity, or keep other services off the nodes that the service needs.
+  undersized-zone:
+    title: A zone is too small for its share of the tasks
+    why: A spread preference gives each value of a label the same number of tasks, however many nodes have it. The nodes of the smallest zone are therefore the first to saturate, above all when another zone fails.
+    fix: Give all zones the same number of CPUs.
   fragments:
     title: Packets are fragmented
     why: Encapsulated packets exceed the MTU and are fragmented. This costs CPU time, and one lost fragment loses the packet.

@@ -25,6 +25,7 @@ def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
     """Yield the assumptions about the network, hardware, software and measurement."""
     scenario = model.scenario
     yield _describe_ingress(model)
+    yield from _describe_imported_clients(scenario)
     yield message(
         "modeling.external_clients",
         clients=scenario.outside.clients,
@@ -38,6 +39,18 @@ def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
     yield from _list_control_plane_assumptions(model, engine)
     yield message("modeling.warmup", warmup_s=scenario.warmup_ps / PS_PER_S)
     yield message("modeling.latency")
+
+
+def _describe_imported_clients(scenario: Scenario) -> Iterator[Message]:
+    """Yield the client settings of an imported scenario, which no stack file specifies."""
+    clients = group_by_key(
+        ((load.connection.kind == "pool" and load.connection.size, load.timeout), name)
+        for name, load in scenario.load.items()
+        if scenario.assumptions and load.bulk is None and load.datagram is None
+    )
+    for (pool, timeout_ps), names in clients.items():
+        timeout_s = timeout_ps and timeout_ps / PS_PER_S
+        yield message("modeling.client", workloads=names, pool=int(pool), timeout_s=timeout_s)
 
 
 def describe_fabric(model: Model) -> Message:

@@ -268,7 +268,9 @@ class _MetricNameParser:
                 )
             return section, "", metric, detail
         if section == "failure_matrix":
-            self._require_valid_name_part(1, "".join(self.parts[1:2]), ("node", "update", "*"))
+            self._require_valid_name_part(
+                1, "".join(self.parts[1:2]), ("node", "zone", "update", "drain", "*")
+            )
         name = ".".join(self.parts[1:-1])  # The name of a resource can contain dots.
         metric = self._read_metric(
             max(1 + (section == "failure_matrix"), len(self.parts) - 1),

@@ -173,7 +173,7 @@ class TrialRunner:
 
     def simulate(
         self,
-        scenario: Scenario,
+        scenario: Scenario | Model,
         engine: str,
         run_index: int,
         is_finished: Callable[[SimulationRun], bool] | None = None,
@@ -181,7 +181,7 @@ class TrialRunner:
         """Simulate one run, including its faults and operations.
 
         Args:
-            scenario: The variant.
+            scenario: The variant, or its model.
             engine: An engine name that `get_simulator` accepts.
             run_index: The run number, from 0. With the seed, it determines the random numbers.
             is_finished: Can end the run early. See `SimulationJob`.
@@ -192,7 +192,7 @@ class TrialRunner:
         Raises:
             ScenarioError: The variant is invalid.
         """
-        model = self.get_model(scenario)
+        model = scenario if isinstance(scenario, Model) else self.get_model(scenario)
         job = SimulationJob(model, engine, self.seed, is_trial=True, is_finished=is_finished)
         record = simulate_replication(job, run_index, self.pool, self.stop)
         self._update_run_and_event_counts([record] if record else [])

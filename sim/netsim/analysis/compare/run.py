@@ -65,7 +65,7 @@ def compare(
             if template and engine == "auto" and scenario.workloads
             else engine,
             advice=command.advice if command and advice is None else advice,
-            failure_matrix=command.failure_matrix if command else True,
+            failure_matrix=command.failure_matrix if command else None,
             execution=execution,
             progress=replace(
                 callbacks,

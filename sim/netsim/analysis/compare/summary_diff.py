@@ -53,7 +53,10 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
         yield _build_metric_change(
             MAX_LOAD_METRIC_NAME, "/s", before, after, verdict, higher_is_worse=False
         )
-    for case, rows_a, rows_b in _pair_failure_cases(a, b):
+    for case, *sides in _pair_failure_cases(a, b):
+        rows_a, rows_b = ([row for row in rows if row.method == "simulated"] for rows in sides)
+        if not (rows_a and rows_b):
+            continue
         for metric, unit in (("errors_for", "s"), ("failed_requests", "")):
             before, after = (_get_worst_impact(rows, metric) for rows in (rows_a, rows_b))
             verdict = "unclear"
@@ -108,7 +111,7 @@ def _pair_failure_cases(
 
     Each item is a name, the failure matrix rows of `a`, and those of `b`.
 
-    All node failures are one case, because a change can move tasks to other nodes.
+    All node failures are one case, and all zone failures another, because a change can move tasks to other nodes.
     """
     rows_a, rows_b = _group_rows_by_case(a), _group_rows_by_case(b)
     return ((case, rows_a[case], rows_b[case]) for case in rows_a if case in rows_b)
@@ -116,7 +119,7 @@ def _pair_failure_cases(
 
 def _group_rows_by_case(summary: Summary) -> dict[str, list[FailureImpact]]:
     return group_by_key(
-        ("node" if row.kind == "node" else f"update.{row.target}", row)
+        (f"update.{row.target}" if row.kind == "update" else row.kind, row)
         for row in summary.failure_matrix
     )
 
@@ -198,7 +201,7 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
         if _rank_lasting_harm(after) > _rank_lasting_harm(before):
             yield message(
                 "analysis.lasting_failure",
-                is_node=case == "node",
+                kind=after.kind,
                 target=after.target,
                 is_ongoing=after.is_ongoing,
                 cause=cause.message if (cause := after.outcome_cause or after.cause) else None,

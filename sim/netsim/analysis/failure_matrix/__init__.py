@@ -1,12 +1,16 @@
-"""Simulates the loss of every distinct node and a rolling update of every service.
+"""Finds what the loss of each node and zone, each update, and a drain of all nodes cost clients.
 
-Each case is the scenario at its peak load with one fault or operation, so it is measured and
-explained by the same code as the scenario's own events. Start with `build`, which calls:
+Each case is the scenario at its peak load with an ordinary fault or operations, so it is measured
+and explained by the same code as the scenario's own events. Start with `build`, which calls:
 
-1. `cases` to list the distinct cases, those that are likely to be worst first.
-2. `observation` to simulate a run of a case until clients have recovered or clearly cannot.
-3. `aftermath` to measure the state that the run ends in, on which the thresholds are judged.
-4. `rows` to combine the runs of a case into a row of `netsim.results.schema.failure_matrix`.
+1. `cases` to list the distinct cases.
+2. `screening` to predict the outcome of each without simulating, with figures from `exposure`.
+3. `selection` to rank them, and to find the workloads that a case does not touch.
+4. `observation` to simulate a run of a case until clients have recovered or clearly cannot. For a
+   drain, `maintenance` plays the operator.
+5. `aftermath` to measure the state that the run ends in, on which the thresholds are judged.
+6. `rows` to turn a case into a row of `netsim.results.schema.failure_matrix`, and `reproduction`
+   to write its typical run as options.
 
 `redundancy` uses the same steps, without a budget, for `netsim plan --n-plus`.
 """

@@ -37,7 +37,8 @@ def simulate_aftermath(
     record = runner.simulate(variant, "fast", run.record.replication)
     if record is None:
         return None
-    others = [i for i, event in enumerate(record.failovers) if event["fault"] != run.case.label]
+    verb = run.case.label.partition(" ")[0]
+    others = [i for i, event in enumerate(record.failovers) if event["kind"] != verb]
     return replace(
         record.with_events(others),
         job_interruptions=[each for each in record.job_interruptions if each.at_ps >= 0],

@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, count, islice, product
+from typing import Any
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
 from netsim.analysis.advice.fault_impact import (
@@ -26,9 +27,12 @@ from netsim.analysis.failure_matrix.cases import (
     Case,
     explain_unsupported,
     list_cases,
+    list_drains,
     list_node_failures,
+    list_zone_failures,
 )
 from netsim.analysis.failure_matrix.observation import (
+    RECOVERY_CONFIRMATION_PERIOD_S,
     CostedFailureCaseRun,
     FailureCaseRun,
     FailureCaseSimulator,
@@ -37,14 +41,18 @@ from netsim.analysis.failure_matrix.reproduction import describe_typical_run
 from netsim.analysis.failure_matrix.rows import (
     add_thresholds,
     build_failure_matrix_row,
+    build_screened_row,
     is_missed,
     mark_unreached_services,
 )
+from netsim.analysis.failure_matrix.screening import Prediction, Screener
+from netsim.analysis.failure_matrix.selection import WorkloadReach, rank_cases
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.process_pool import count_usable_cores, fork_background_workers
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
+from netsim.network.demand import compute_demand
 from netsim.network.model.entities import Model
 from netsim.results.metrics.phases import find_typical_run
 from netsim.results.metrics.run_metrics import compute_run_metrics
@@ -58,18 +66,18 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.threads import PendingCall, collect_results
 
-#: The work after which no further case is started, in events and as a multiple of the events of the
-#: original runs. The larger one applies.
+#: The work after which no further case is started, in events. A thorough matrix also gets at least
+#: this multiple of the events of the original runs.
 MIN_EVENT_BUDGET_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO = 25e6, 4
 #: The work after which no case gets a further run. Breadth matters more than narrow intervals.
 MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 6e6, 2
 #: A typical case simulates this long: detecting a dead node alone takes 15 to 20 s.
 TYPICAL_FAILURE_CASE_DURATION_S = 35
-#: A node failure takes about as long as a rolling update that replaces this many tasks in turn.
-NODE_FAILURE_DURATION_IN_UPDATE_STEPS = 1.5
 #: The riskiest node failure and update are simulated whatever the budget, unless they need more
-#: work than this, which takes about two minutes.
-REQUIRED_FAILURE_CASE_COUNT, MAX_SIM_EVENTS_PER_REQUIRED_CASE = 2, 200e6
+#: work than this, which takes about half a minute. A thorough matrix allows more.
+REQUIRED_FAILURE_CASE_COUNT, MAX_SIM_EVENTS_PER_REQUIRED_CASE = 2, 50e6
+#: A lasting outage that would cost this share of the budget gets only the workloads that it stops.
+MAX_BUDGET_SHARE_OF_LASTING_OUTAGE = 0.2
 #: Cases that run at the same time share the budget, but each may take this many typical lengths.
 MIN_CASE_BUDGET_TO_TYPICAL_RATIO = 8
 #: Both budgets grow by this factor with full advice, or if a threshold depends on the matrix.
@@ -116,8 +124,8 @@ def add_failure_matrix(
 ) -> Summary:
     """Return a copy of the summary with the failure matrix and recommended fixes added.
 
-    The failure matrix has a row for each node crash and each rolling update, with its impact on
-    clients. This function simulates each of them separately.
+    The failure matrix has a row for each case, with its impact on clients. This function screens
+    all of them, and simulates as many as the budget allows.
 
     Args:
         summary: The summary of `run`.
@@ -203,13 +211,8 @@ def _finish_failure_matrix(
     for fix in chain(fixes, builder.find_fixes_for_jobs_and_sessions(rows * (level != "none"))):
         if not stop() and all(fix.set != other.set for other in recommendations):
             recommendations.append(fix)
-    done = {(row.kind, row.target) for row, _ in rows}
-    skipped = {
-        (case.kind, case.target): case
-        for case in (each.case.description for each in builder.series)
-        if (case.kind, case.target) not in done
-    }
-    note = message("matrix.over_budget", skipped=len(skipped), total=len(skipped) + len(done))
+    skipped = tuple(series.case.description for _, series in rows if not series.runs)
+    note = message("matrix.over_budget", skipped=len(skipped), total=len(rows))
     if stop():
         note = message("matrix.interrupted")
     return summary.model_copy(
@@ -218,7 +221,7 @@ def _finish_failure_matrix(
                 (builder.add_typical_run(*each) for each in rows), scenario
             ),
             "unreached_services": tuple(list_unreached_services(scenario)),
-            "failure_matrix_skipped": tuple(skipped.values()),
+            "failure_matrix_skipped": skipped,
             "failure_matrix_note": note if skipped else None,
             "recommendations": tuple(recommendations),
             "trials": summary.trials
@@ -266,23 +269,28 @@ class _FailureCaseRuns:
     """The simulation runs so far of one node failure or update, and the run indexes to use next."""
 
     case: Case
+    prediction: Prediction
     run_indexes: Iterator[int]
     runs: list[FailureCaseRun] = field(default_factory=list)
-    work: float = 0.0  # Of the last run, in events.
+    work: float = 0.0  # Of the last run in events, or the estimate for the first.
     simulation_count: int = 0  # Includes those without load.
     attempt_count: int = 0  # Includes the runs that were interrupted or over budget.
-    row: FailureImpact = field(init=False)  # It exists once there is a run, and has no `checks`.
+    row: FailureImpact = field(init=False)  # It has no `checks`.
     aftermaths: list[RunRecord] = field(default_factory=list)  # They follow the first runs.
     checks: list[ThresholdResult] = field(default_factory=list)  # The verdict on `aftermaths`.
+
+    def __post_init__(self) -> None:
+        self.row = build_screened_row(self.case, self.prediction)
 
     def add(self, run: FailureCaseRun, work: float) -> None:
         self.runs.append(run)
         self.case, self.work = run.case, work
-        self.row = build_failure_matrix_row(self.case, self.runs)
+        row = build_failure_matrix_row(self.case, self.runs)
+        self.row = row.model_copy(update={"screening": self.prediction.screening})
 
 
 class _FailureMatrixBuilder:
-    """Builds the failure matrix by simulating node failures and updates, the riskiest first.
+    """Builds the failure matrix by screening all cases, and simulating the riskiest first.
 
     Runs are simulated in parallel batches, and the first batch starts at once. Each batch is chosen
     from the work of the earlier ones, so the result does not depend on the number of threads.
@@ -301,17 +309,17 @@ class _FailureMatrixBuilder:
         self._observe_in_worker, self._is_thorough = observe_in_worker, is_thorough
         self.max_runs = max(MIN_RUNS_PER_CASE, len(run.records))
         events = sum(record.events for record in run.records)
-        self.first_runs_budget, self.further_runs_budget = (
-            (THOROUGH_BUDGET_FACTOR if is_thorough else 1) * max(minimum, ratio * events)
-            for minimum, ratio in (
-                (MIN_EVENT_BUDGET_FOR_FIRST_RUNS, FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO),
-                (MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO),
-            )
+        factor = THOROUGH_BUDGET_FACTOR if is_thorough else 1
+        self.first_runs_budget = factor * max(
+            MIN_EVENT_BUDGET_FOR_FIRST_RUNS,
+            is_thorough * FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO * events,
         )
-        self.series = [
-            _FailureCaseRuns(case, case.iter_run_indexes(observer.model, self.seed))
-            for case in list_cases(observer.model, observer.baseline)
-        ]
+        self.further_runs_budget = factor * max(
+            MIN_EVENT_BUDGET_FOR_REPEAT_RUNS, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO * events
+        )
+        self.further_runs_budget = min(self.further_runs_budget, self.first_runs_budget)
+        self._last_resort = factor * MAX_SIM_EVENTS_PER_REQUIRED_CASE
+        self.series = self._screen_cases(run)
         before = run.records if observer.baseline is run.records[0] else [observer.baseline]
         # Thresholds on events or on a baseline have no value without them.
         self._unmet_before = {
@@ -319,66 +327,135 @@ class _FailureMatrixBuilder:
             for each in _judge_runs(observer.model, before)
             if is_missed(each) or (each.value is None and not each.implicit)
         }
-        self.typical_work = observer.estimate_cost_in_events(
-            TYPICAL_FAILURE_CASE_DURATION_S + estimate_settling_ps(run.scenario) / PS_PER_S
-        )
-        cases = min(
-            len(self.series),
-            max(REQUIRED_FAILURE_CASE_COUNT, self._count_failure_cases_within_budget()),
-        )
-        runs = min(self.further_runs_budget / self.typical_work, cases * self.max_runs)
-        expected_s, seconds = max(cases, runs) * TYPICAL_FAILURE_CASE_DURATION_S, count(1)
+        self._waiting = self.series[REQUIRED_FAILURE_CASE_COUNT:]
+        required = self.series[:REQUIRED_FAILURE_CASE_COUNT]
+        batch = required + self._take_cases_within_budget(required)
+        typical_work = observer.estimate_cost_in_events(TYPICAL_FAILURE_CASE_DURATION_S)
+        runs = min(self.further_runs_budget / typical_work, len(batch) * self.max_runs)
+        expected_s, seconds = max(len(batch), runs) * TYPICAL_FAILURE_CASE_DURATION_S, count(1)
         observer.on_second = lambda: on_progress(min(next(seconds) / expected_s, 0.95))
-        self._waiting = self.series[cases:]
-        self._first_batch = self._start_first_runs(self.series[:cases], REQUIRED_FAILURE_CASE_COUNT)
+        self._first_batch = self._start_first_runs(batch, len(required))
 
-    def _count_failure_cases_within_budget(self) -> int:
-        return max(0, int((self.first_runs_budget - self.observer.work) / self.typical_work))
+    def _screen_cases(self, run: CompletedSimulation) -> list[_FailureCaseRuns]:
+        """Return all cases with their predictions and costs, in the order of their simulation."""
+        model, scenario = self.observer.model, self.observer.model.scenario
+        is_same = self.observer.baseline is run.records[0]  # Its demand is then known already.
+        self._screener = Screener(model, compute_demand(run.model if is_same else model))
+        cases = list_cases(model, self.observer.baseline)
+        cases += list_zone_failures(model) + list_drains(model)
+        predictions = {case: self._screener.predict(case) for case in cases}
+        thresholds = (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
+        wanted = [each for each in thresholds if each.kind == "failure_matrix"]
+        self._before_s = estimate_settling_ps(scenario) / PS_PER_S
+        self._before_s += self.observer.estimate_pool_cycle_s(scenario)
+        ranked = [(case, predictions[case]) for case in rank_cases(predictions, wanted)]
+        if sum(self._estimate_work(*each) for each in ranked) > self.first_runs_budget:
+            reach = WorkloadReach(model, self._screener.traffic.requests_by_workload)
+            ranked = [(self._leave_out_workloads(*each, reach), each[1]) for each in ranked]
+        return [
+            _FailureCaseRuns(
+                case,
+                prediction,
+                case.iter_run_indexes(model, self.seed),
+                work=self._estimate_work(case, prediction),
+            )
+            for case, prediction in ranked
+        ]
+
+    def _estimate_work(self, case: Case, prediction: Prediction | None = None) -> float:
+        """Estimate the events of one run. Without a prediction, the run has a typical length."""
+        duration_s: float = TYPICAL_FAILURE_CASE_DURATION_S
+        if prediction:
+            duration_s = prediction.duration_s + RECOVERY_CONFIRMATION_PERIOD_S
+        return self.observer.estimate_cost_in_events(self._before_s + duration_s, case.load_share)
+
+    def _leave_out_workloads(
+        self, case: Case, prediction: Prediction, reach: WorkloadReach
+    ) -> Case:
+        """Return a case without the workloads that cannot change its result."""
+        row, screening = case.description, prediction.screening
+        is_costly = self._estimate_work(case, prediction) > (
+            MAX_BUDGET_SHARE_OF_LASTING_OUTAGE * self.first_runs_budget
+        )
+        is_entry = not self._screener.traffic.entry_nodes.isdisjoint(case.nodes)
+        if row.kind == "node" and prediction.is_ongoing and screening.services_down and is_costly:
+            left_out = reach.list_untouched(screening.services_down)
+        elif row.kind in ("zone", "drain") or is_entry or "utilization" in screening.doubts:
+            return case
+        else:
+            left_out = reach.list_untouched((case.subject, *row.services))
+        return replace(case, left_out=left_out, load_share=reach.compute_share_without(left_out))
+
+    def _take_cases_within_budget(
+        self, planned: Sequence[_FailureCaseRuns] = ()
+    ) -> list[_FailureCaseRuns]:
+        """Remove and return the next cases that fit the budget, besides those that are planned.
+
+        A case that does not fit is not passed by a less risky one of its kind.
+        """
+
+        def get_work(series: _FailureCaseRuns) -> float:
+            if series.case.description.kind != "update":
+                return series.work
+            longest = MIN_CASE_BUDGET_TO_TYPICAL_RATIO * self._estimate_work(series.case)
+            return min(series.work, longest)  # A longer update is cut down.
+
+        left = self.first_runs_budget - self.observer.work - sum(map(get_work, planned))
+        batch, waiting, blocked = [], [], set[str]()
+        for series in self._waiting:
+            if series.case.description.kind not in blocked and get_work(series) <= left:
+                batch.append(series)
+                left -= get_work(series)
+            else:
+                waiting.append(series)
+                blocked.add(series.case.description.kind)
+        self._waiting = waiting
+        return batch
 
     def _start_first_runs(
         self, batch: Sequence[_FailureCaseRuns], required_count: int = 0
     ) -> list[PendingCall[float]]:
-        """Start the first run of each node failure or update in `batch`, in the thread pool.
+        """Start the first run of each case in `batch`, in the thread pool.
 
         The first `required_count` of them may exceed the budget. Each returned call gives the cost
         of its run in simulated events.
         """
-        left = self.first_runs_budget - self.observer.work
-        share = max(left / (len(batch) or 1), MIN_CASE_BUDGET_TO_TYPICAL_RATIO * self.typical_work)
-        calls = []
-        # A long update that started last would keep one core busy while the others have no work.
-        steps = [self._estimate_duration_in_update_steps(series.case) for series in batch]
-        for position, series in sorted(enumerate(batch), key=lambda item: -steps[item[0]]):
+        left, calls = self.first_runs_budget - self.observer.work, []
+        # A long case that started last would keep one core busy while the others have no work.
+        for position, series in sorted(enumerate(batch), key=lambda item: -item[1].work):
+            typical, kind = self._estimate_work(series.case), series.case.description.kind
+            share = max(left / len(batch), MIN_CASE_BUDGET_TO_TYPICAL_RATIO * typical)
             allowance, last_resort = min(left, share), 0.0
             if position < required_count:
-                # An update can be cut down to a typical length, but a node failure cannot.
-                is_update = series.case.description.kind == "update"
-                needed = self.typical_work if is_update else math.inf
-                last_resort = MAX_SIM_EVENTS_PER_REQUIRED_CASE
+                # An update can be cut down to a typical length, but other cases cannot.
+                last_resort = self._last_resort
+                needed = typical if kind == "update" else math.inf
                 allowance = max(allowance, min(needed, last_resort))
+                if (typical if kind == "update" else series.work) > allowance:
+                    continue
             add_run = partial(self._add_run, series, allowance, last_resort)
             calls.append(self.observer.runner.pool.start(add_run))
         return calls
 
-    def _estimate_duration_in_update_steps(self, case: Case) -> float:
-        """Return roughly how long a case takes, as a number of batches of a rolling update."""
-        model = self.observer.model
-        if case.description.kind == "node":
-            return NODE_FAILURE_DURATION_IN_UPDATE_STEPS
-        tasks = len(model.services[case.subject])
-        return tasks / (model.scenario.services[case.subject].update_config.parallelism or tasks)
-
     def simulate_failure_cases(self) -> None:
-        """Simulate each node failure and update once, then repeat them while the budget lasts."""
+        """Simulate each case once, then repeat them while the budget lasts."""
         observer = self.observer
         observer.work += sum(collect_results(self._first_batch))
-        while self._waiting and (cases := self._count_failure_cases_within_budget()):
-            batch, self._waiting = self._waiting[:cases], self._waiting[cases:]
+        while batch := self._take_cases_within_budget():
             observer.work += sum(collect_results(self._start_first_runs(batch)))
         # Only a node with tasks leaves the swarm with less capacity.
-        with_tasks = [each for each in self.series if each.case.description.services]
-        self._judge_aftermaths(with_tasks, 1, observer.work + self.first_runs_budget)
-        for runs, kind in product((MIN_RUNS_PER_CASE, self.max_runs), ("node", "update")):
+        with_tasks = [
+            each for each in self.series if each.case.nodes and each.case.description.services
+        ]
+        # If the budget is already too small, only a resource that may be busy justifies more.
+        urgent = [
+            each
+            for each in with_tasks
+            if not self._waiting or "utilization" in each.prediction.screening.doubts
+        ]
+        self._judge_aftermaths(urgent, 1, observer.work + self.first_runs_budget)
+        kinds = ("node", "zone", "update", "drain")
+        for runs, kind in product((MIN_RUNS_PER_CASE, self.max_runs), kinds):
             while batch := self._choose_cases_to_repeat(kind, runs):
                 observer.work += sum(observer.runner.pool.map(self._add_run, batch))
         self._judge_aftermaths(self.series, 1, self.further_runs_budget)
@@ -390,7 +467,11 @@ class _FailureMatrixBuilder:
         observer, batch, planned_work = self.observer, [], self.observer.work
         for series in cases:
             has_recovered = not any(run.impact.problem for run in series.runs)
-            if has_recovered and len(series.aftermaths) < runs <= len(series.runs):
+            if (
+                has_recovered
+                and not series.case.left_out
+                and len(series.aftermaths) < runs <= len(series.runs)
+            ):
                 after = build_aftermath_scenario(observer.model.scenario, series.runs[0])
                 work = observer.estimate_cost_in_events(
                     (after.warmup_ps + after.duration) / PS_PER_S
@@ -447,6 +528,7 @@ class _FailureMatrixBuilder:
         return [
             series
             for row, series in self.list_rows_worst_first()
+            if series.runs
             if row.kind == "node"
             or row.outcome not in ("recovered", "unaffected")
             or row.jobs
@@ -474,21 +556,36 @@ class _FailureMatrixBuilder:
         return work
 
     def list_rows_worst_first(self) -> list[tuple[FailureImpact, _FailureCaseRuns]]:
-        """Return the impact and the runs of each simulated node failure or update, worst first.
+        """Return the row and the runs of each case, worst first.
 
-        If several managers were simulated as the failing Raft leader, only the worst one is kept.
+        If several managers can be the failing Raft leader, only the worst one is kept. One that is
+        merely expected to recover gives way to one that was simulated.
         """
-        rows = [(add_thresholds(each.row, each.checks), each) for each in self.series if each.runs]
+        rows = [(add_thresholds(each.row, each.checks), each) for each in self.series]
         rows.sort(key=lambda pair: pair[0].severity, reverse=True)
-        worst = {(row.kind, row.target): row for row, _ in reversed(rows)}
-        return [(row, series) for row, series in rows if worst[row.kind, row.target] is row]
+        leader = min(
+            (row for row, _ in rows if row.kind == "node" and row.target == LEADER_TARGET),
+            key=lambda row: (row.method, row.outcome) == ("screened", "recovered"),
+            default=None,
+        )
+        return [
+            (row, series)
+            for row, series in rows
+            if row is leader or (row.kind, row.target) != ("node", LEADER_TARGET)
+        ]
 
     def add_typical_run(self, row: FailureImpact, series: _FailureCaseRuns) -> FailureImpact:
         """Return a copy of a row that says how to repeat it as a plain run."""
+        if not series.runs:
+            return row
         run = series.runs[find_typical_run([each.impact for each in series.runs])]
-        return row.model_copy(
-            update={"typical_run": describe_typical_run(self._original, self.observer.model, run)}
-        )
+        update: dict[str, object] = {}
+        if not row.target.startswith("engine.labels."):  # A scenario cannot select such a zone.
+            update["typical_run"] = describe_typical_run(self._original, self.observer.model, run)
+        if row.kind == "drain" and (services := run.record.final_services):
+            placement = {name: each.nodes for name, each in services.items()}
+            update["imbalance"] = self._screener.measure_imbalance(placement)
+        return row.model_copy(update=update)
 
     def find_fixes(
         self, rows: Sequence[tuple[FailureImpact, _FailureCaseRuns]], max_rows: int
@@ -510,6 +607,7 @@ class _FailureMatrixBuilder:
                 min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)
             if (
                 cause is None
+                or row.kind not in ("node", "update")
                 or not (is_first_update or (is_affordable and len(tried) < max_rows))
                 or cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
                 or (row.kind, cause.code, cause.where) in tried
@@ -533,7 +631,8 @@ class _FailureMatrixBuilder:
         """
         tried = set[tuple[str, str]]()
         for index, (row, series) in enumerate(rows):
-            for cause in (each.cause for each in (row.jobs, row.sessions) if each):
+            effects = (row.jobs, row.sessions) if row.kind in ("node", "update") else ()
+            for cause in (each.cause for each in effects if each):
                 if cause and row.outcome == "not_recovered" and cause != row.outcome_cause:
                     continue  # No client setting helps while the service itself is down.
                 if (
@@ -576,6 +675,7 @@ class _FailureMatrixBuilder:
         original = self.observer.model.scenario
         scenario = to_steady_state(scenario).model_copy(update={"warmup": original.warmup_ps})
         model, old = build_model(scenario), case.description
+        scope: dict[str, Any] = {"left_out": case.left_out, "load_share": case.load_share}
         if old.kind == "node":
             pinned = {
                 name
@@ -594,5 +694,5 @@ class _FailureMatrixBuilder:
                 ),
             )
         index = next(islice(case.iter_run_indexes(model, self.seed), number, None))
-        run = self.observer.observe(scenario, replace(case, swarm_recovery_s=None), index)
+        run = self.observer.observe(scenario, replace(case, swarm_recovery_s=None, **scope), index)
         return run.record if run else None

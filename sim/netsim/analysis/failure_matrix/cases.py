@@ -1,4 +1,4 @@
-"""Lists the distinct node failures and rolling updates of a swarm."""
+"""Lists the distinct node failures, zone failures, rolling updates and the drain of a swarm."""
 
 from __future__ import annotations
 
@@ -8,14 +8,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import combinations_with_replacement, count, zip_longest
 
+from netsim.analysis.advice.objectives import remove_workloads
+from netsim.analysis.failure_matrix.maintenance import Step, build_operation
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
+from netsim.network.model.fabric import group_nodes_by_zone
 from netsim.network.model.ranking import matches_constraint
 from netsim.results.metrics.outage import MIN_SIGNIFICANT_Z_SCORE
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
+from netsim.results.schema.failure_matrix import ALL_NODES_TARGET, LEADER_TARGET, FailureCase
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.replica_sets import find_replica_set_of
@@ -38,15 +41,19 @@ MAX_NODE_SETS = 500
 
 @dataclass(frozen=True)
 class Case:
-    """A node failure or a rolling update that can be added to a scenario.
+    """A crash, a rolling update or a maintenance that can be added to a scenario.
 
     Attributes:
         description: How the result names the case.
-        subject: The nodes that crash, separated by commas, or the service that is updated.
-        services_only_on_this_node: The services that get requests and have all their tasks on that
-            node.
+        subject: The nodes that crash or are drained, separated by commas, or the updated service.
+        services_only_on_this_node: The services that get requests and have all their tasks on the
+            nodes that crash.
         sampled_tasks: For an update that is too long to simulate, the only tasks to replace.
         swarm_recovery_s: How long the swarm took to recover in an earlier run, if it did.
+        has_leader: Whether the Raft leader is among the nodes that crash.
+        steps: The commands of a drain, once a run has shown when each is due.
+        left_out: The workloads that are not simulated.
+        load_share: The share of all requests and calls that the others cause.
     """
 
     description: FailureCase
@@ -54,24 +61,41 @@ class Case:
     services_only_on_this_node: tuple[str, ...] = ()
     sampled_tasks: tuple[str, ...] = ()
     swarm_recovery_s: float | None = None
+    has_leader: bool = False
+    steps: tuple[Step, ...] = ()
+    left_out: tuple[str, ...] = ()
+    load_share: float = 1.0
 
     @property
     def label(self) -> str:
-        """The name that this failure or update has in a run's record, such as `crash worker-1`."""
-        return f"{'crash' if self.description.kind == 'node' else 'update'} {self.subject}"
+        """The name of the case's first event in a run's record, such as `crash worker-1`."""
+        if self.drained:
+            return f"drain {self.drained[0]}"
+        return f"{'crash' if self.nodes else 'update'} {self.subject}"
 
     @property
     def nodes(self) -> tuple[str, ...]:
         """The nodes that crash."""
-        return tuple(self.subject.split(",")) if self.description.kind == "node" else ()
+        return tuple(self.subject.split(",")) if self.description.kind in ("node", "zone") else ()
+
+    @property
+    def drained(self) -> tuple[str, ...]:
+        """The nodes that are drained, in order."""
+        return tuple(self.subject.split(",")) if self.description.kind == "drain" else ()
 
     def add_to(self, scenario: Scenario, at_ps: int) -> Scenario:
-        """Return a copy of a scenario with this case as its only fault or operation."""
-        if self.description.kind == "node":
+        """Return a copy of a scenario with this case in place of its faults and operations."""
+        if self.left_out:
+            scenario = remove_workloads(scenario, self.left_out)
+        if self.nodes:
             fault = FaultSpec.model_construct(
                 at=at_ps, crash=Selector(self.subject, nodes=self.nodes)
             )
             return scenario.model_copy(update={"faults": (fault,), "operations": ()})
+        if self.drained:
+            steps = self.steps or [(0, "drain", self.drained[0])]
+            commands = tuple(build_operation(at_ps + ps, verb, node) for ps, verb, node in steps)
+            return scenario.model_copy(update={"faults": (), "operations": commands})
         # The new image has the same size and timings, but no node has pulled it yet.
         image = scenario.services[self.subject].image
         change = {"image": image.model_copy(update={"name": f"{image.name}-next"})}
@@ -89,7 +113,7 @@ class Case:
         managers = list_managers(model)
         for index in count():
             leader = draw_first_leader(SwarmRandomStreams(seed, index), managers or [""])
-            if (leader in self.nodes) == (self.description.target == LEADER_TARGET):
+            if (leader in self.nodes) == self.has_leader:
                 yield index
 
 
@@ -173,7 +197,7 @@ def list_node_failures(
             as_leader = {"target": LEADER_TARGET, "equivalent": (row.target, *row.equivalent)}
             # Losing the quorum is as risky as losing all tasks of a service.
             loses_quorum = 2 * len(managers.intersection(nodes)) >= len(managers)
-            leader = Case(row.model_copy(update=as_leader), row.target, sole)
+            leader = Case(row.model_copy(update=as_leader), row.target, sole, has_leader=True)
             cases.append(((max(risk[0], loses_quorum), *risk[1:]), leader))
         if not has_manager or (with_followers and managers.difference(nodes)):
             cases.append((risk, Case(row, row.target, sole)))
@@ -183,6 +207,36 @@ def list_node_failures(
                 "use a smaller number"
             )
     return [case for _, case in sorted(cases, key=lambda pair: pair[0], reverse=True)]
+
+
+def list_zone_failures(model: Model) -> list[Case]:
+    """List the loss of each zone. If it has a manager, that is the Raft leader."""
+    used, managers = list_used_endpoints(model.scenario), set(list_managers(model))
+    hosts = {name: {x.node.name for x in model.tasks_of(name)} for name in model.scenario.endpoints}
+    cases = []
+    for zone, nodes in group_nodes_by_zone(model).items():
+        services = tuple(sorted(name for name in hosts if not hosts[name].isdisjoint(nodes)))
+        sole = tuple(
+            name
+            for name in services
+            if name in used
+            and hosts[name].issubset(nodes)
+            and not find_replica_set_of(model.scenario, name)
+        )
+        row = FailureCase(kind="zone", target=zone, services=services)
+        cases.append(Case(row, ",".join(nodes), sole, has_leader=not managers.isdisjoint(nodes)))
+    return cases
+
+
+def list_drains(model: Model) -> list[Case]:
+    """List the drain of every node in turn, unless no task could move to another node."""
+    specs = model.scenario.services
+    services = tuple(sorted(x for x in specs if model.services[x] and not specs[x].is_job))
+    if len(model.nodes) < 2 or not services or model.scenario.cluster_store is not None:
+        return []
+    first = min(task.node.index for name in services for task in model.services[name])
+    row = FailureCase(kind="drain", target=ALL_NODES_TARGET, services=services)
+    return [Case(row, ",".join(list(model.nodes)[first:]))]
 
 
 def list_managers(model: Model) -> list[str]:

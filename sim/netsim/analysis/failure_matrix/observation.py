@@ -10,12 +10,17 @@ from typing import NamedTuple
 
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
-from netsim.analysis.experiment.steady_state import count_requests
+from netsim.analysis.experiment.steady_state import count_requests, measure_rps
 from netsim.analysis.failure_matrix.cases import Case, count_task_requests
+from netsim.analysis.failure_matrix.exposure import (
+    PERMANENT_OUTAGE_OBSERVATION_S,
+    estimate_pool_cycle_s,
+    estimate_replacement_s,
+)
+from netsim.analysis.failure_matrix.maintenance import Operator, list_steps, merge_drains
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
-from netsim.network.model.placement import keep_placement
 from netsim.results.metrics.recovery import (
     RECOVERY_CHECK_WINDOW_MIN_REQUESTS,
     RECOVERY_CHECK_WINDOW_PS,
@@ -26,6 +31,7 @@ from netsim.results.metrics.recovery import (
 )
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.dataplane.dead_connections import count_dead_connections
 from netsim.simulation.dataplane.session_control import has_recovering_sessions
 from netsim.simulation.run import SimulationRun
 
@@ -39,8 +45,13 @@ MIN_CLIENT_RECOVERY_WAIT_S, MAX_CLIENT_RECOVERY_WAIT_S = 160, 400
 RECOVERY_CONFIRMATION_PERIOD_S = RECOVERY_CHECK_WINDOW_PS // PS_PER_S
 #: If many requests are open, their number must also have been steady for this many such periods.
 LONG_QUIET_PERIODS = 2
-#: The observation after a failure that takes down a service for good.
-PERMANENT_OUTAGE_OBSERVATION_S = 60
+#: A run waits at most this long for a workload's pool to fill, and again for it to be used up.
+MAX_POOL_CYCLE_S = 600
+#: A run may end with dead connections if they could add only this share to its failed requests.
+NEGLIGIBLE_DEAD_CONNECTION_SHARE = 0.01
+#: A drained node is activated after this time, or this many usual replacements of a task if that
+#: is longer, even if some of its tasks run nowhere else.
+MIN_DRAIN_PATIENCE_S, DRAIN_PATIENCE_IN_REPLACEMENTS = 60, 3
 #: The warm-up, and the time before the event that shows the usual service, each cover this many
 #: requests, within the limits below. Slow requests and jobs make the warm-up longer.
 REQUESTS_BEFORE_FAULT = 300
@@ -101,12 +112,23 @@ class FailureCaseSimulator:
         """The requests per second of all workloads."""
         return max(1, count_requests(self.baseline)) * PS_PER_S / self.baseline.duration_ps
 
-    def _estimate_events_per_s(self) -> float:
-        return max(1, self.baseline.events) * PS_PER_S / self.baseline.simulated_ps
+    def _estimate_events_per_s(self, load_share: float) -> float:
+        return max(1, load_share * self.baseline.events) * PS_PER_S / self.baseline.simulated_ps
 
-    def estimate_cost_in_events(self, simulated_s: float) -> float:
-        """Estimate the cost of simulating this many seconds, as a number of simulated events."""
-        events = self._estimate_events_per_s() * simulated_s
+    def estimate_pool_cycle_s(self, scenario: Scenario) -> float:
+        """Return the time in which every workload uses each connection of its pool."""
+        cycles_s = (
+            estimate_pool_cycle_s(
+                load, load.rate.peak_per_s if load.rate else measure_rps(self.baseline, name)
+            )
+            for name, load in scenario.load.items()
+            if name in self.baseline.workloads
+        )
+        return min(max(cycles_s, default=0.0), MAX_POOL_CYCLE_S)
+
+    def estimate_cost_in_events(self, simulated_s: float, load_share: float = 1.0) -> float:
+        """Estimate the cost of simulating this many seconds with a share of the load, in events."""
+        events = self._estimate_events_per_s(load_share) * simulated_s
         nodes, tasks = len(self.model.nodes), len(self.model.tasks)
         return (
             events
@@ -137,11 +159,11 @@ class FailureCaseSimulator:
         max_work: float = math.inf,
         fallback_event_budget: float = 0.0,
     ) -> FailureCaseRun | None:
-        """Simulate a node failure or update until clients have recovered or clearly cannot.
+        """Simulate a case until clients have recovered or clearly cannot.
 
         Args:
             scenario: The scenario to add the case to.
-            case: The node failure or update.
+            case: The crash, update or drain.
             run_index: The run number, from 0. With the seed, it determines the random numbers.
             max_work: The budget for `self.work`, in simulated events. A run that is expected to
                 exceed it is not started. A run that has started is always finished. An update is
@@ -151,16 +173,24 @@ class FailureCaseSimulator:
         Returns:
             The run, or None if it would exceed the budget or was interrupted.
         """
+        # Events, run lengths and fewer workloads change nothing that the model holds.
+        model = self.model if scenario is self.model.scenario else self.runner.get_model(scenario)
+        workloads = [name for name in self.baseline.workloads if name not in case.left_out]
+        rps = self.load_rps
+        if case.left_out:
+            rps = sum(measure_rps(self.baseline, name) for name in workloads) or rps
         lead_s = min(
-            max(REQUESTS_BEFORE_FAULT / self.load_rps, MIN_TIME_BEFORE_FAULT_S),
-            MAX_TIME_BEFORE_FAULT_S,
+            max(REQUESTS_BEFORE_FAULT / rps, MIN_TIME_BEFORE_FAULT_S), MAX_TIME_BEFORE_FAULT_S
         )
         at_ps = round(lead_s * PS_PER_S)
         # Sessions need the whole warm-up to connect.
         warmup_ps = scenario.warmup_ps if scenario.sessions else min(scenario.warmup_ps, at_ps)
-        warmup_ps = max(warmup_ps, estimate_settling_ps(scenario))
+        variant = replace(case, steps=()).add_to(scenario, at_ps)
+        cycle_s = self.estimate_pool_cycle_s(variant)
+        filling_ps = round(cycle_s * PS_PER_S) - at_ps
+        warmup_ps = max(warmup_ps, estimate_settling_ps(scenario), filling_ps)
         before_s = warmup_ps / PS_PER_S + lead_s
-        variant = case.add_to(scenario, at_ps).model_copy(update={"warmup": warmup_ps})
+        variant = variant.model_copy(update={"warmup": warmup_ps})
 
         work_before = self.work
 
@@ -168,13 +198,12 @@ class FailureCaseSimulator:
             observed_s: float, watch: EndOfRunTest | None = None, *, load: bool = True
         ) -> FailureCaseRun | None:
             changes = {"duration": math.ceil(lead_s + observed_s) * PS_PER_S}
-            base = variant
-            if not load:  # The load decides which placement is typical.
-                base = keep_placement(variant, self.runner.get_model(variant)).with_workloads({})
-            return self._simulate(base.model_copy(update=changes), case, run_index, watch)
+            base = (variant if load else variant.with_workloads({})).model_copy(update=changes)
+            return self._simulate(replace(model, scenario=base), case, run_index, watch)
 
         def is_affordable(observed_s: float) -> bool:
-            return self.work + self.estimate_cost_in_events(before_s + observed_s) <= max_work
+            work = self.estimate_cost_in_events(before_s + observed_s, case.load_share)
+            return self.work + work <= max_work
 
         def has_swarm_recovered(run: SimulationRun) -> bool:
             return run.env.now > lead_s + 1 and not run.swarm.failovers.has_unrecovered_failovers()
@@ -184,9 +213,11 @@ class FailureCaseSimulator:
             left = (
                 max_work
                 - self.work
-                - self.estimate_cost_in_events(before_s + RECOVERY_CONFIRMATION_PERIOD_S)
+                - self.estimate_cost_in_events(
+                    before_s + RECOVERY_CONFIRMATION_PERIOD_S, case.load_share
+                )
             )
-            fraction = left / self._estimate_events_per_s() / max(update_s, 1)
+            fraction = left / self._estimate_events_per_s(case.load_share) / max(update_s, 1)
             if smaller := self._limit_update_to_busiest_tasks(case, fraction):
                 budget = max_work + self.work - work_before  # This attempt does not count.
                 return self.observe(scenario, smaller, run_index, budget, fallback_event_budget)
@@ -194,7 +225,14 @@ class FailureCaseSimulator:
                 return self.observe(scenario, case, run_index, fallback_event_budget)
             return None
 
-        if recovered_s := case.swarm_recovery_s:
+        operator, recovered_s = None, case.swarm_recovery_s
+        if case.drained:
+            specs = (scenario.services[name] for name in case.description.services)
+            step_s = max(map(estimate_replacement_s, specs))
+            patience_s = max(MIN_DRAIN_PATIENCE_S, DRAIN_PATIENCE_IN_REPLACEMENTS * step_s)
+            operator = Operator(case.drained, patience_s, at_ps)
+            settled_s, earliest_s = len(case.drained) * step_s, 1.0
+        elif recovered_s:
             # The run shows for itself when the swarm has recovered. It counts as much as the first.
             settled_s, earliest_s = recovered_s, 1.0
             self.work += self.estimate_cost_in_events(0) / 2
@@ -221,16 +259,17 @@ class FailureCaseSimulator:
         horizon_s = CLIENT_HORIZON_TO_SETTLING_TIME_RATIO * settled_s
         horizon_s = min(max(horizon_s, MIN_CLIENT_RECOVERY_WAIT_S), MAX_CLIENT_RECOVERY_WAIT_S)
         quiet_s = min(
-            max(RECOVERY_CONFIRMATION_PERIOD_S, RECOVERY_CHECK_WINDOW_MIN_REQUESTS / self.load_rps),
+            max(RECOVERY_CONFIRMATION_PERIOD_S, RECOVERY_CHECK_WINDOW_MIN_REQUESTS / rps),
             horizon_s,
         )
-        if not is_affordable(settled_s + quiet_s):
+        if not (operator or is_affordable(settled_s + quiet_s)):
             return sample_update(settled_s) if recovered_s else None
         watch = _RecoveryWatch(
-            {name: WorkloadRecovery(self.baseline, name) for name in self.baseline.workloads},
+            {name: WorkloadRecovery(self.baseline, name) for name in workloads},
             lead_s + earliest_s,
             math.ceil(quiet_s),
             recovered_s is not None,
+            horizon_s + cycle_s,
         )
 
         # A cluster gets a copy of the function below, which cannot report back.
@@ -238,8 +277,12 @@ class FailureCaseSimulator:
 
         def have_clients_recovered(run: SimulationRun) -> bool:
             on_second()
-            return watch(run)
+            return watch(run, is_changing=operator is not None and not operator(run))
 
+        if operator:  # Only the run itself shows when the last node is active again.
+            longest_s = 2 * len(case.drained) * (operator.patience_s + 2)
+            return simulate(longest_s + horizon_s + cycle_s, have_clients_recovered)
+        horizon_s += cycle_s
         run = simulate(settled_s + horizon_s, have_clients_recovered)
         is_unclear = run and (run.impact.problem or run.impact.outcome.state is None)
         if run and is_unclear and run.record.duration_ps < run.scenario.duration:
@@ -271,12 +314,15 @@ class FailureCaseSimulator:
         }
 
     def _simulate(
-        self, scenario: Scenario, case: Case, run_index: int, watch: EndOfRunTest | None
+        self, model: Model, case: Case, run_index: int, watch: EndOfRunTest | None
     ) -> FailureCaseRun | None:
-        record = self.runner.simulate(scenario, "fast", run_index, watch)
+        scenario, record = model.scenario, self.runner.simulate(model, "fast", run_index, watch)
         if record is None:
             return None
         self.work += record.events + self.estimate_cost_in_events(0) / 2
+        if case.drained:
+            case, record = replace(case, steps=list_steps(record)), merge_drains(record)
+            scenario = case.add_to(scenario, scenario.operations[0].at)
         # Out-of-memory kills are events of their own, but here they are part of the case.
         index = [event["fault"] for event in record.failovers].index(case.label)
         record = record.with_events([index])
@@ -310,24 +356,39 @@ class _RecoveryWatch:
         quiet_s: How long throughput and error rate must have been normal before the run ends.
         awaits_swarm: Whether to wait until the swarm has recovered too. This is true if it
             recovered in the preliminary run.
+        horizon_s: How long clients are observed at most after the last command of a drain.
     """
 
     clients: dict[str, WorkloadRecovery]
     settled_s: float
     quiet_s: int
     awaits_swarm: bool
+    horizon_s: float
+    _deadline_s: float = math.inf
     _samples: list[tuple[Int64Array, int]] = field(default_factory=list)
 
-    def __call__(self, run: SimulationRun) -> bool:
-        """Sample the request counters, once per simulated second, and return whether to stop."""
+    def __call__(self, run: SimulationRun, *, is_changing: bool) -> bool:
+        """Sample the request counters, once per simulated second, and return whether to stop.
+
+        `is_changing` says that an operator still has commands to send.
+        """
         plane = run.data_plane
         assert plane is not None
         self._samples.append((plane.count_finished_requests(), plane.count_open_requests()))
+        if is_changing:
+            self.settled_s, self._deadline_s = run.env.now, run.env.now + self.horizon_s
+        if run.env.now >= self._deadline_s:
+            return True
         if self.awaits_swarm and run.swarm.failovers.has_unrecovered_failovers():
             self.settled_s = max(self.settled_s, run.env.now)
         if run.scenario.sessions and has_recovering_sessions(plane.memory):
             self.settled_s = max(self.settled_s, run.env.now)
         if run.env.now < max(self.settled_s + self.quiet_s / 2, self.quiet_s + 1):
+            return False
+        # A dead connection fails a request only when its turn comes, which can be much later.
+        failed_so_far = int(self._samples[-1][0][:, 1].sum())
+        if count_dead_connections(plane.memory) > NEGLIGIBLE_DEAD_CONNECTION_SHARE * failed_so_far:
+            self.settled_s = run.env.now
             return False
         (old, _), (new, new_open) = self._samples[-1 - self.quiet_s], self._samples[-1]
         counts = dict(zip(plane.topology.request_stats.names, (new - old).tolist(), strict=True))

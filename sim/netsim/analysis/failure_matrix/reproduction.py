@@ -22,15 +22,23 @@ from netsim.scenario.schema.root import Scenario
 def describe_typical_run(original: Scenario, model: Model, run: FailureCaseRun) -> TypicalRun:
     """Return a run's figures, and the overrides that turn the user's scenario into that run."""
     at_ps, _ = get_fault_and_next_fault_times_ps(run.record, 0)
-    verb = "crash" if run.case.nodes else "update"
+    case = run.case
+    if case.steps:
+        steps = [{"at": _format_seconds(at_ps + ps), verb: node} for ps, verb, node in case.steps]
+        events = _replace_events(original, "operations", steps)
+    elif case.nodes:
+        target = case.description.target if case.description.kind == "zone" else case.subject
+        events = build_event_overrides(original, "crash", target, at_ps)
+    else:
+        events = build_event_overrides(original, "update", case.subject, at_ps)
     parts = 1  # A plain run cannot update only some tasks, so it needs time for all of them.
     if sampled := run.case.sampled_tasks:
         parts = math.ceil(len(model.services[run.case.subject]) / len(sampled))
     return TypicalRun(
         run=run.record.replication + 1,
         set={
-            **dict(_list_steady_state_overrides(original, run.scenario)),
-            **build_event_overrides(original, verb, run.case.subject, at_ps),
+            **dict(_list_steady_state_overrides(original, model.scenario)),
+            **events,
             "warmup": _format_seconds(run.scenario.warmup_ps),
             "duration": _format_seconds(run.record.duration_ps * parts),
         },
@@ -43,9 +51,13 @@ def build_event_overrides(scenario: Scenario, verb: str, target: str, at_ps: int
     argument = (
         {target: {"image": _describe_next_image(scenario, target)}} if verb == "update" else target
     )
-    values = {key: "[]" for key in ("faults", "operations") if getattr(scenario, key)}
     event = {"at": _format_seconds(at_ps), verb: argument}
-    return values | {"faults" if verb == "crash" else "operations": _to_yaml([event])}
+    return _replace_events(scenario, "faults" if verb == "crash" else "operations", [event])
+
+
+def _replace_events(scenario: Scenario, section: str, events: object) -> dict[str, str]:
+    values = {key: "[]" for key in ("faults", "operations") if getattr(scenario, key)}
+    return values | {section: _to_yaml(events)}
 
 
 def _describe_next_image(scenario: Scenario, service: str) -> dict[str, object]:

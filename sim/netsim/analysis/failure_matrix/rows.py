@@ -12,6 +12,7 @@ import numpy as np
 from netsim.analysis.experiment.steady_state import count_requests
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
+from netsim.analysis.failure_matrix.screening import Prediction
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.stats.intervals import compute_poisson_interval
@@ -60,6 +61,7 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
         errors_for_s=_estimate([x / fraction for x in outages_s], sum(failed), window_s / fraction),
         failed_requests=_estimate([x / fraction for x in failed], sum(failed), 1 / fraction),
         simulated_fraction=fraction,
+        workloads_left_out=case.left_out,
         phases=event.phases,
         longest_phase=(longest := event.longest_phase)
         and longest.model_copy(update={"duration_s": longest.duration_s / fraction}),
@@ -72,6 +74,24 @@ def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> Fail
     )
 
 
+def build_screened_row(case: Case, prediction: Prediction) -> FailureImpact:
+    """Return the row of a case that was not simulated."""
+    unknown = SampledEstimate(reason=message("matrix.screened"))
+    return FailureImpact(
+        **dict(case.description),
+        method="screened",
+        screening=prediction.screening,
+        imbalance=prediction.imbalance,
+        outcome=prediction.outcome,
+        errors_for_s=unknown,
+        failed_requests=unknown,
+        is_ongoing=prediction.is_ongoing,
+        observed_s=0.0,
+        simulated_fraction=0.0,
+        **dict(EventCauses.without_failures(prediction.cause, prediction.cause)),
+    )
+
+
 def mark_unreached_services(
     rows: Iterable[FailureImpact], scenario: Scenario
 ) -> tuple[FailureImpact, ...]:
@@ -79,7 +99,9 @@ def mark_unreached_services(
     unreached = list_unreached_services(scenario)
     return tuple(
         row.model_copy(update={"outcome": "not_simulated"})
-        if (row.kind, row.outcome) == ("update", "unaffected") and row.target in unreached
+        if row.kind == "update"
+        and row.target in unreached
+        and row.outcome == ("unaffected" if row.method == "simulated" else "recovered")
         else row
         for row in rows
     )

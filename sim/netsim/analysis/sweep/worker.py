@@ -130,7 +130,8 @@ def _flatten_failure_matrix(summary: Summary) -> MetricValues:
     """Return the figures of the worst row, and the number of cases that were left out."""
     if not summary.failure_matrix:
         return {}
-    worst = summary.failure_matrix[0]
+    # A drain adds up the losses of all nodes, so it would hide the worst single event.
+    worst = min(summary.failure_matrix, key=lambda x: (x.kind, x.outcome) == ("drain", "recovered"))
     figures = {"errors_for": worst.errors_for_s, "failed_requests": worst.failed_requests}
     return {
         "failure_matrix.worst": f"{worst.kind} {worst.target}",

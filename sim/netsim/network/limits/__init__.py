@@ -28,6 +28,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     racks,
     single_points,
     updates,
+    zones,
 )
 from netsim.network.limits.base import Limit, check_limits
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.core.messages import message
@@ -11,15 +11,12 @@ from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.addresses import is_rescheduled_on_node_failure, suggest_subnet
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
 from netsim.network.model.entities import Model, SwarmNode, Task, count_tasks_by_network_and_node
-from netsim.network.model.ranking import TaskPlacementRanker
+from netsim.network.model.rescheduling import Rescheduler
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.safety import (
     get_storage,
     suggest_fix_for_stored_data,
 )
-
-#: To bound the run time, only this many classes of equivalent nodes are checked.
-MAX_NODE_FAILURES_TO_CHECK = 50
 
 
 class UnreschedulableTasks(NamedTuple):
@@ -38,11 +35,11 @@ def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
     Nodes whose failure would have the same effect are reported together.
     """
     nodes_by_outcome: dict[UnreschedulableTasks, list[str]] = defaultdict(list)
-    placement = {
-        name: Counter(task.node.name for task in tasks) for name, tasks in model.services.items()
-    }
-    for nodes in _group_equivalent_nodes(model)[:MAX_NODE_FAILURES_TO_CHECK]:
-        for tasks in _reschedule_failed_node_tasks(model, placement, nodes[0]):
+    scheduler = Rescheduler(model)
+    for nodes in _group_equivalent_nodes(model):
+        moves = scheduler.lose([nodes[0].name]) if scheduler.may_lack_room(nodes[0].name) else []
+        for move in (each for each in moves if each.unplaced):
+            tasks = UnreschedulableTasks(move.service, move.unplaced, move.lost, move.error)
             has_peers = get_storage(model.scenario, tasks.service) == "replicated"
             if not (has_peers or find_replica_set_of(model.scenario, tasks.service)):
                 nodes_by_outcome[tasks] += [node.name for node in nodes]
@@ -131,32 +128,3 @@ def _group_equivalent_nodes(model: Model) -> list[list[SwarmNode]]:
         key = (node.group, *sorted(node.labels.items()), identity, *sorted(counts.items()))
         groups[key].append(node)
     return sorted(groups.values(), key=lambda nodes: -tasks[nodes[0].name].total())
-
-
-def _reschedule_failed_node_tasks(
-    model: Model, placement: Mapping[str, Counter[str]], failed: SwarmNode
-) -> Iterator[UnreschedulableTasks]:
-    """Move a failed node's tasks to the other nodes and yield those that do not fit.
-
-    Args:
-        model: The model to check.
-        placement: The number of tasks by service and node.
-        failed: The node that fails.
-    """
-    ranking = TaskPlacementRanker(node for node in model.nodes.values() if node is not failed)
-    running: dict[str, Counter[str]] = defaultdict(Counter)
-    displaced: dict[str, int] = {}
-    for name, counts in placement.items():
-        service = model.scenario.services[name]
-        for node, count in counts.items():
-            if node != failed.name:
-                ranking.add_tasks(model.nodes[node], service, running[name], count)
-            elif not service.is_global and not service.is_job:
-                displaced[name] = count
-    for name, count in displaced.items():
-        service = model.scenario.services[name]
-        if stranded := count - len(ranking.place_tasks(service, running[name], count)):
-            error = ranking.explain_no_suitable_node(
-                service, running[name], model.nodes.values(), lambda node: node is not failed
-            )
-            yield UnreschedulableTasks(name, stranded, count, error)

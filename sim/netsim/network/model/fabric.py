@@ -8,6 +8,7 @@ from netsim.core.grouping import group_by_key
 from netsim.network.devices.switch import DIRECTION_DOWNLINK, DIRECTION_UPLINK, fabric_port_name
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
+from netsim.network.model.ranking import get_node_label_value
 from netsim.scenario.problems import format_yaml_value
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Selector
@@ -17,6 +18,23 @@ def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
     """Return the nodes of each rack. The result is empty if the fabric has no racks."""
     nodes = model.nodes.values() if model.fabric.leaf_spine is not None else ()
     return group_by_key((model.switch.rack_of(node), node) for node in nodes)
+
+
+def group_nodes_by_zone(model: Model) -> dict[str, list[str]]:
+    """Return the nodes of each site, rack and label value that a service is spread over.
+
+    The keys have the form `LABEL=VALUE`. A zone that has all nodes is left out.
+    """
+    layers = (model.fabric.wan, model.fabric.leaf_spine)
+    labels = [f"node.labels.{layer.label}" for layer in layers if layer]
+    labels += (x for spec in model.scenario.services.values() for x in spec.placement.preferences)
+    zones = group_by_key(
+        (f"{label.removeprefix('node.labels.')}={value}", name)
+        for label in sorted(set(labels))
+        for name, node in model.nodes.items()
+        if (value := get_node_label_value(node, label))
+    )
+    return {zone: nodes for zone, nodes in zones.items() if len(nodes) < len(model.nodes)}
 
 
 def find_nodes_targeted_by_fault(model: Model, target: Selector) -> list[SwarmNode]:

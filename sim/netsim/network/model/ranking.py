@@ -79,6 +79,7 @@ class TaskPlacementRanker:
     def __init__(self, nodes: Iterable[SwarmNode]) -> None:
         """Start with no tasks or reservations on any of `nodes`."""
         self.nodes = list(nodes)
+        self.unavailable: frozenset[str] = frozenset()  # `place_tasks` skips these nodes.
         self.task_counts: Counter[str] = Counter()
         self.reserved_nano_cpus: Counter[str] = Counter()
         self.reserved_bytes: Counter[str] = Counter()
@@ -104,7 +105,7 @@ class TaskPlacementRanker:
         self, nodes: list[SwarmNode], service: ServiceSpec, tasks_by_node: Mapping[str, int]
     ) -> list[SwarmNode]:
         """Return those of the given eligible nodes that can take one more task of the service."""
-        if self._needs_no_capacity_check(service):
+        if self.needs_no_capacity_check(service):
             return nodes
         return [
             node
@@ -112,7 +113,7 @@ class TaskPlacementRanker:
             if self.find_node_rejection_reason(node, service, tasks_by_node) is None
         ]
 
-    def _needs_no_capacity_check(self, service: ServiceSpec) -> bool:
+    def needs_no_capacity_check(self, service: ServiceSpec) -> bool:
         """Return whether a service's tasks can be placed without checking a node's capacity.
 
         This is true if the service has no reservation, host-mode port or per-node replica limit.
@@ -247,10 +248,12 @@ class TaskPlacementRanker:
             if node := next(nodes, None):
                 yield node
                 heapq.heappush(branches, (tasks + 1, tie, nodes))
-        leaves = () if tree.branches else tree.nodes
+        leaves = [] if tree.branches else tree.nodes
+        if self.unavailable:
+            leaves = [node for node in leaves if node.name not in self.unavailable]
         heap = [(own(node.name, 0), total(node.name, 0), draw(), node) for node in leaves]
         heapq.heapify(heap)
-        always_fits = self._needs_no_capacity_check(service)
+        always_fits = self.needs_no_capacity_check(service)
         while heap:
             tasks, all_tasks, tie, node = heapq.heappop(heap)
             if always_fits or not self.find_node_rejection_reason(node, service, tasks_by_node):

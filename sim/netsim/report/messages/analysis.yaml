@@ -66,7 +66,8 @@ not_compared: >-
   The {{ "failure matrix" if is_matrix else "max load" }} was not compared, because only the
   {{ "first" if is_in_first else "second" }} result has one.
 lasting_failure: >-
-  After {{ "the loss of" if is_node else "an update of" }} {{ "the leader" if is_node and target == "leader" else target }},
+  After {{ {"update": "an update of", "drain": "a drain of"}.get(kind, "the loss of") }}
+  {{ {("node", "leader"): "the leader", ("drain", "all"): "each node"}.get((kind, target), target) }},
   {{ "requests now keep failing" if is_ongoing else "the swarm no longer recovers fully" }}{{ ": " ~ cause if cause }}.
 threshold_fails: "This threshold is no longer met: {{ threshold }}."
 no_common_service: The two sides have no service in common, so they may be different applications.

@@ -60,8 +60,16 @@ title: >-
     "single-point.switch": "Single switch",
     "snat-ports": "Routing mesh SNAT ports",
     "udp-before-service": "Stale UDP conntrack entries",
+    "undersized-zone": "Undersized zone",
     "update-stuck": "Room for a start-first update",
   }.get(id, id) }}
+
+# Zones
+undersized_zone: >-
+  The spread over {{ label }} gives {{ label }}={{ zone }} {{ task_share | percent }} of the tasks on
+  the {{ groups | listed }} nodes, but it has only {{ cpu_share | percent }} of their CPUs
+  ({{ nodes }} of {{ all_nodes }} nodes). This zone is undersized, and saturates first.
+fix_undersized_zone: Add nodes to {{ label }}={{ zone }}, or move some there from the other zones.
 
 # IP addresses
 addresses: >-

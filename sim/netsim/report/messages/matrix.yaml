@@ -4,8 +4,21 @@ no_requests: the scenario has no requests that a failure could affect
 already_failing: the swarm already fails under this load with all nodes up
 unsupported: netsim cannot simulate failures together with {{ key }}
 over_budget: >-
-  {{ skipped }} of {{ total | plural("case") }} would have taken too long; --advice full simulates
-  more
+  {{ skipped }} of {{ total | plural("case") }} would have taken too long to simulate; --advice full
+  simulates more
+screened: the case was only screened
+screened_outage: requests would keep failing ({{ target }}, screened)
+screened_pass: >-
+  screened cases pass because riskier ones that were simulated are below the limit by a factor of
+  {{ margin }}
+only_screened: >-
+  {{ target }} was only screened, which passes only without doubts and if a riskier case is below the
+  limit by a factor of {{ margin }}; name it in a threshold to have it simulated first
+nothing_left: >-
+  {% if service %}no task of {{ service }} is left{% else %}no node is left to receive the external traffic{% endif %}
+no_node: '{{ service }} cannot be replaced. Docker reports "{{ error }}"'
+no_address: "{{ service }} cannot be replaced, because network {{ network }} has too few free addresses"
+overloaded: "{{ resource }} needs {{ utilization | percent }} of its capacity afterward"
 interrupted: the simulation was interrupted
 never_settles: the swarm does not settle after the crash
 errors_continue: requests still failed after {{ observed_s | duration }} ({{ target }})

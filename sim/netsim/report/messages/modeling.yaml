@@ -5,6 +5,11 @@ load_balancer: >-
   {% if check_interval_s is none %}It has no health check.{% else %}It checks each node every
   {{ check_interval_s | duration }} and removes it after {{ check_failures | plural("failure") }}.{% endif %}{{
   " This is the default." if is_default }}
+client: >-
+  The clients of {{ workloads | listed(limit=3) }} use
+  {{ "a pool of " ~ pool | plural("connection") if pool else "a new connection for each request" }} and
+  {{ "a timeout of " ~ timeout_s | duration if timeout_s else "no timeout" }}. This decides how many
+  requests a crash fails (load.{{ workloads[0] }}.connection and timeout).
 vrrp: >-
   External traffic goes to one virtual IP, which keepalived assigns to the first healthy node of
   {{ nodes | listed }} (VRRP version {{ version }}, advertisements every {{ advert_interval_s | duration }}).

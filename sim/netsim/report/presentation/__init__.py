@@ -68,7 +68,7 @@ def build_run_view(result: ResultData) -> RunView:
         matrix=describe_failure_matrix(result),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
-        assumption_notes=list(capacity.list_assumption_notes(summary)),
+        assumption_notes=list(capacity.list_assumption_notes(result)),
         next_step=capacity.describe_next_step(summary),
         findings=list_findings(result.findings),
         not_modeled=list_findings(result.summary.not_modeled),

@@ -245,8 +245,13 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     return render(limit)
 
 
-def list_assumption_notes(summary: Summary) -> Iterator[str]:
-    """Yield a sentence on the reverse proxy that netsim has added to the stack, if any."""
+def list_assumption_notes(result: ResultData) -> Iterator[str]:
+    """Yield sentences on the clients, load balancer and reverse proxy that a stack is given."""
+    summary, command = result.summary, result.manifest.command
+    by_code = group_by_key((each.code, each) for each in result.setup.assumptions)
+    if "modeling.client" in by_code and command and command.has_failure_matrix:
+        yield from map(render, by_code["modeling.client"])
+        yield from (render(x) for x in by_code.get("modeling.load_balancer", ()))
     if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.assumptions):
         yield (
             "The stack needs a reverse proxy but does not define one, so netsim added the service "

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from netsim.core.formatting import (
     format_count,
     format_number,
@@ -28,6 +30,7 @@ from netsim.results.schema.failure_matrix import (
     MIN_RUNS_FOR_T_INTERVAL,
     FailureCase,
     FailureImpact,
+    Imbalance,
 )
 
 MAX_NODE_LABEL_LENGTH = 30
@@ -36,6 +39,7 @@ MAX_SIMILAR_IMPACT_RATIO = 1.2
 MAX_SKIPPED_CASES_NAMED = 4
 MAX_NODES_NAMED = 3
 MAX_EQUIVALENT_NODES_NAMED = 12
+_NOUN_BY_KIND = {"node": "crash", "zone": "loss", "update": "update", "drain": "drain"}
 # How the swarm ends up if the errors stop but it is not as before, by cause code.
 _LASTING_EFFECT_BY_CAUSE_CODE = {
     "no_majority": "keeps serving without quorum",
@@ -46,7 +50,7 @@ _LASTING_EFFECT_BY_CAUSE_CODE = {
 
 def format_failure_case_name(case: FailureCase) -> str:
     """Name a simulated failure or update in a list: `the crash of worker-1`."""
-    return f"the {'update' if case.kind == 'update' else 'crash'} of {_name_target(case)}"
+    return f"the {_NOUN_BY_KIND[case.kind]} of {_name_target(case)}"
 
 
 def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str:
@@ -60,10 +64,16 @@ def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str
             if in_past
             else f"in a rolling update of {case.target}"
         )
+    if case.kind == "drain":
+        return f"when each node {'was' if in_past else 'is'} drained in turn"
+    if case.kind == "zone":
+        return f"when {case.target} was lost" if in_past else f"if {case.target} is lost"
     return f"when {_name_target(case)} crashed" if in_past else f"if {_name_target(case)} crashes"
 
 
 def _name_target(case: FailureCase) -> str:
+    if case.kind == "drain":
+        return "each node"
     if case.target != LEADER_TARGET:
         return case.target
     return "the swarm leader" + (f" ({case.equivalent[0]})" if len(case.equivalent) == 1 else "")
@@ -76,26 +86,38 @@ def _list_distinct_rows(result: ResultData) -> list[FailureImpact]:
     same node as a follower.
     """
     rows = result.summary.failure_matrix
-    return [row for row in rows if not any(_is_redundant_leader_row(row, each) for each in rows)]
+    return [
+        row
+        for row in rows
+        if row.target != LEADER_TARGET or not any(_is_redundant_leader_row(row, x) for x in rows)
+    ]
 
 
 def _is_redundant_leader_row(row: FailureImpact, follower: FailureImpact) -> bool:
-    if row.target != LEADER_TARGET or follower.kind != "node" or follower is row:
+    if follower.kind != "node" or follower is row or follower.method != row.method:
         return False
     failed, reference = (each.failed_requests.value or 0 for each in (row, follower))
     is_similar = row.outcome == follower.outcome and failed <= MAX_SIMILAR_IMPACT_RATIO * reference
     return follower.target in row.equivalent and (follower.is_ongoing or is_similar)
 
 
+def _list_rows_with_known_impact(result: ResultData) -> list[FailureImpact]:
+    return [x for x in _list_distinct_rows(result) if x.method == "simulated" or x.is_ongoing]
+
+
 def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
     """Return the simulated node failure that harms clients most, or None if none was simulated."""
-    rows = (row for row in _list_distinct_rows(result) if row.kind == "node")
+    rows = (row for row in _list_rows_with_known_impact(result) if row.kind == "node")
     return max(rows, key=_rank_by_client_impact, default=None)
 
 
 def describe_worst_case(result: ResultData) -> str | None:
     """Return a sentence on the node failure or update that harms clients most, if any does."""
-    rows = _list_distinct_rows(result)
+    known = _list_rows_with_known_impact(result)
+    rows = [each for each in known if each.kind in ("node", "update")]
+    # A zone or a drain adds up many nodes, so it is named only for an outage that no node causes.
+    if not any(each.is_ongoing for each in rows):
+        rows += (each for each in known if each.is_ongoing)
     row = max(rows, key=_rank_by_client_impact, default=None)
     for each in rows if row and not row.is_ongoing else ():
         if each.outcome == "not_recovered" and each.sessions and each.sessions.still_disconnected:
@@ -190,10 +212,12 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     summary = result.summary
     distinct = _list_distinct_rows(result)
     addressed = {each.failure_matrix_index for each in summary.recommendations}
+    shown = set(map(id, distinct))
+    leaders = [row.equivalent[0] for row in distinct if row.target == LEADER_TARGET]
     rows = [
-        _describe_row(result, row)
+        _describe_row(result, row, leaders)
         for index, row in enumerate(summary.failure_matrix)
-        if row in distinct or index in addressed
+        if id(row) in shown or index in addressed
     ]
     notes = []
     if names := join_with_conjunction(list_services_that_lose_data(result)):
@@ -224,10 +248,19 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         f"The update of {row.target} is scaled up from its busiest tasks, which get "
         f"{format_percent(row.simulated_fraction, 2)} of its requests."
         for row in distinct
-        if row.simulated_fraction < 1
+        if 0 < row.simulated_fraction < 1
     )
+    if reduced := [row for row in distinct if row.workloads_left_out]:
+        notes.append(
+            f"To save time, {format_count(len(reduced), 'case')} ran only with the workloads that "
+            "they affect."
+        )
     recovered = (row for row in distinct if row.outcome in ("recovered", "unaffected"))
-    unjudged = [row for row in recovered if row.services and not row.thresholds]
+    unjudged = [
+        row
+        for row in recovered
+        if row.kind != "drain" and row.method == "simulated" and row.services and not row.thresholds
+    ]
     if unjudged and result.thresholds:
         names = join_with_conjunction(map(_name_target, unjudged), limit=MAX_SKIPPED_CASES_NAMED)
         notes.append(f"Thresholds were not checked without {names}; use netsim plan --n-plus 1.")
@@ -237,24 +270,30 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         flag = "--advice none" if is_off else "--no-failure-matrix"
         notes.append(f"Not simulated, because {reason}." if reason else f"Not simulated ({flag}).")
     elif reason:
-        skipped = map(format_failure_case_name, summary.failure_matrix_skipped)
-        listed = join_with_conjunction(skipped, limit=MAX_SKIPPED_CASES_NAMED)
-        notes.append(f"{to_sentence(reason)} Not simulated: {listed}.")
+        screened = [row for row in summary.failure_matrix if row.method == "screened"]
+        screened.sort(key=lambda row: -(row.screening.requests_at_risk if row.screening else 0))
+        cases = map(format_failure_case_name, screened)
+        notes.append(
+            f"{to_sentence(reason)} Only screened with the scheduler and the demand model, most "
+            f"requests at risk first: {join_with_conjunction(cases, limit=MAX_SKIPPED_CASES_NAMED)}."
+        )
     return FailureMatrixView(rows, notes)
 
 
-def _label_row(result: ResultData, row: FailureImpact) -> str:
+def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) -> str:
     """Return the table label of a simulated node failure or update.
 
     Examples are `web is updated` and `worker-1 (api, web) crashes`. If the names of the node's
-    services make the label too long, their number is shown instead.
+    services make the label too long, their number is shown instead. `leaders` are the managers
+    whose crash as the leader has a row.
     """
     if row.kind == "update":
         return f"{row.target} is updated"
+    if row.kind != "node":
+        return "each node is drained in turn" if row.kind == "drain" else f"{row.target} is lost"
     node = row.equivalent[0] if row.target == LEADER_TARGET else row.target
-    leaders = [each for each in _list_distinct_rows(result) if each.target == LEADER_TARGET]
     verb = "crashes"
-    if _has_followers(result) and any(each.equivalent[0] == node for each in leaders):
+    if _has_followers(result) and node in leaders:
         verb += " as swarm leader" if row.target == LEADER_TARGET else " as a follower"
     if not row.services:
         return f"{node} {verb}"
@@ -270,6 +309,8 @@ def _describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     is_final = row.outcome == "not_recovered"
     if row.is_ongoing or (is_final and row.sessions and row.sessions.still_disconnected):
         return "no recovery", "bad"
+    if row.method == "screened" and row.outcome == "recovered":
+        return "should recover", "neutral"
     if row.outcome in ("unaffected", "recovered"):
         return ("no impact", "good") if row.outcome == "unaffected" else ("recovers", "neutral")
     if is_final and row.kind == "update":
@@ -291,12 +332,45 @@ def _mentions(param: Param, code: str) -> bool:
 
 def _identify_cause(row: FailureImpact) -> tuple[str | None, ...]:
     if row.cause is None:
-        return ()
+        return (row.kind, row.method) if _describe_screening(row) else ()
     service = row.cause.where if row.cause.code == "single_replica" and row.kind == "node" else ""
     return row.kind, row.outcome, row.cause.message.code, service
 
 
+def _describe_screening(row: FailureImpact) -> str:
+    """Return a sentence on what screening has found in a case that was not simulated, or ""."""
+    if row.method == "simulated" or (found := row.screening) is None:
+        return ""
+    clauses = [render(row.cause.message)] if row.cause else []
+    if found.services_down and not row.is_ongoing:
+        names = join_with_conjunction(found.services_down, limit=MAX_NODES_NAMED)
+        clauses.append(f"{names} will have no running task for a while")
+    if "utilization" in found.doubts and not (row.cause and row.cause.code == "overload"):
+        clauses.append(f"{found.busiest_resource} will be about {found.utilization:.0%} utilized")
+    return to_sentence(f"{format_failure_condition(row)}, {'; '.join(clauses)}") if clauses else ""
+
+
+def _describe_imbalance(imbalance: Imbalance | None) -> str:
+    """Return a sentence on where a drain leaves the tasks, or "" if it is no worse than before."""
+    if imbalance is None:
+        return ""
+    clauses = []
+    if names := join_with_conjunction(imbalance.emptied_nodes, limit=MAX_NODES_NAMED):
+        clauses.append(f"{names} {'stay' if imbalance.emptied_nodes[1:] else 'stays'} empty")
+    before, after = imbalance.max_tasks_before, imbalance.max_tasks_after
+    if after > before:
+        clauses.append(f"the fullest node has {after} tasks instead of {before}")
+    old, new = round(imbalance.utilization_before, 2), round(imbalance.utilization_after, 2)
+    if new > old:
+        clauses.append(f"the busiest needs about {new:.0%} of its CPUs instead of {old:.0%}")
+    if not clauses:
+        return ""
+    return f"Swarm does not rebalance after the drains: {join_with_conjunction(clauses)}."
+
+
 def _describe_cause(row: FailureImpact) -> str:
+    if row.method == "screened":
+        return _describe_screening(row)
     if row.cause is None:
         return ""
     text = describe_causes(row)
@@ -307,13 +381,18 @@ def _describe_cause(row: FailureImpact) -> str:
     return to_sentence(f"{format_failure_condition(row, in_past=True)}, {text}")
 
 
-def _describe_row(result: ResultData, row: FailureImpact) -> FailureMatrixRow:
-    effects = describe_job_and_session_effects(row)
+def _describe_row(
+    result: ResultData, row: FailureImpact, leaders: Container[str]
+) -> FailureMatrixRow:
+    if effects := describe_job_and_session_effects(row):
+        effects = to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}")
     outcome, tone = _describe_outcome(row)
     if row.outcome == "unaffected" and {*row.services} & {*result.summary.unreached_services}:
         outcome, tone = "partly simulated", "neutral"
+    if row.method == "screened" and row.outcome != "not_simulated":
+        outcome += " (screened)"
     return FailureMatrixRow(
-        label=_label_row(result, row),
+        label=_label_row(result, row, leaders),
         equivalent=join_with_conjunction(
             row.equivalent[row.target == LEADER_TARGET :], limit=MAX_EQUIVALENT_NODES_NAMED
         ),
@@ -327,8 +406,7 @@ def _describe_row(result: ResultData, row: FailureImpact) -> FailureMatrixRow:
         tone=tone,
         impact=row,
         reproduction=_describe_reproduction(result, row),
-        other_effects=effects
-        and to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}"),
+        other_effects=f"{effects} {_describe_imbalance(row.imbalance)}".strip(),
     )
 
 
@@ -338,13 +416,14 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
         return None
     values = {key: value for key, value in command.set.items() if key not in run.set} | run.set
     update = {"set": values, "runs": 1, "first_run": run.run, "advice": "none"}
+    update["failure_matrix"] = None
     failed = format_count(round(run.failed_requests), "failed request")
-    return Reproduction(
-        f"a typical run, with {failed}"
-        if row.simulated_fraction == 1
-        else f"the whole update, with an estimated {failed}",
-        command.model_copy(update=update).format_for_shell(),
-    )
+    expected = f"a typical run, with {failed}"
+    if row.simulated_fraction < 1:
+        expected = f"the whole update, with an estimated {failed}"
+    elif row.workloads_left_out:
+        expected = f"with all workloads; those that were simulated had {failed}"
+    return Reproduction(expected, command.model_copy(update=update).format_for_shell())
 
 
 def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> ImpactFigure:
@@ -353,7 +432,7 @@ def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> 
     The value is like `35 s`, or `over 35 s` if the errors outlasted a run. `unit` is appended to
     the number, and is " s" or "".
     """
-    if row.outcome == "not_simulated":
+    if row.outcome == "not_simulated" or row.method == "screened":
         return ImpactFigure("-", "")
     value, low, high = (
         format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)

@@ -52,7 +52,7 @@ def _format_location(finding: Finding) -> str:
 def _is_prominent(finding: Finding) -> bool:
     """Return whether a problem is important enough to appear in the short form of a report.
 
-    Errors, exceeded limits, stuck updates, known Docker issues and warnings about the stack or
+    Errors, exceeded limits, stuck updates, small zones, known Docker issues and warnings about the stack or
     scenario file are. Notes, other warnings and individual reasons why Docker would refuse the
     stack are not. A separate finding summarizes those reasons.
     """
@@ -61,6 +61,6 @@ def _is_prominent(finding: Finding) -> bool:
     return (
         finding.severity == "error"
         or finding.is_exceeded_limit
-        or finding.code in ("update-stuck", "path-mtu")
+        or finding.code in ("undersized-zone", "update-stuck", "path-mtu")
         or finding.kind.group in ("stack", "scenario", "known_issue")
     )

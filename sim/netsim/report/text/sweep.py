@@ -238,6 +238,7 @@ def format_point_metric(point: SweepPoint, metric: str) -> str:
     if metric == "failure_matrix.failed_requests" and metric in point.metrics:
         is_lasting = point.metrics["failure_matrix.outcome"] == "not_recovered"
         effect = "no recovery" if is_lasting else f"{round(value or 0):,} failed"
+        effect = "screened" if value is None and not is_lasting else effect
         skipped = point.metrics["failure_matrix.skipped"]
         note = f"; {skipped} not simulated" if skipped else ""
         return f"{effect} ({point.metrics['failure_matrix.worst']}{note})"

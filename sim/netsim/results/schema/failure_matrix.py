@@ -1,4 +1,4 @@
-"""`summary.failure_matrix`: what the loss of each node and the update of each service cost."""
+"""`summary.failure_matrix`: what lost nodes and zones, updates and maintenance cost clients."""
 
 from __future__ import annotations
 
@@ -21,6 +21,11 @@ MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
 )
 #: The target of the case in which the Raft leader crashes.
 LEADER_TARGET = "leader"
+#: The target of the case in which every node is drained in turn.
+ALL_NODES_TARGET = "all"
+#: A screened row passes a threshold only if riskier rows stay this many times below the limit.
+SCREENING_MARGIN = 2
+ScreeningDoubt = Literal["outage", "utilization", "clients", "addresses"]
 #: Fewer runs show too little of their spread for a confidence interval.
 MIN_RUNS_FOR_T_INTERVAL = 3
 #: In a comparison, a smaller impact counts as this many seconds of errors, or as the requests of
@@ -29,17 +34,55 @@ MIN_COMPARED_OUTAGE_S = 0.25
 
 
 class FailureCase(ResultModel):
-    """The crash of a node, or the rolling update of a service."""
+    """The loss of a node or zone, the rolling update of a service, or a drain of all nodes."""
 
-    kind: Literal["node", "update"]
-    """Whether a node crashes or a service is updated."""
+    kind: Literal["node", "zone", "update", "drain"]
+    """Whether a node or all nodes of a zone crash, a service is updated, or every node is drained
+    in turn."""
     target: str
-    """The node, `leader`, or the service. A manager that is named crashes as a follower."""
+    """The node, `leader`, the zone as `LABEL=VALUE`, the service, or `all` for a drain. A manager
+    that is named crashes as a follower."""
     equivalent: tuple[str, ...] = ()
     """The other nodes with the same role, tasks and traffic. For `leader`: the managers whose
     loss as the leader is the worst."""
     services: tuple[str, ...] = ()
-    """The services and containers with a task on the node."""
+    """The services and containers with a task on the node, or on any of the nodes."""
+
+
+class Screening(ResultModel):
+    """What the scheduler's rules and the demand model say about a case, without a simulation."""
+
+    requests_at_risk: RoundedFloat
+    """A rough count of the requests that meet a lost task or node. It only ranks the cases."""
+    at_risk_for_s: RoundedFloat
+    """Roughly the time over which they do."""
+    services_down: tuple[str, ...]
+    """The services that requests need, and that have no task for some time or for good."""
+    busiest_resource: str | None
+    """The busiest of the resources that get more work, such as `worker-1/cpu` or `web/workers`."""
+    utilization: RoundedFloat
+    """Its highest expected utilization during or after the event, with even balancing."""
+    doubts: tuple[ScreeningDoubt, ...]
+    """Why only a simulation can judge the case. `outage`: a service is down. `utilization`: it is
+    above 70%. `clients`: they have no timeout, keep addresses or connections, or depend on queues,
+    sessions or elections. `addresses`: a subnet is nearly full."""
+
+
+class Imbalance(ResultModel):
+    """Where the tasks are after every node was drained. Swarm does not move them back."""
+
+    emptied_nodes: tuple[str, ...]
+    """The nodes that had tasks of replicated services before, and have none afterward."""
+    max_tasks_before: int
+    """The most such tasks on one node before the first drain."""
+    max_tasks_after: int
+    """The same after the last drain."""
+    busiest_node: str
+    """The node with the highest expected CPU utilization afterward."""
+    utilization_before: RoundedFloat
+    """The highest expected CPU utilization of a node before, with even balancing."""
+    utilization_after: RoundedFloat
+    """The same afterward."""
 
 
 class TypicalRun(ResultModel):
@@ -54,17 +97,28 @@ class TypicalRun(ResultModel):
 
 
 class FailureImpact(ExplainedEvent, FailureCase):
-    """A row of the failure matrix: a simulated case, and its impact on clients.
+    """A row of the failure matrix: a case, and its impact on clients.
 
+    A screened row has an expected outcome, but no figures or confidence intervals.
     With fewer than three runs, `low` and `high` of both figures are not computed from the samples,
     but from the spread between runs that is typical of such cases.
     """
 
+    method: Literal["simulated", "screened"] = "simulated"
+    """Whether the case was simulated, or only judged by the scheduler and the demand model."""
+    screening: Screening | None = None
+    """What screening says about the case, even if it was then simulated."""
+    imbalance: Imbalance | None = None
+    """For a drain: the placement that it leaves behind, in a typical run if it was simulated."""
+    workloads_left_out: tuple[str, ...] = ()
+    """The workloads that were not simulated to save time. They use no service that the event
+    touches or, if `is_ongoing` is set, none that it takes down."""
     outcome: MatrixOutcome
     """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
     and the failed requests per run round to 0. A row that recovers is `degraded` if a threshold
     that held before the event no longer holds. `not_simulated` means that no request reaches the
-    updated service, so the figures say nothing about its real clients."""
+    updated service, so the figures say nothing about its real clients. A screened row is never
+    `unaffected`."""
     errors_for_s: SampledEstimate
     """How long more than 1% of the requests of a workload failed or got no response."""
     failed_requests: SampledEstimate
@@ -81,7 +135,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0
     """Below 1 if an update would have taken too long, so that only its busiest tasks were replaced.
-    It is then their share of the service's requests, and both figures have been divided by it."""
+    It is then their share of the service's requests, and both figures have been divided by it.
+    It is 0 for a screened row."""
     thresholds: tuple[ThresholdResult, ...] = ()
     """The checks that held before the event, evaluated on the state after the recovery. Empty if
     clients did not recover, or if simulating that state would have taken too long."""
@@ -89,14 +144,18 @@ class FailureImpact(ExplainedEvent, FailureCase):
     """The error rate of all workloads and runs in equal steps, from the event to `observed_s`."""
 
     @property
-    def severity(self) -> tuple[int, bool, float, float, float]:
-        """A sort key that is larger the more harm this node failure or update does to clients."""
+    def severity(self) -> tuple[int, bool, bool, float, float, float]:
+        """A sort key that grows with the harm. Screened rows follow simulated ones that end alike."""
         # Errors that never end grow with the length of the run, so their rate is compared.
-        period_s = self.observed_s if self.is_ongoing else 1
+        period_s = (self.observed_s or 1) if self.is_ongoing else 1
+        at_risk = self.screening.requests_at_risk if self.screening else 0.0
         return (
             -MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome),
             self.is_ongoing,
-            (self.failed_requests.value or 0.0) / period_s,
+            self.method == "simulated",
+            (self.failed_requests.value or 0.0) / period_s
+            if self.method == "simulated"
+            else at_risk,
             self.errors_for_s.value or 0.0,
             self.sessions.disconnections * self.sessions.mean_disconnected_s
             if self.sessions

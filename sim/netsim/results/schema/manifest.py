@@ -43,10 +43,15 @@ class RunCommand(ResultModel):
     """The value of `--engine`."""
     advice: str
     """The value of `--advice`."""
-    failure_matrix: bool = True
-    """False if `--no-failure-matrix` was given."""
+    failure_matrix: bool | None = None
+    """True for `--failure-matrix`, false for `--no-failure-matrix`, and null for neither."""
     ignore_limits: bool
     """Whether `--ignore-limits` was given."""
+
+    @property
+    def has_failure_matrix(self) -> bool:
+        """Whether the command asks for the failure matrix, explicitly or by default."""
+        return self.advice != "none" if self.failure_matrix is None else self.failure_matrix
 
     def format_for_shell(self) -> str:
         """Return the complete command line, quoted for a POSIX shell."""
@@ -59,8 +64,10 @@ class RunCommand(ResultModel):
                 args += [f"--{option}", str(setting)]
         if self.first_run > 1:
             args += ["--first-run", str(self.first_run)]
-        if not self.failure_matrix:
+        if self.failure_matrix is False:
             args.append("--no-failure-matrix")
+        elif self.failure_matrix and self.advice == "none":
+            args.append("--failure-matrix")
         if self.ignore_limits:
             args.append("--ignore-limits")
         return shlex.join(args)

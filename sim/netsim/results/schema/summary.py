@@ -185,10 +185,10 @@ class Summary(ResultModel):
     curve: tuple[CurvePoint, ...] = ()
     """Latency and errors by increasing load."""
     failure_matrix: tuple[FailureImpact, ...] = ()
-    """The loss of each distinct node and a rolling update of each service, worst first. Empty if
-    the matrix was not simulated."""
+    """The loss of each distinct node and each zone, a rolling update of each service, and a drain
+    of all nodes, worst first. Empty if the matrix is off."""
     failure_matrix_skipped: tuple[FailureCase, ...] = ()
-    """The cases that were left out because they would have taken too long."""
+    """The cases that were only screened, because simulating them would have taken too long."""
     unreached_services: tuple[str, ...] = ()
     """The services that get no requests, so that the matrix does not show what their loss costs."""
     failure_matrix_note: Message | None = None

@@ -14,6 +14,7 @@ from netsim.core.stats.intervals import (
     estimate_quantile_over_runs,
 )
 from netsim.network.model.entities import Model
+from netsim.network.model.fabric import group_nodes_by_zone
 from netsim.results.metrics.connection_limits import find_connection_limit_bottleneck
 from netsim.results.metrics.failovers import collect_longest_recovery_step_times_s
 from netsim.results.metrics.latency import count_timed_requests
@@ -22,7 +23,7 @@ from netsim.results.metrics.resources import list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import compute_session_metrics
 from netsim.results.metrics.workloads import add_interval_from_run_segments
-from netsim.results.schema.failure_matrix import LEADER_TARGET
+from netsim.results.schema.failure_matrix import ALL_NODES_TARGET, LEADER_TARGET
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
@@ -113,8 +114,13 @@ def check_threshold_resources(model: Model) -> None:
             is_known = not set(names).isdisjoint(threshold.filter_matching_names(names))
         elif threshold.kind == "failure_matrix":
             kind, _, name = threshold.name.partition(".")
-            nodes = [LEADER_TARGET, *model.nodes] if kind != "update" else []
-            noun, names = "case", nodes + (list(model.services) if kind != "node" else [])
+            targets = {
+                "node": [LEADER_TARGET, *model.nodes],
+                "zone": list(group_nodes_by_zone(model)),
+                "update": list(model.services),
+                "drain": [ALL_NODES_TARGET],
+            }
+            noun, names = "case", targets.get(kind, [x for each in targets.values() for x in each])
             is_known = threshold_covers_node_or_service(threshold, names)
         else:
             continue

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from fnmatch import fnmatchcase
+from operator import attrgetter
 
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
-from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
+from netsim.results.schema.failure_matrix import SCREENING_MARGIN, FailureCase, FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_verdict,
     judge_estimate_against_threshold,
+    meets_limit,
     select_worst_verdict,
 )
 from netsim.scenario.thresholds import Threshold
@@ -27,24 +29,68 @@ _MATRIX_ROW_FIELD_BY_METRIC = {
 
 
 def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
-    """Evaluate a threshold on the worst simulated node failure or service update that it covers.
+    """Evaluate a threshold on the worst row of `summary.failure_matrix` that it covers.
 
-    These cases are the rows of `summary.failure_matrix`. The threshold cannot pass if any case that
-    it covers was skipped, or if it covers only services that no request reaches.
+    The threshold cannot pass if it covers only services that no request reaches. A screened row
+    passes only with a margin; see `_judge_screened_row`.
     """
+    simulated = [row for row in summary.failure_matrix if row.method == "simulated"]
     verdicts = [
         _judge_failure_matrix_row(threshold, row)
+        if row.method == "simulated"
+        else _judge_screened_row(threshold, row, simulated)
         for row in summary.failure_matrix
-        if _does_threshold_cover_case(threshold, row) and row.outcome != "not_simulated"
+        if does_threshold_cover_case(threshold, row) and row.outcome != "not_simulated"
     ]
-    if not verdicts or any(
-        _does_threshold_cover_case(threshold, case) for case in summary.failure_matrix_skipped
-    ):
+    if not verdicts:
         reason = message("matrix.not_simulated", has_rows=bool(summary.failure_matrix))
-        verdicts.append(
-            build_verdict(threshold, "inconclusive", summary.failure_matrix_note or reason)
-        )
-    return select_worst_verdict(threshold, verdicts)
+        return build_verdict(threshold, "inconclusive", summary.failure_matrix_note or reason)
+    # Of equal verdicts, one with a reason is preferred, so that a pass states its margin.
+    return select_worst_verdict(threshold, sorted(verdicts, key=lambda each: not each.reason))
+
+
+def find_screening_bound(
+    row: FailureImpact, simulated: Sequence[FailureImpact], metric: str
+) -> FailureImpact | None:
+    """Return the simulated row whose `metric`, times `SCREENING_MARGIN`, bounds a screened row's.
+
+    It is the worst of the rows of the same kind that recover and have at least as much at risk.
+    The result is None if there is no such row, or if screening has doubts.
+    """
+    if row.screening is None or row.screening.doubts or row.outcome != "recovered":
+        return None
+    risk = attrgetter("at_risk_for_s" if metric == "errors_for" else "requests_at_risk")
+    riskier = (
+        each
+        for each in simulated
+        if each.kind == row.kind and each.outcome in ("recovered", "unaffected")
+        if each.screening and risk(each.screening) >= risk(row.screening)
+    )
+    return max(riskier, key=lambda each: get_estimate(each, metric).high or 0, default=None)
+
+
+def _judge_screened_row(
+    threshold: Threshold, row: FailureImpact, simulated: Sequence[FailureImpact]
+) -> ThresholdResult:
+    if row.is_ongoing:
+        reason = message("matrix.screened_outage", target=row.target)
+        return build_verdict(threshold, "fail", reason, match=row.target)
+    if other := find_screening_bound(row, simulated, threshold.metric):
+        estimate = get_estimate(other, threshold.metric)
+        if meets_limit(SCREENING_MARGIN * (estimate.high or 0), threshold.op, threshold.limit):
+            reason = message("matrix.screened_pass", margin=SCREENING_MARGIN)
+            return build_verdict(threshold, "pass", reason, estimate=estimate, match=other.target)
+    reason = message("matrix.only_screened", target=row.target, margin=SCREENING_MARGIN)
+    return build_verdict(threshold, "inconclusive", reason, match=row.target)
+
+
+def get_estimate(row: FailureImpact, metric: str) -> Estimate:
+    """Return the figure of a simulated row that a threshold's metric names."""
+    if metric in _MATRIX_ROW_FIELD_BY_METRIC:
+        section, field = _MATRIX_ROW_FIELD_BY_METRIC[metric]
+        value = getattr(getattr(row, section), field, 0.0)
+        return Estimate(value, value, value)
+    return row.errors_for_s if metric == "errors_for" else row.failed_requests
 
 
 def threshold_covers_node_or_service(threshold: Threshold, names: Iterable[str]) -> bool:
@@ -56,25 +102,19 @@ def threshold_covers_node_or_service(threshold: Threshold, names: Iterable[str])
     return not pattern or any(fnmatchcase(name, pattern) for name in names)
 
 
-def _does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
+def does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
+    """Return whether a threshold on the failure matrix applies to a case."""
     return fnmatchcase(
         case.kind, threshold.name.partition(".")[0]
     ) and threshold_covers_node_or_service(threshold, (case.target, *case.equivalent))
 
 
 def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
-    if threshold.metric in _MATRIX_ROW_FIELD_BY_METRIC:
-        section, field = _MATRIX_ROW_FIELD_BY_METRIC[threshold.metric]
-        value = getattr(getattr(row, section), field, 0.0)
-        if threshold.metric == "disconnected" and row.sessions and row.sessions.still_disconnected:
-            reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)
-            return build_verdict(threshold, "fail", reason, match=row.target)
-        mean = Estimate(value, value, value)
-        return judge_estimate_against_threshold(
-            threshold, mean, len(row.errors_for_s.samples), row.target
-        )
-    estimate = row.errors_for_s if threshold.metric == "errors_for" else row.failed_requests
-    if row.is_ongoing:  # The figures only depend on how long the case was observed.
+    is_endless = row.is_ongoing and threshold.metric not in _MATRIX_ROW_FIELD_BY_METRIC
+    if threshold.metric == "disconnected" and row.sessions:
+        is_endless = bool(row.sessions.still_disconnected)
+    if is_endless:  # The figures only depend on how long the case was observed.
         reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)
         return build_verdict(threshold, "fail", reason, match=row.target)
-    return judge_estimate_against_threshold(threshold, estimate, len(estimate.samples), row.target)
+    estimate, runs = get_estimate(row, threshold.metric), len(row.errors_for_s.samples)
+    return judge_estimate_against_threshold(threshold, estimate, runs, row.target)

@@ -45,7 +45,7 @@ class FailoverRecord:
         max_task_id_before_fault: The highest task ID before the event.
         milestone_times_s: The time from the event to each milestone reached, by name.
         nodes_marked_down: The failed nodes that the managers have marked Down.
-        nodes_returned: The nodes that were marked Down and are Ready again.
+        nodes_returned: The nodes that were marked Down or drained, and take tasks again.
         backend_removed_at_ps_by_node: When each node stopped sending traffic to the lost tasks.
     """
 
@@ -166,6 +166,11 @@ class FailoverTimeline(SwarmComponent):
                 if record.nodes_returned == record.failed_nodes:
                     record.record_milestone("node_back_s", self.env.now_ps)
 
+    def on_node_activated(self, node: int) -> None:
+        """Record that a drained node takes tasks again, so that those count as replicas."""
+        for record in self.records:
+            record.nodes_returned.update(record.drained_nodes & {node})
+
     def on_leader_elected(self) -> None:
         """Record that a new Raft leader has been elected.
 
@@ -242,7 +247,7 @@ class FailoverTimeline(SwarmComponent):
         service, ended = self.store.services[service_name], record.ended_tasks
         if service.spec.is_job and record.waits_for_job_completion:
             return self.store.is_job_complete(service)
-        lost_nodes = (record.failed_nodes - record.nodes_returned) | record.drained_nodes
+        lost_nodes = (record.failed_nodes | record.drained_nodes) - record.nodes_returned
         running = service.running_tasks
         if service.spec.is_job:
             count = sum(task.node not in lost_nodes and task not in ended for task in running)

@@ -113,6 +113,7 @@ class OperationRunner(SwarmComponent):
             self.store.nodes[node].availability = "pause" if verb == "pause" else "active"
             self.log(self.store.nodes[node].availability, name)
             if verb == "activate":
+                swarm.failovers.on_node_activated(node)
                 self.env.process(swarm.orchestrator.reconcile_node(node))
         else:
             yield from raft.commit()  # Another role change may take effect in the meantime.

@@ -1,0 +1,155 @@
+"""Rough figures of what clients lose when tasks go away, from request rates and timers alone.
+
+They decide which cases are simulated first. They ignore retries and overload, so no threshold is
+judged on them.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from netsim.core.time_units import PS_PER_S
+from netsim.network.flows import Flow, list_flows
+from netsim.network.model.entities import Model
+from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.time_scales import estimate_handling_ps
+
+#: An outage that does not end is observed, and counted, for this long.
+PERMANENT_OUTAGE_OBSERVATION_S = 60
+#: The time in which the managers schedule a task and dockerd starts its container.
+TASK_CREATION_S = 1
+
+
+class Exposure(NamedTuple):
+    """The requests that an event puts at risk, and the time over which it does."""
+
+    requests: float = 0.0
+    duration_s: float = 0.0
+
+    def add(self, other: Exposure, share: float = 1.0) -> Exposure:
+        """Return the sum with a share of an exposure that starts at the same time."""
+        return Exposure(
+            self.requests + share * other.requests, max(self.duration_s, other.duration_s)
+        )
+
+
+def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
+    """Return the time in which a workload uses each of its connections, or 0 if on demand."""
+    policy = load.connection
+    is_on_demand = load.client or policy.max_idle is not None or policy.order == "lifo"
+    if policy.kind == "new" or policy.is_channel or is_on_demand or not rps:
+        return 0.0
+    return min(policy.size / rps, policy.idle / PS_PER_S if policy.idle else math.inf)
+
+
+def estimate_start_s(spec: ServiceSpec) -> float:
+    """Return the time from the creation of a task on a new node until it gets requests."""
+    image, check = spec.image, spec.enabled_healthcheck
+    startup_ps = max(
+        image.startup_time, image.startup_cpu / min(1, spec.resources.limits.cpus or 1)
+    )
+    pull_s = 8 * image.size / load_swarm_constants().registry_rate_bps
+    return TASK_CREATION_S + pull_s + (startup_ps + (check.interval if check else 0)) / PS_PER_S
+
+
+def estimate_replacement_s(spec: ServiceSpec) -> float:
+    """Return the time that stopping a task and starting its successor take."""
+    stop_ps = spec.stop_grace_period
+    if spec.image.shutdown_time is not None:
+        stop_ps = min(stop_ps, spec.image.shutdown_time)
+    return (load_swarm_constants().binding_drain_ps + stop_ps) / PS_PER_S + estimate_start_s(spec)
+
+
+class Traffic:
+    """The requests that each service and each entry node gets.
+
+    Attributes:
+        rps: The request rate of each service and container.
+        fragile: The services with a client that may not recover by itself when a task is lost.
+        entry: The exposure if all traffic of the routing mesh entered through a node that crashes.
+        entry_nodes: The nodes that share that traffic.
+        has_fragile_entry: Whether its clients may not recover by themselves.
+        requests_by_workload: The rate of each workload's requests and of the calls they cause.
+    """
+
+    def __init__(self, model: Model, rps_by_workload: Mapping[str, float]) -> None:
+        """Add up the flows of a model at the given rate of each workload."""
+        self._model, constants = model, load_swarm_constants()
+        self.rps, self.requests_by_workload = defaultdict[str, float](float), dict[str, float]()
+        self.fragile, self.entry_nodes = set(_iter_stateful_services(model)), set[str]()
+        self.entry, self.has_fragile_entry = Exposure(), False
+        self._crash: dict[str, Exposure] = defaultdict(Exposure)
+        # memberlist's probe, and its shortest suspicion timeout.
+        probes = 2 + constants.suspicion_multiplier * max(1, math.log10(len(model.nodes)))
+        gossip_s = probes * constants.probe_interval_ps / PS_PER_S
+        balancer = model.outside.load_balancer
+        check = balancer.healthcheck
+        check_s = check.mean_detection_time_ps / PS_PER_S if check else math.inf
+        for flow in list_flows(model):
+            rps = flow.compute_rps(rps_by_workload)
+            for name, count in flow.visits.items():
+                earlier = self.requests_by_workload.get(name, 0.0)
+                self.requests_by_workload[name] = earlier + count * rps_by_workload[name]
+            is_fragile = _is_fragile(flow) or (flow.key_path[0] == "load" and not check)
+            callees = {model.tasks[x].endpoint for x in flow.stops[-1] if x in model.tasks}
+            for name in sorted(callees):
+                self.rps[name] += rps / len(callees)
+                exposure = _estimate_until_detected(flow, rps, gossip_s)
+                self._crash[name] = self._crash[name].add(exposure, 1 / len(callees))
+            self.fragile.update(callees if is_fragile else ())
+            if len(flow.stops) > 2:
+                self.entry = self.entry.add(_estimate_until_detected(flow, rps, check_s))
+                self.entry_nodes.update(flow.stops[1])
+                self.has_fragile_entry |= is_fragile
+
+    def estimate_crash(self, name: str, share: float, outage_s: float) -> Exposure:
+        """Return the exposure if a share of a service's tasks crash, and none runs for a time."""
+        if name not in self.rps:
+            return Exposure()
+        if outage_s:
+            return Exposure(self.rps[name] * outage_s, outage_s).add(self._crash[name], 0)
+        return Exposure().add(self._crash[name], share)
+
+    def estimate_restart(self, name: str, outage_s: float) -> float:
+        """Return the requests at risk if each task of a service is replaced once."""
+        if name not in self.rps:
+            return 0.0
+        spec = self._model.scenario.services[name]
+        # Without a health check, a task gets requests while it starts.
+        unready_s = 0 if spec.enabled_healthcheck else estimate_start_s(spec) - TASK_CREATION_S
+        in_progress_s = estimate_handling_ps(self._model.scenario, name) / PS_PER_S
+        return self.rps[name] * (max(outage_s, unready_s) + in_progress_s)
+
+
+def _estimate_until_detected(flow: Flow, rps: float, detection_s: float) -> Exposure:
+    """Return the exposure if all requests of a flow go to a dead node until that is detected."""
+    client, detection_s = flow.client, min(detection_s, PERMANENT_OUTAGE_OBSERVATION_S)
+    if client.connection.kind == "new":
+        return Exposure(rps * detection_s, detection_s)
+    # A pool replaces a dead connection after one timeout, but each idle one fails a request.
+    cycle_s = estimate_pool_cycle_s(client, rps) if isinstance(client, WorkloadSpec) else 0.0
+    timeout_s = client.timeout / PS_PER_S if client.timeout else detection_s
+    return Exposure(rps * (min(timeout_s, detection_s) + cycle_s), max(detection_s, cycle_s))
+
+
+def _is_fragile(flow: Flow) -> bool:
+    """Return whether a client can wait forever, or keeps a connection or an address that fails."""
+    client = flow.client
+    keeps_address = (client.dns.once or client.dns.cache) and not flow.reachability.balancer
+    return bool(not client.timeout or client.connection.is_channel or keeps_address)
+
+
+def _iter_stateful_services(model: Model) -> Iterator[str]:
+    """Yield the services whose loss affects elections, queued jobs or sessions."""
+    scenario = model.scenario
+    for name, spec in scenario.services.items():
+        if spec.consume or scenario.sessions:
+            yield name
+    yield from (queue.at for queue in scenario.queues.values())
+    for replica_set in scenario.replica_sets.values():
+        yield from (*replica_set.members, *replica_set.voting_services)

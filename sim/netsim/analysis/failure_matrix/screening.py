@@ -1,0 +1,341 @@
+"""Predicts the outcome of each case from the scheduler's rules and the demand model."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from functools import cached_property
+from typing import NamedTuple
+
+import numpy as np
+
+from netsim.analysis.failure_matrix.cases import Case, list_managers
+from netsim.analysis.failure_matrix.exposure import (
+    PERMANENT_OUTAGE_OBSERVATION_S,
+    Exposure,
+    Traffic,
+    estimate_replacement_s,
+    estimate_start_s,
+)
+from netsim.core.arrays import Float64Array
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.demand import Demand
+from netsim.network.drivers.ipam import usable_address_count
+from netsim.network.limits.updates import check_room_for_start_first_updates
+from netsim.network.model.cpu_load import CpuLoad, Placement
+from netsim.network.model.entities import Model
+from netsim.network.model.rescheduling import Move, Rescheduler
+from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.results.schema.failure_matrix import (
+    Imbalance,
+    MatrixOutcome,
+    Screening,
+    ScreeningDoubt,
+)
+from netsim.scenario.fan_out import find_required_endpoints
+from netsim.scenario.replica_sets import find_replica_set_of
+
+#: Above this expected utilization, queueing and uneven balancing can decide the outcome.
+MAX_UNDOUBTED_UTILIZATION = 0.7
+#: The resources of a task that the other replicas must make up for when it is lost.
+TASK_RESOURCE_KINDS = ("cpu_limit", "threads", "workers")
+
+
+class Prediction(NamedTuple):
+    """What screening expects of a case.
+
+    Attributes:
+        screening: The figures that a row shows.
+        duration_s: About how long the swarm needs to settle.
+        outcome: Never `unaffected`, which only a simulation can show.
+        cause: Why the swarm does not recover, or is degraded.
+        is_ongoing: Whether requests fail for good.
+        imbalance: The placement after a drain.
+    """
+
+    screening: Screening
+    duration_s: float
+    outcome: MatrixOutcome = "recovered"
+    cause: Cause | None = None
+    is_ongoing: bool = False
+    imbalance: Imbalance | None = None
+
+
+class _Peak(NamedTuple):
+    utilization: float = 0.0
+    resource: str = ""
+
+
+class Screener:
+    """Screens the cases of one swarm. Each costs only as much as the tasks that it moves."""
+
+    def __init__(self, model: Model, demand: Demand) -> None:
+        """Prepare to screen a swarm without faults or operations, under its peak demand."""
+        self._model, self._scenario = model, model.scenario
+        self.traffic = Traffic(model, demand.rps_by_workload)
+        self._scheduler, self._managers = Rescheduler(model), set(list_managers(model))
+        self._required = find_required_endpoints(model.scenario)
+        self._cpus = _NodeCpus(model, demand.cpus)
+        self._task_peaks: dict[str, _Peak] = {}
+        for each in demand.resources:  # The busiest come first.
+            task = model.tasks.get(each.name.rpartition("/")[0])
+            if task and each.kind in TASK_RESOURCE_KINDS:
+                peak = _Peak(each.utilization, f"{task.endpoint}/{each.kind}")
+                self._task_peaks.setdefault(task.endpoint, peak)
+
+    def predict(self, case: Case) -> Prediction:
+        """Return the expected outcome of a case."""
+        if case.description.kind == "update":
+            return self._predict_update(case.subject)
+        return self._predict_crash(case) if case.nodes else self._predict_drain(case)
+
+    def _predict_crash(self, case: Case) -> Prediction:
+        model, nodes = self._model, set(case.nodes)
+        lost = Counter(name for name, task in model.containers.items() if task.node.name in nodes)
+        for node in case.nodes:
+            lost.update(self._scheduler.services_by_node[node])
+        moves, cause = self._replace_tasks(case)
+        replaced = {move.service: move for move in moves if move.targets}
+        share = {name: count / len(model.tasks_of(name)) for name, count in lost.items()}
+        down = [
+            name
+            for name in sorted(share)
+            if share[name] == 1 and name in self._required and not self._has_peers(name)
+        ]
+        gone = [name for name in down if name not in replaced]
+        entries = self.traffic.entry_nodes
+        is_cut_off = bool(entries) and nodes.issuperset(model.entry_nodes())
+        if gone or is_cut_off:
+            where = gone[0] if gone else case.subject
+            text = message("matrix.nothing_left", service=gone[0] if gone else None)
+            cause = cause or Cause(code=CauseCode.UNSERVED, where=where, message=text)
+
+        waits_s = {name: self._estimate_failover_s(name, case) for name in replaced}
+        exposure = Exposure()
+        if entry_share := len(entries & nodes) / (len(entries) or 1):
+            exposure = exposure.add(self.traffic.entry, entry_share)
+        for name in share:
+            outage_s = waits_s.get(name, PERMANENT_OUTAGE_OBSERVATION_S) * (name in down)
+            exposure = exposure.add(self.traffic.estimate_crash(name, share[name], outage_s))
+        during = self._cpus.find_peak(nodes, lost, {})
+        after = self._cpus.find_peak(nodes, lost, {k: v.targets for k, v in replaced.items()})
+        for name in share:
+            during = max(during, self._find_task_peak(name, share[name]))
+            placed = len(replaced[name].targets) if name in replaced else 0
+            after = max(after, self._find_task_peak(name, share[name] * (1 - placed / lost[name])))
+        is_fragile = bool(entry_share) and self.traffic.has_fragile_entry
+        screening = self._describe(exposure, max(during, after), down, lost, is_fragile=is_fragile)
+        if gone or is_cut_off:
+            return Prediction(
+                screening, PERMANENT_OUTAGE_OBSERVATION_S, "not_recovered", cause, is_ongoing=True
+            )
+        duration_s = max([exposure.duration_s, *waits_s.values()])
+        if cause is None:
+            return _judge_load(Prediction(screening, duration_s), after)
+        is_incomplete = any(move.unplaced and not self._has_peers(move.service) for move in moves)
+        outcome: MatrixOutcome = "not_recovered" if is_incomplete else "degraded"
+        return Prediction(screening, duration_s, outcome, cause)
+
+    def _replace_tasks(self, case: Case) -> tuple[list[Move], Cause | None]:
+        """Return where the tasks of crashed nodes go, and why some are not replaced."""
+        moves, managers = self._scheduler.lose(case.nodes), len(self._managers)
+        left = len(self._managers.difference(case.nodes))
+        if left < managers and 2 * left <= managers:
+            text = message("analysis.quorum_lost", remaining=left, managers=managers)
+            cause = Cause(code=CauseCode.NO_MAJORITY, where="swarm", message=text)
+            return [move._replace(targets=()) for move in moves], cause
+        causes, free = [], self._free_addresses.copy()
+        for index, move in enumerate(moves):
+            # The tasks of a node that is down keep their addresses.
+            networks = [x for x in self._model.services[move.service][0].addresses if x in free]
+            scarce = min(networks, key=free.__getitem__, default=None)
+            if scarce and free[scarce] < len(move.targets):
+                moves[index] = move._replace(targets=move.targets[: max(0, free[scarce])])
+                text = message("matrix.no_address", service=move.service, network=scarce)
+                causes.append(Cause(code=CauseCode.NO_ADDRESS, where=move.service, message=text))
+            elif move.error:
+                text = message("matrix.no_node", service=move.service, error=move.error)
+                code = CauseCode.NO_SUITABLE_NODE
+                causes.append(Cause(code=code, where=move.service, message=text))
+            for network in networks:
+                free[network] -= len(moves[index].targets)
+        gone = {move.service for move in moves if not move.targets}
+        gone &= self._required.intersection(case.services_only_on_this_node)
+        return moves, max(causes, key=lambda cause: cause.where in gone, default=None)
+
+    def _predict_update(self, name: str) -> Prediction:
+        spec, tasks = self._scenario.services[name], len(self._model.services[name])
+        config, step_s = spec.update_config, estimate_replacement_s(spec)
+        batch = min(config.parallelism or tasks, tasks)
+        share = batch / tasks * (config.order == "stop-first")
+        down = [name] * (share == 1 and name in self._required and not self._has_peers(name))
+        duration_s = math.ceil(tasks / batch) * (step_s + config.delay / PS_PER_S)
+        requests = self.traffic.estimate_restart(name, step_s * len(down))
+        missing = Counter({name: round(share * tasks)})
+        peak = max(self._cpus.find_peak((), missing, {}), self._find_task_peak(name, share))
+        screening = self._describe(Exposure(requests, duration_s), peak, down, [name])
+        if text := self._stuck_updates.get(name):
+            cause = Cause(code=CauseCode.NO_SUITABLE_NODE, where=name, message=text)
+            return Prediction(screening, step_s, "not_recovered", cause)
+        networks = self._model.services[name][0].addresses.keys() & self._free_addresses.keys()
+        if any(self._free_addresses[network] < batch for network in networks):
+            screening = screening.model_copy(update={"doubts": (*screening.doubts, "addresses")})
+        return Prediction(screening, duration_s)
+
+    def _predict_drain(self, case: Case) -> Prediction:
+        model, specs = self._model, self._scenario.services
+        placement = Rescheduler(model).drain_in_turn(case.drained)
+        names = case.description.services
+        steps_s = {name: estimate_replacement_s(specs[name]) for name in names}
+        down = [
+            name
+            for name in names
+            if len({task.node.name for task in model.services[name]}) == 1
+            and name in self._required
+            and not self._has_peers(name)
+        ]
+        requests = sum(self.traffic.estimate_restart(x, steps_s[x] * (x in down)) for x in names)
+        duration_s = sum(
+            max((steps_s.get(name, 0.0) for name in self._scheduler.services_by_node[x]), default=0)
+            for x in case.drained
+        )
+        imbalance = self.measure_imbalance(placement)
+        peak = _Peak(imbalance.utilization_after, f"{imbalance.busiest_node}/cpu")
+        screening = self._describe(Exposure(requests, duration_s), peak, down, names)
+        return _judge_load(Prediction(screening, duration_s, imbalance=imbalance), peak)
+
+    def measure_imbalance(self, placement: Placement) -> Imbalance:
+        """Compare the nodes' tasks and expected CPU usage under a placement with those at first."""
+        first, specs = self._model.placement, self._scenario.services
+        before, after = (
+            Counter(
+                node for name, nodes in each.items() if not specs[name].is_global for node in nodes
+            )
+            for each in (first, placement)
+        )
+        utilizations = self._cpus.load.compute_utilizations(placement)
+        busiest = max(self._model.nodes, key=lambda x: (utilizations.get(x, 0.0), after[x]))
+        return Imbalance(
+            emptied_nodes=tuple(x for x in self._model.nodes if before[x] and not after[x]),
+            max_tasks_before=max(before.values(), default=0),
+            max_tasks_after=max(after.values(), default=0),
+            busiest_node=busiest,
+            utilization_before=self._cpus.load.compute_peak(first),
+            utilization_after=utilizations.get(busiest, 0.0),
+        )
+
+    def _describe(
+        self,
+        exposure: Exposure,
+        peak: _Peak,
+        down: Sequence[str],
+        services: Collection[str],
+        *,
+        is_fragile: bool = False,
+    ) -> Screening:
+        doubts: dict[ScreeningDoubt, bool] = {
+            "outage": bool(down),
+            "utilization": peak.utilization > MAX_UNDOUBTED_UTILIZATION,
+            "clients": is_fragile or not self.traffic.fragile.isdisjoint(services),
+        }
+        return Screening(
+            requests_at_risk=exposure.requests,
+            at_risk_for_s=exposure.duration_s,
+            services_down=tuple(down),
+            busiest_resource=peak.resource or None,
+            utilization=peak.utilization,
+            doubts=tuple(doubt for doubt, applies in doubts.items() if applies),
+        )
+
+    def _has_peers(self, name: str) -> bool:
+        return find_replica_set_of(self._scenario, name) is not None
+
+    def _find_task_peak(self, name: str, missing_share: float) -> _Peak:
+        """Return the busiest resource of a service's tasks while a share of them is missing."""
+        if name not in self._task_peaks or not 0 < missing_share < 1:
+            return _Peak()
+        peak = self._task_peaks[name]
+        return peak._replace(utilization=peak.utilization / (1 - missing_share))
+
+    def _estimate_failover_s(self, name: str, case: Case) -> float:
+        """Return the time from a crash until a service's replacement tasks get requests."""
+        constants, spec = load_swarm_constants(), self._scenario.services[name]
+        wait_ps = constants.grace_multiplier * self._scenario.swarm.dispatcher_heartbeat
+        if case.has_leader:  # A new leader gives each node twice the time.
+            wait_ps = 2 * wait_ps + constants.election_ticks * constants.raft_tick_ps
+        return (wait_ps + spec.restart_policy.delay) / PS_PER_S + estimate_start_s(spec)
+
+    @cached_property
+    def _free_addresses(self) -> dict[str, int]:
+        return {
+            name: usable_address_count(each.subnet) - each.requested_address_counts.get("", 0)
+            for name, each in self._model.networks.items()
+            if each.subnet and each.driver.scope == "swarm"
+        }
+
+    @cached_property
+    def _stuck_updates(self) -> dict[str, Message]:
+        return {x.where: x.detail for x in check_room_for_start_first_updates(self._model)}
+
+
+def _judge_load(prediction: Prediction, after: _Peak) -> Prediction:
+    """Return the prediction as degraded if the lasting demand exceeds a capacity."""
+    if after.utilization < 1:
+        return prediction
+    text = message("matrix.overloaded", resource=after.resource, utilization=after.utilization)
+    cause = Cause(code=CauseCode.OVERLOAD, where=after.resource, message=text)
+    return prediction._replace(outcome="degraded", cause=cause)
+
+
+class _NodeCpus:
+    """The expected CPU utilization of the nodes, and how it changes when tasks go missing."""
+
+    def __init__(self, model: Model, cpus: Mapping[str, float]) -> None:
+        self.load, self._names = CpuLoad(model.scenario, model.nodes, cpus), list(model.nodes)
+        self._index = {name: index for index, name in enumerate(model.nodes)}
+        self._hosts = {
+            name: np.array([self._index[task.node.name] for task in tasks])
+            for name, tasks in model.services.items()
+            if tasks and cpus.get(name)
+        }
+        # The routing mesh's work moves to the other entry nodes.
+        self._mesh = self._to_array(cpus)
+        self._before = self._to_array(self.load.compute_utilizations(model.placement))
+        self._per_cpu = self._to_array(
+            {
+                name: CpuLoad(model.scenario, model.nodes, {name: 1}).compute_peak({})
+                for name in model.nodes
+            }
+        )
+
+    def _to_array(self, by_node: Mapping[str, float]) -> Float64Array:
+        return np.array([by_node.get(name, 0.0) for name in self._names])
+
+    def find_peak(
+        self, down: Collection[str], missing: Mapping[str, int], added: Mapping[str, Sequence[str]]
+    ) -> _Peak:
+        """Return the busiest of the nodes that get more work.
+
+        Args:
+            down: The nodes that have crashed.
+            missing: The number of tasks that each service has lost.
+            added: The nodes of their replacements.
+        """
+        count, gone = len(self._names), [self._index[name] for name in down]
+        extra, mesh = np.zeros(count), self._mesh.copy()
+        mesh[gone] = 0
+        if mesh.any():
+            extra += mesh * self._mesh[gone].sum() / mesh.sum()
+        for name in filter(self._hosts.__contains__, missing):
+            hosts, new = self._hosts[name], [self._index[x] for x in added.get(name, ())]
+            if left := len(hosts) - missing[name] + len(new):
+                each = self.load.cpus[name] / left
+                extra += np.bincount(hosts, minlength=count) * (each - each * left / len(hosts))
+                np.add.at(extra, new, each)
+        extra[gone] = 0
+        utilizations = np.where(extra > 1e-9, self._before + extra * self._per_cpu, 0).round(9)
+        name, peak = self._names[utilizations.argmax()], float(utilizations.max())
+        return _Peak(peak, f"{name}/cpu") if peak else _Peak()

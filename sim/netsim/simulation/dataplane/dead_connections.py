@@ -1,0 +1,35 @@
+"""Finds pooled connections whose other end is gone, and that have yet to fail a request."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables import ConnectionRow
+from netsim.simulation.dataplane.tables.clients import ClientRow
+from netsim.simulation.dataplane.tables.hosts import NodeRow
+
+
+def count_dead_connections(memory: DataPlaneMemory) -> int:
+    """Return how many idle connections lead to a task or through a node that no longer exists.
+
+    Connections that their pool will not use again at the current load are left out: those that
+    exceed its idle timeout, and those of a pool that prefers its newest connection.
+    """
+    run, rows = memory.run, memory.view_table("connections", ConnectionRow)
+    is_idle = (rows["attempt_id"] == NULL_ROW_INDEX) & (rows["carries_session"] == 0)
+    idle = np.flatnonzero((rows["reference_count"] > 0) & (rows["is_closed"] == 0) & is_idle)
+    clients, client_ids = memory.view_table("clients", ClientRow), rows["client_id"][idle]
+    is_dead = rows["server_socket_state"][idle] >= ServerSocketState.RESET
+
+    target, pool = clients["target"], clients["pool"]
+    uses_mesh = target["ingress_node_count"][client_ids] > 0
+    offsets = target["ingress_node_list_offset"][client_ids] + rows["ingress_node_index"][idle]
+    entry_nodes = memory.cells[run.int_lists.first + offsets[uses_mesh]]
+    is_dead[uses_mesh] |= memory.view_table("nodes", NodeRow)["is_down"][entry_nodes] != 0
+
+    timeout_ps = pool["idle_timeout_ps"][client_ids]
+    has_expired = (timeout_ps >= 0) & (run.now_ps - rows["last_used_ps"][idle] > timeout_ps)
+    return int(np.sum(is_dead & ~has_expired & (pool["is_lifo_pool"][client_ids] == 0)))
