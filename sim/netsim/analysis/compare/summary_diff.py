@@ -111,7 +111,7 @@ def _pair_failure_cases(
 
     Each item is a name, the failure matrix rows of `a`, and those of `b`.
 
-    All node failures are one case, and all zone failures another, because a change can move tasks to other nodes.
+    All node failures are one case, as are all zone failures, because a change can move tasks.
     """
     rows_a, rows_b = _group_rows_by_case(a), _group_rows_by_case(b)
     return ((case, rows_a[case], rows_b[case]) for case in rows_a if case in rows_b)
@@ -196,7 +196,7 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
     `b`, and failures while the nodes are upgraded from the Docker Engine of `a` to that of `b`.
     """
     yield from list_failures_during_upgrade(a.setup.docker, b.setup.docker)
-    for case, rows_a, rows_b in _pair_failure_cases(a.summary, b.summary):
+    for _, rows_a, rows_b in _pair_failure_cases(a.summary, b.summary):
         before, after = (max(rows, key=_rank_lasting_harm) for rows in (rows_a, rows_b))
         if _rank_lasting_harm(after) > _rank_lasting_harm(before):
             yield message(

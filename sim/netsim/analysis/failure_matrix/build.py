@@ -453,6 +453,9 @@ class _FailureMatrixBuilder:
             for each in with_tasks
             if not self._waiting or "utilization" in each.prediction.screening.doubts
         ]
+        drains = (self.add_typical_run(x.row, x) for x in self.series if x.case.drained)
+        if any(row.imbalance and row.imbalance.utilization_after >= 1 for row in drains):
+            urgent += (each for each in self.series if each.case.drained)
         self._judge_aftermaths(urgent, 1, observer.work + self.first_runs_budget)
         kinds = ("node", "zone", "update", "drain")
         for runs, kind in product((MIN_RUNS_PER_CASE, self.max_runs), kinds):

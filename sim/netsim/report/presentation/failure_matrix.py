@@ -274,8 +274,8 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         screened.sort(key=lambda row: -(row.screening.requests_at_risk if row.screening else 0))
         cases = map(format_failure_case_name, screened)
         notes.append(
-            f"{to_sentence(reason)} Only screened with the scheduler and the demand model, most "
-            f"requests at risk first: {join_with_conjunction(cases, limit=MAX_SKIPPED_CASES_NAMED)}."
+            f"{to_sentence(reason)} Only screened, with the most requests at risk first: "
+            f"{join_with_conjunction(cases, limit=MAX_SKIPPED_CASES_NAMED)}."
         )
     return FailureMatrixView(rows, notes)
 

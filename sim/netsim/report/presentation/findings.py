@@ -52,9 +52,9 @@ def _format_location(finding: Finding) -> str:
 def _is_prominent(finding: Finding) -> bool:
     """Return whether a problem is important enough to appear in the short form of a report.
 
-    Errors, exceeded limits, stuck updates, small zones, known Docker issues and warnings about the stack or
-    scenario file are. Notes, other warnings and individual reasons why Docker would refuse the
-    stack are not. A separate finding summarizes those reasons.
+    Errors, exceeded limits, stuck updates, small zones, known Docker issues and warnings about the
+    stack or scenario file are. Notes, other warnings and individual reasons why Docker would refuse
+    the stack are not. A separate finding summarizes those reasons.
     """
     if finding.severity == "note" or finding.code == FINDING_REFUSED_BY_DOCKER:
         return False

@@ -145,7 +145,7 @@ class FailureImpact(ExplainedEvent, FailureCase):
 
     @property
     def severity(self) -> tuple[int, bool, bool, float, float, float]:
-        """A sort key that grows with the harm. Screened rows follow simulated ones that end alike."""
+        """A sort key that grows with the harm. Within an outcome, screened rows come last."""
         # Errors that never end grow with the length of the run, so their rate is compared.
         period_s = (self.observed_s or 1) if self.is_ongoing else 1
         at_risk = self.screening.requests_at_risk if self.screening else 0.0
