@@ -25,6 +25,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     key_order,
     max_load,
     queues,
+    screening,
     verdicts,
 )
 from tools.consistency.case import Case

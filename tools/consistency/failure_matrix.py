@@ -13,9 +13,11 @@ from statistics import fmean
 from typing import Any, NamedTuple
 
 import netsim
+from netsim.analysis.failure_matrix.maintenance import merge_drains
 from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.build import build_model
+from netsim.network.model.fabric import group_nodes_by_zone
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.recovery import measure_client_impact
 from netsim.results.schema.failure_matrix import MATRIX_OUTCOMES_WORST_FIRST, FailureImpact
@@ -31,6 +33,7 @@ HAS_CAUSE = Figure("a row with failed requests has a cause")
 OVERLAPS = Figure("the intervals of a row and of the explicit event overlap", at_least=0.95)
 FINDS_WORST = Figure("the worst row is the worst crash, or as bad", at_least=0.95)
 EXPLICIT_RUNS, EXPLICIT_RUN_S, EXPLICIT_EVENT_AT_S, EXPLICIT_SEED = 3, 300, 20, 4711
+EXPLICIT_DRAIN_STEP_S = 60
 
 
 class ExplicitResult(NamedTuple):
@@ -45,24 +48,44 @@ class ExplicitResult(NamedTuple):
 def simulate_explicit(
     document: dict[str, Any], kind: str, name: str, *, as_leader: bool = False
 ) -> ExplicitResult:
-    """Simulate the crash of a node, as the leader or not, or the update of a service."""
+    """Simulate the crash of a node, as the leader or not, or another kind of case.
+
+    A drain gives each node a fixed time, where the matrix waits for its tasks.
+    """
     event: dict[str, Any] = {"at": f"{EXPLICIT_EVENT_AT_S}s"}
-    if kind == "node":
+    duration_s = EXPLICIT_RUN_S
+    if kind in ("node", "zone"):
         events = {"faults": [event | {"crash": name}]}
+    elif kind == "drain":
+        commands = [
+            (verb, node) for node in _list_nodes(document) for verb in ("drain", "activate")
+        ]
+        events = {
+            "operations": [
+                {"at": f"{EXPLICIT_EVENT_AT_S + k * EXPLICIT_DRAIN_STEP_S}s", verb: node}
+                for k, (verb, node) in enumerate(commands)
+            ]
+        }
+        duration_s += len(commands) * EXPLICIT_DRAIN_STEP_S
     else:
         image = document["services"][name].get("image", {}) | {"name": "v2"}
         events = {"operations": [event | {"update": {name: {"image": image}}}]}
-    length = {"duration": f"{EXPLICIT_RUN_S}s", "warmup": "5s"}
+    length = {"duration": f"{duration_s}s", "warmup": "5s"}
     scenario = loads(json.dumps(document | events | length))
     model = build_model(scenario)
 
     def has_role(index: int) -> bool:
         env = PicosecondEnvironment(-scenario.warmup_ps)
         leader = build_control_plane(model, EXPLICIT_SEED, index, env).swarm.raft.leader
-        return kind == "update" or (leader == model.nodes[name].index) == as_leader
+        if kind == "zone":  # The leader is lost too, if it can be.
+            nodes = [model.nodes[each] for each in group_nodes_by_zone(model)[name]]
+            managers = [node.index for node in nodes if node.role == "manager"]
+            return not managers or leader in managers
+        return kind != "node" or (leader == model.nodes[name].index) == as_leader
 
     indexes = islice(filter(has_role, count()), EXPLICIT_RUNS)
     records = [simulate(scenario, model, EXPLICIT_SEED, index) for index in indexes]
+    records = [merge_drains(each) if kind == "drain" else each for each in records]
     impacts = [measure_client_impact(record, 0) for record in records]
     failed = [impact.failed_requests for impact in impacts]
     reported = compute_failover_metrics(records)[0]
@@ -74,6 +97,11 @@ def simulate_explicit(
         [sum(impact.outages_s or ()) for impact in impacts],
         failed,
     )
+
+
+def _list_nodes(document: dict[str, Any]) -> list[str]:
+    groups = document["nodes"].items()
+    return [f"{group}-{k}" for group, spec in groups for k in range(1, spec["count"] + 1)]
 
 
 @claim("failure-matrix")
@@ -96,9 +124,10 @@ def check_failure_matrix(case: Case) -> Iterator[Observation]:
         for as_leader in ([False] if group == "worker" else [True, False][:managers])
         if rows
     }
+    rows = tuple(each for each in rows if each.method == "simulated")
     for row in (each for each in rows if each.outcome != "not_simulated"):
-        if row.kind == "update":
-            yield from _check_row(row, simulate_explicit(document, "update", row.target))
+        if row.kind != "node":
+            yield from _check_row(row, simulate_explicit(document, row.kind, row.target))
         else:
             yield from _check_row(row, crashes[_list_crashes(row)[0]])
     if worst := next((row for row in rows if row.kind == "node"), None):

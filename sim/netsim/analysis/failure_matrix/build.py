@@ -487,7 +487,9 @@ class _FailureMatrixBuilder:
     def _add_aftermath(self, series: _FailureCaseRuns) -> float:
         """Judge the state after one more run, or several if a miss is in doubt. Return the cost."""
         model, work = self.observer.model, 0.0
-        for number in range(len(series.aftermaths), MIN_RUNS_PER_CASE):
+        # A drain is too long to repeat outside the budget.
+        max_runs = len(series.runs) if series.case.drained else MIN_RUNS_PER_CASE
+        for number in range(len(series.aftermaths), max_runs):
             work += self._add_run(series) if number == len(series.runs) else 0
             run = series.runs[number] if number < len(series.runs) else None
             if not (

@@ -1,0 +1,118 @@
+"""The claim that screening agrees with simulating every case of the failure matrix in full.
+
+The campaign's swarms are small, so their matrix gets no budget beyond its two required cases.
+`python -m tools.consistency.screening FILE...` checks scenario files with the default budget.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Iterator, Sequence
+from unittest.mock import patch
+
+import netsim
+from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.experiment.steady_state import to_steady_state
+from netsim.analysis.failure_matrix import build
+from netsim.analysis.failure_matrix.cases import list_cases, list_drains, list_zone_failures
+from netsim.analysis.failure_matrix.observation import FailureCaseSimulator
+from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
+from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from netsim.results.schema.failure_matrix import SCREENING_MARGIN, FailureImpact
+from netsim.results.thresholds.failure_matrix import find_screening_bound, get_estimate
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.run import simulate
+from tools.consistency.case import Case
+from tools.consistency.claims import Figure, Observation, claim
+
+FINDS_LOSS = Figure("a case that does not recover is reported as such")
+NO_FALSE_LOSS = Figure("a screened case that should not recover does not", at_least=0.95)
+SIMULATES_WORST = Figure("the worst case was simulated, or one as bad", at_least=0.9)
+WITHIN_MARGIN = Figure("a screened case that can pass is within its margin", at_least=0.99)
+AGREES = Figure("a simulated row overlaps the run with all workloads", at_least=0.95)
+FULL_RUN_SEED = 4711
+
+
+def simulate_every_case(scenario: Scenario) -> list[FailureImpact]:
+    """Return a row for each case, from one run with all workloads and without a budget."""
+    model = build_model(to_steady_state(scenario))
+    baseline = simulate(model.scenario, model, FULL_RUN_SEED, 0)
+    rows = []
+    with TrialRunner("fast", FULL_RUN_SEED, 1, lambda: False) as runner:
+        simulator = FailureCaseSimulator(runner, model, baseline)
+        for case in list_cases(model, baseline) + list_zone_failures(model) + list_drains(model):
+            index = next(case.iter_run_indexes(model, FULL_RUN_SEED))
+            if run := simulator.observe(model.scenario, case, index):
+                rows.append(build_failure_matrix_row(case, [run]))
+    return sorted(rows, key=lambda row: row.severity, reverse=True)
+
+
+def compare_rows(
+    rows: Sequence[FailureImpact], full_rows: Sequence[FailureImpact]
+) -> Iterator[Observation]:
+    """Compare a matrix with the result of `simulate_every_case`."""
+    simulated = [row for row in rows if row.method == "simulated"]
+    by_name = {
+        (row.kind, name): row
+        for row in rows
+        for name in ([row.target] if row.target == "leader" else [row.target, *row.equivalent])
+    }
+    seen = set()
+    for full in full_rows:
+        if (key := (full.kind, full.target)) in seen:  # A milder crash of the leader.
+            continue
+        seen.add(key)
+        row = by_name[key]
+        detail = f"{key}: {row.method} {row.outcome}, in full {full.outcome}"
+        if full is full_rows[0]:
+            is_as_bad = any(x.outcome == full.outcome and _overlaps(x, full) for x in simulated)
+            yield SIMULATES_WORST.observe(row.method == "simulated" or is_as_bad, detail)
+        if full.outcome == "not_recovered":
+            yield FINDS_LOSS.observe(row.outcome == full.outcome, detail)
+        if row.method == "simulated":
+            figures = f"{detail} {row.failed_requests} {full.failed_requests}"
+            yield AGREES.observe(_overlaps(row, full), figures)
+        elif row.outcome == "not_recovered":
+            yield NO_FALSE_LOSS.observe(row.outcome == full.outcome, detail)
+        for metric in ("errors_for", "failed_requests") if row.method == "screened" else ():
+            if other := find_screening_bound(row, simulated, metric):
+                bound = SCREENING_MARGIN * (get_estimate(other, metric).high or 0)
+                value = get_estimate(full, metric).value or 0
+                is_within = value <= bound and not full.is_ongoing
+                yield WITHIN_MARGIN.observe(is_within, f"{detail} {metric} {value} of {bound}")
+
+
+def _overlaps(row: FailureImpact, full: FailureImpact) -> bool:
+    if row.is_ongoing or full.is_ongoing:  # The figures depend on the length of the run.
+        return row.is_ongoing == full.is_ongoing
+    a, b = row.failed_requests, full.failed_requests
+    return (a.low or 0) <= (b.high or 0) and (b.low or 0) <= (a.high or 0)
+
+
+@claim("screening")
+def check_screening(case: Case) -> Iterator[Observation]:
+    """Check the screened matrix of a scenario without its own events and thresholds."""
+    omitted = ("faults", "operations", "thresholds")
+    scenario = loads(json.dumps({k: v for k, v in case.document.items() if k not in omitted}))
+    with patch.object(build, "MIN_EVENT_BUDGET_FOR_FIRST_RUNS", 0):
+        yield from check_scenario(scenario)
+
+
+def check_scenario(scenario: Scenario) -> Iterator[Observation]:
+    """Compare a scenario's failure matrix with simulating each case in full."""
+    if rows := netsim.run(scenario, advice="none", failure_matrix=True).summary.failure_matrix:
+        yield from compare_rows(rows, simulate_every_case(scenario))
+
+
+def main(files: Sequence[str]) -> int:
+    """Print every observation of each scenario file, and return 1 if any fails."""
+    observations = [each for file in files for each in check_scenario(netsim.load(file))]
+    for each in observations:
+        print(f"{'ok' if each.value else 'NOT':4}{each.figure}: {each.detail}")
+    return 0 if observations and all(each.value for each in observations) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
