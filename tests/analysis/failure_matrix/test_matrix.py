@@ -105,7 +105,7 @@ def test_threshold_on_an_unknown_case_or_metric_is_rejected(metric: str) -> None
         netsim.run(loads(SHOP, overrides={"thresholds": f"['failure_matrix.{metric} < 1s']"}))
 
 
-def test_cases_beyond_the_budget_are_listed_and_keep_thresholds_from_passing(
+def test_cases_beyond_the_budget_are_only_screened(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(build, "MIN_EVENT_BUDGET_FOR_FIRST_RUNS", 200_000)
@@ -113,11 +113,12 @@ def test_cases_beyond_the_budget_are_listed_and_keep_thresholds_from_passing(
     summary = simulate_matrix()
 
     # The riskiest node failure and update are simulated beyond the budget.
-    assert {row.target for row in summary.failure_matrix} == {"worker-1", "db"}
+    simulated = {row.target for row in summary.failure_matrix if row.method == "simulated"}
+    assert simulated == {"worker-1", "db"}
     skipped = {case.target for case in summary.failure_matrix_skipped}
-    assert skipped == {"worker-2", "manager-1", "leader", "web"}
+    assert skipped == {"worker-2", "manager-1", "leader", "web", "all"}
     assert summary.failure_matrix_note.code == "matrix.over_budget"
-    assert judge("failure_matrix.node.errors_for < 1h", summary) == "inconclusive"
+    assert judge("failure_matrix.drain.errors_for < 1h", summary) == "inconclusive"
 
 
 @pytest.mark.slow

@@ -72,7 +72,9 @@ def test_next_drain_waits_for_the_task_of_a_global_service() -> None:
 
 def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> None:
     (file := tmp_path / "stack.yml").write_text('services: {web: {image: nginx, ports: ["80:80"]}}')
-    scenario = netsim.load(file, {"duration": "2s"}, nodes="1x1", load="20/s")
+    scenario = netsim.load(
+        file, {"duration": "2s", "load.users.rate": "20/s", "nodes": "{a: {role: manager}}"}
+    )
 
     result = netsim.run(scenario, runs=1, advice="none", failure_matrix=True)
 
