@@ -183,7 +183,8 @@ def test_further_runs_go_to_the_rows_that_matter(monkeypatch: pytest.MonkeyPatch
 
     # Only the update of web fails no request.
     runs = {row.target: len(row.failed_requests.samples) for row in quick.failure_matrix}
-    assert runs == {"worker-1": 3, "worker-2": 3, "leader": 3, "manager-1": 3, "db": 3, "web": 1}
+    assert runs.pop("web") == 1
+    assert runs == dict.fromkeys(["worker-1", "worker-2", "leader", "manager-1", "db", "all"], 3)
     assert {len(row.failed_requests.samples) for row in thorough.failure_matrix} == {3}
 
 

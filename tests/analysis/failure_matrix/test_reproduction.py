@@ -49,7 +49,12 @@ def test_printed_commands_repeat_each_row(
             if all(f"{key}={value}" in command for key, value in row["typical_run"]["set"].items())
         )
         main([*command[1:], "--format", "json"])
-        (event,) = json.loads(capsys.readouterr().out)["failovers"]
+        events = json.loads(capsys.readouterr().out)["failovers"]
+        if row["kind"] == "drain":  # A plain run lists each node's drain.
+            failed = sum(event["failed_requests"] for event in events)
+            assert failed == pytest.approx(row["typical_run"]["failed_requests"])
+            continue
+        (event,) = events
         assert event["failed_requests"] == row["typical_run"]["failed_requests"]
         assert event["outage_s"]["value"] in row["errors_for_s"]["samples"]
         assert event["phases"] == row["phases"]

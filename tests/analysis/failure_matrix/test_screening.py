@@ -51,6 +51,7 @@ load:
   users: {from: outside, to: "web:80", rate: 30/s, connection: new, timeout: 2s}
   clerks: {from: outside, to: "ledger:81", rate: 10/s, connection: new, timeout: 2s}
 """
+SLOW_START = {"services.web.image.startup_time": "8s", "services.web.healthcheck.interval": "2s"}
 NO_RUN = RunRecord(
     seed=1,
     replication=0,
@@ -105,6 +106,7 @@ def test_smallest_zone_gets_half_of_the_load_when_another_is_lost(rate: int, out
             "no_suitable_node",
         ),
         ({"networks.shop.subnet": "10.1.0.0/28"}, "no_address"),
+        (SLOW_START, "unhealthy"),
     ],
 )
 def test_zone_whose_tasks_cannot_be_replaced_does_not_recover(

@@ -63,11 +63,11 @@ def test_pinned_service_is_down_until_its_node_is_active_again() -> None:
 
 def test_next_drain_waits_for_the_task_of_a_global_service() -> None:
     overrides = {"services.web.mode": "global", "services.web.replicas": None}
-    starting = {"services.web.image.startup_time": "8s", "services.web.healthcheck.interval": "1s"}
+    starting = {"services.web.image.startup_time": "8s", "services.web.healthcheck.interval": "9s"}
 
     times_ps = [at_ps for at_ps, _, _ in observe("all", overrides | starting).case.steps]
 
-    assert times_ps[2] - times_ps[1] > 8e12
+    assert 9e12 < times_ps[2] - times_ps[1] < 15e12
 
 
 def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> None:

@@ -47,14 +47,18 @@ def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
     return min(policy.size / rps, policy.idle / PS_PER_S if policy.idle else math.inf)
 
 
+def get_startup_ps(spec: ServiceSpec) -> float:
+    """Return how long the process of a task needs to start on an idle node."""
+    cpus = min(1, spec.resources.limits.cpus or 1)
+    return max(spec.image.startup_time, spec.image.startup_cpu / cpus)
+
+
 def estimate_start_s(spec: ServiceSpec) -> float:
     """Return the time from the creation of a task on a new node until it gets requests."""
-    image, check = spec.image, spec.enabled_healthcheck
-    startup_ps = max(
-        image.startup_time, image.startup_cpu / min(1, spec.resources.limits.cpus or 1)
-    )
-    pull_s = 8 * image.size / load_swarm_constants().registry_rate_bps
-    return TASK_CREATION_S + pull_s + (startup_ps + (check.interval if check else 0)) / PS_PER_S
+    check = spec.enabled_healthcheck
+    ready_ps = get_startup_ps(spec) + (check.interval if check else 0)
+    pull_s = 8 * spec.image.size / load_swarm_constants().registry_rate_bps
+    return TASK_CREATION_S + pull_s + ready_ps / PS_PER_S
 
 
 def estimate_replacement_s(spec: ServiceSpec) -> float:

@@ -17,6 +17,7 @@ from netsim.analysis.failure_matrix.exposure import (
     Traffic,
     estimate_replacement_s,
     estimate_start_s,
+    get_startup_ps,
 )
 from netsim.core.arrays import Float64Array
 from netsim.core.cause import Cause, CauseCode
@@ -37,9 +38,12 @@ from netsim.results.schema.failure_matrix import (
 )
 from netsim.scenario.fan_out import find_required_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of
+from netsim.scenario.schema.services import ServiceSpec
 
 #: Above this expected utilization, queueing and uneven balancing can decide the outcome.
 MAX_UNDOUBTED_UTILIZATION = 0.7
+#: On a busy node, a startup may take this many times as long as on an idle one.
+MAX_STARTUP_SLOWDOWN = 2
 #: The resources of a task that the other replicas must make up for when it is lost.
 TASK_RESOURCE_KINDS = ("cpu_limit", "threads", "workers")
 
@@ -156,6 +160,9 @@ class Screener:
                 moves[index] = move._replace(targets=move.targets[: max(0, free[scarce])])
                 text = message("matrix.no_address", service=move.service, network=scarce)
                 causes.append(Cause(code=CauseCode.NO_ADDRESS, where=move.service, message=text))
+            elif cause := self._explain_failing_start(move.service):
+                moves[index] = move._replace(targets=())
+                causes.append(cause)
             elif move.error:
                 text = message("matrix.no_node", service=move.service, error=move.error)
                 code = CauseCode.NO_SUITABLE_NODE
@@ -180,9 +187,12 @@ class Screener:
         if text := self._stuck_updates.get(name):
             cause = Cause(code=CauseCode.NO_SUITABLE_NODE, where=name, message=text)
             return Prediction(screening, step_s, "not_recovered", cause)
+        if failing := self._explain_failing_start(name):
+            return Prediction(screening, step_s, "not_recovered", failing)
         networks = self._model.services[name][0].addresses.keys() & self._free_addresses.keys()
         if any(self._free_addresses[network] < batch for network in networks):
-            screening = screening.model_copy(update={"doubts": (*screening.doubts, "addresses")})
+            doubts = tuple(dict.fromkeys((*screening.doubts, "replacement")))
+            screening = screening.model_copy(update={"doubts": doubts})
         return Prediction(screening, duration_s)
 
     def _predict_drain(self, case: Case) -> Prediction:
@@ -205,6 +215,8 @@ class Screener:
         imbalance = self.measure_imbalance(placement)
         peak = _Peak(imbalance.utilization_after, f"{imbalance.busiest_node}/cpu")
         screening = self._describe(Exposure(requests, duration_s), peak, down, names)
+        if cause := next(filter(None, map(self._explain_failing_start, names)), None):
+            return Prediction(screening, duration_s, "not_recovered", cause)
         return _judge_load(Prediction(screening, duration_s, imbalance=imbalance), peak)
 
     def measure_imbalance(self, placement: Placement) -> Imbalance:
@@ -240,6 +252,7 @@ class Screener:
             "outage": bool(down),
             "utilization": peak.utilization > MAX_UNDOUBTED_UTILIZATION,
             "clients": is_fragile or not self.traffic.fragile.isdisjoint(services),
+            "replacement": not self._may_not_return.isdisjoint(services),
         }
         return Screening(
             requests_at_risk=exposure.requests,
@@ -249,6 +262,27 @@ class Screener:
             utilization=peak.utilization,
             doubts=tuple(doubt for doubt, applies in doubts.items() if applies),
         )
+
+    def _explain_failing_start(self, name: str) -> Cause | None:
+        """Return why no new task of a service can pass its health check, if that is certain."""
+        spec = self._scenario.services[name]
+        startup_s, limit_s = get_startup_ps(spec) / PS_PER_S, _get_startup_limit_ps(spec) / PS_PER_S
+        if startup_s <= limit_s:
+            return None
+        reason = message("cause.slow_startup", unhealthy_after_s=limit_s, startup_s=startup_s)
+        text = message("matrix.never_healthy", service=name, reason=reason)
+        return Cause(code=CauseCode.UNHEALTHY, where=name, message=text)
+
+    @cached_property
+    def _may_not_return(self) -> set[str]:
+        """The services whose tasks are not always replaced, or may not start in time."""
+        return {
+            name
+            for name, spec in self._scenario.services.items()
+            if spec.restart_policy.condition == "none"
+            or spec.image.fails_after is not None
+            or MAX_STARTUP_SLOWDOWN * get_startup_ps(spec) > _get_startup_limit_ps(spec)
+        }
 
     def _has_peers(self, name: str) -> bool:
         return find_replica_set_of(self._scenario, name) is not None
@@ -279,6 +313,12 @@ class Screener:
     @cached_property
     def _stuck_updates(self) -> dict[str, Message]:
         return {x.where: x.detail for x in check_room_for_start_first_updates(self._model)}
+
+
+def _get_startup_limit_ps(spec: ServiceSpec) -> float:
+    """Return the latest time at which a health check gives up on a task that is still starting."""
+    check = spec.enabled_healthcheck
+    return check.start_period + check.retries * check.interval if check else math.inf
 
 
 def _judge_load(prediction: Prediction, after: _Peak) -> Prediction:

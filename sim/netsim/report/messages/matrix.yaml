@@ -18,6 +18,7 @@ nothing_left: >-
   {% if service %}no task of {{ service }} is left{% else %}no node is left to receive the external traffic{% endif %}
 no_node: '{{ service }} cannot be replaced. Docker reports "{{ error }}"'
 no_address: "{{ service }} cannot be replaced, because network {{ network }} has too few free addresses"
+never_healthy: "no new task of {{ service }} starts, because {{ reason }}"
 overloaded: "{{ resource }} needs {{ utilization | percent }} of its capacity afterward"
 interrupted: the simulation was interrupted
 never_settles: the swarm does not settle after the crash

@@ -25,7 +25,7 @@ LEADER_TARGET = "leader"
 ALL_NODES_TARGET = "all"
 #: A screened row passes a threshold only if riskier rows stay this many times below the limit.
 SCREENING_MARGIN = 2
-ScreeningDoubt = Literal["outage", "utilization", "clients", "addresses"]
+ScreeningDoubt = Literal["outage", "utilization", "clients", "replacement"]
 #: Fewer runs show too little of their spread for a confidence interval.
 MIN_RUNS_FOR_T_INTERVAL = 3
 #: In a comparison, a smaller impact counts as this many seconds of errors, or as the requests of
@@ -65,7 +65,8 @@ class Screening(ResultModel):
     doubts: tuple[ScreeningDoubt, ...]
     """Why only a simulation can judge the case. `outage`: a service is down. `utilization`: it is
     above 70%. `clients`: they have no timeout, keep addresses or connections, or depend on queues,
-    sessions or elections. `addresses`: a subnet is nearly full."""
+    sessions or elections. `replacement`: a new task may lack an address, start too slowly for its
+    health check, or not be created."""
 
 
 class Imbalance(ResultModel):
