@@ -5,10 +5,11 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from typing import cast
 
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.recovery import RECOVERY_STATES_WORST_FIRST
-from netsim.results.records.run_record import RunRecord
+from netsim.results.records.run_record import RecordedEvent, RunRecord, get_milestone_s
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.targets import Selector
 from netsim.simulation.controlplane.failover_timeline import FailoverRecord
@@ -92,13 +93,16 @@ def merge_drains(record: RunRecord) -> RunRecord:
     """Return a record whose only event spans all its drains, and has their worst outcome."""
     indexes = [index for index, each in enumerate(record.failovers) if each["kind"] == "drain"]
     record = record.with_events(indexes)
-    event, last = record.failovers[0].copy(), record.failovers[-1]
-    event["recovered_s"] = None
-    if all(each["recovered_s"] is not None for each in record.failovers):
-        event["recovered_s"] = last["at_s"] + (last["recovered_s"] or 0) - event["at_s"]
-    event["nodes"] = tuple(node for each in record.failovers for node in each["nodes"])
-    event["services"] = tuple(sorted({x for each in record.failovers for x in each["services"]}))
+    first, last = record.failovers[0], record.failovers[-1]
+    times_s = [get_milestone_s(each, "recovered_s") for each in record.failovers]
+    total_s = last["at_s"] + (times_s[-1] or 0) - first["at_s"]
+    event = {
+        **first,
+        "recovered_s": None if None in times_s else total_s,
+        "nodes": tuple(node for each in record.failovers for node in each["nodes"]),
+        "services": tuple(sorted({x for each in record.failovers for x in each["services"]})),
+    }
     worst = min(
         record.outcomes, key=lambda x: (RECOVERY_STATES_WORST_FIRST.index(x.state), not x.cause)
     )
-    return replace(record, failovers=[event], outcomes=[worst])
+    return replace(record, failovers=[cast(RecordedEvent, event)], outcomes=[worst])

@@ -160,9 +160,9 @@ class Screener:
                 moves[index] = move._replace(targets=move.targets[: max(0, free[scarce])])
                 text = message("matrix.no_address", service=move.service, network=scarce)
                 causes.append(Cause(code=CauseCode.NO_ADDRESS, where=move.service, message=text))
-            elif cause := self._explain_failing_start(move.service):
+            elif failing := self._explain_failing_start(move.service):
                 moves[index] = move._replace(targets=())
-                causes.append(cause)
+                causes.append(failing)
             elif move.error:
                 text = message("matrix.no_node", service=move.service, error=move.error)
                 code = CauseCode.NO_SUITABLE_NODE
