@@ -211,7 +211,9 @@ def _finish_failure_matrix(
     for fix in chain(fixes, builder.find_fixes_for_jobs_and_sessions(rows * (level != "none"))):
         if not stop() and all(fix.set != other.set for other in recommendations):
             recommendations.append(fix)
-    skipped = tuple(series.case.description for _, series in rows if not series.runs)
+    screened = [series for _, series in rows if not series.runs]
+    screened.sort(key=lambda series: -series.prediction.screening.requests_at_risk)
+    skipped = tuple(series.case.description for series in screened)
     note = message("matrix.over_budget", skipped=len(skipped), total=len(rows))
     if stop():
         note = message("matrix.interrupted")

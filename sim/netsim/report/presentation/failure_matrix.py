@@ -270,9 +270,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         flag = "--advice none" if is_off else "--no-failure-matrix"
         notes.append(f"Not simulated, because {reason}." if reason else f"Not simulated ({flag}).")
     elif reason:
-        screened = [row for row in summary.failure_matrix if row.method == "screened"]
-        screened.sort(key=lambda row: -(row.screening.requests_at_risk if row.screening else 0))
-        cases = map(format_failure_case_name, screened)
+        cases = map(format_failure_case_name, summary.failure_matrix_skipped)
         notes.append(
             f"{to_sentence(reason)} Only screened, with the most requests at risk first: "
             f"{join_with_conjunction(cases, limit=MAX_SKIPPED_CASES_NAMED)}."
