@@ -32,6 +32,7 @@ import numpy as np
 from benchmarks.lab.compare_predictions import print_comparison
 from benchmarks.lab.local_swarm import SWITCH_NAMESPACE, LocalSwarm, join_lab_cgroup, start_swarm
 from benchmarks.lab.shop import LOG_FORMAT
+from tools.swarm_lab import load as load_generator
 
 LAB_DIR = Path(__file__).resolve().parent
 NODES = ["manager-1", "worker-1"]
@@ -95,7 +96,7 @@ def start_load_generator(
         "exec",
         SWITCH_NAMESPACE,
         sys.executable,
-        str(LAB_DIR / "load_generator.py"),
+        load_generator.__file__,
         "--nodes",
     ]
     command += [

@@ -110,7 +110,8 @@ class HostProfile:
         quantum_ps: The scheduler's time slice for a thread.
         stages: The cost of each stage, by name.
         kernel: The kernel version and sysctl values, with the keys of `data/sysctls.yaml`.
-        speed: The speed of one CPU relative to that of the built-in profiles.
+        speed: The speed of one CPU relative to that of the built-in profiles. It scales the work of
+            dockerd. The costs in `stages` already include it.
     """
 
     name: str
@@ -217,7 +218,7 @@ class _ProfileParser:
     def parse_profile(self) -> HostProfile:
         data = self.tree.to_python()
         base = make_zero_cost_profile()
-        keys = ("name", "description", "base", "quantum", "kernel", "stages")
+        keys = ("name", "description", "base", "speed", "quantum", "kernel", "stages")
         if not self.check_mapping(data, (), keys):
             return base
         base_name = data.get("base")
@@ -253,6 +254,7 @@ class _ProfileParser:
             self.parse_cpu_time_slice_ps(data["quantum"]) if "quantum" in data else base.quantum_ps,
             stages,
             self.parse_kernel_settings(base.kernel, data.get("kernel", {})),
+            self.parse_number(("speed",), data.get("speed", base.speed), 0.001, 1000),
         )
 
     def parse_kernel_settings(

@@ -1,0 +1,1 @@
+def format_matrix(x): return ""
