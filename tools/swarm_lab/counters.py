@@ -30,11 +30,12 @@ ETHERNET_FRAMING_BYTES = 24
 #: IPVS updates its statistics every two seconds.
 IPVS_STATS_DELAY_S = 2.5
 IN_EACH_NAMESPACE = (
-    "for ns in /proc/1/ns/net /run/docker/netns/*; do nsenter --net=$ns sh -c '{}' 2>&1; done"
+    "for ns in /proc/1/ns/net /run/docker/netns/*; do "
+    "echo namespace $ns; nsenter --net=$ns {} 2>&1; done"
 )
 READ_COMMAND = (
-    'echo "namespace"; cat /proc/net/dev /proc/net/ip_vs /proc/net/ip_vs_stats; '
-    "read n < /proc/sys/net/netfilter/nf_conntrack_count; echo conntrack $n"
+    "cat /proc/sys/net/netfilter/nf_conntrack_count /proc/net/dev /proc/net/ip_vs "
+    "/proc/net/ip_vs_stats"
 )
 
 
@@ -44,7 +45,9 @@ def parse_counters(text: str, services: dict[str, str]) -> Counter[str]:
     `services` has the name of the task's counter by its address, in IPVS's hexadecimal form.
     """
     counters = Counter[str]()
-    for index, part in enumerate(text.split("namespace\n")[1:]):
+    for index, part in enumerate(text.split("namespace ")[1:]):
+        path, entries = part.splitlines()[:2]
+        counters[f"conntrack {_classify_namespace(path)}"] += int(entries)
         for device, columns in re.findall(r"^ *(\w+): +(\d.*)$", part, re.MULTILINE):
             name = "vxlan" if device.startswith("vxlan") else None
             if index == 0:
@@ -53,11 +56,17 @@ def parse_counters(text: str, services: dict[str, str]) -> Counter[str]:
                 values = list(map(int, columns.split()))
                 counters[f"{name}_bytes"] += values[0] + values[8]
                 counters[f"{name}_packets"] += values[1] + values[9]
-        counters["conntrack"] += int(re.findall(r"^conntrack (\d+)", part, re.MULTILINE)[0])
         counters["ipvs_scheduled"] += int(re.findall(r"Bytes +Bytes\n *(\w+)", part)[0], 16)
         for address, active in re.findall(r"-> ([0-9A-F]{8}):\w+ +\w+ +\d+ +(\d+)", part):
             counters[f"ipvs_active {services[address]}"] += int(active)
     return counters
+
+
+def _classify_namespace(path: str) -> str:
+    name = Path(path).name
+    if name == "ingress_sbox" or name.startswith("lb_"):
+        return "balancer"
+    return "host" if name == "net" else "overlay" if "-" in name else "container"
 
 
 def measure_counters(lab: Lab, folder: Path) -> Iterator[dict[str, Any]]:

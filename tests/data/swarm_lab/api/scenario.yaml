@@ -1,3 +1,4 @@
+# Startup times are from `python -m tools.swarm_lab starts`. CPU times per request are estimates.
 netsim: 1
 stack: stack.yml
 duration: 20s
@@ -13,7 +14,13 @@ hypervisors:
   even: {cores: 1, nodes: [worker-1, worker-3]}
 outside: {rtt: 1ms}
 services:
-  lb: {work: {cpu: 4ms}}
+  lb:
+    image: {name: "haproxy:3.0", startup_time: 500ms, startup_cpu: 500ms}
+    work: {cpu: 2ms}
+    calls: [{to: tasks.api}]
+  api:
+    image: {name: "node:20", startup_time: 1s, startup_cpu: 1s}
+    work: {cpu: 3ms}
 load:
   new: {from: outside, to: "lb:8080", rate: 10/s, response_size: 200B, timeout: 10s, connection: new}
   kept: {from: outside, to: "lb:8080", rate: 10/s, response_size: 200B, timeout: 10s, connection: {pool: 40}}
