@@ -12,7 +12,7 @@ from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.cases import list_cases, list_drains
 from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
 from netsim.report.presentation import build_run_view
-from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, run_without_advice
+from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, run_without_advice, simulate_matrix
 
 
 def observe(target: str, overrides: dict[str, Any]) -> FailureCaseRun:
@@ -83,3 +83,22 @@ def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> Non
     assert len(build_run_view(result).assumption_notes) == 2
     assert result.summary.failure_matrix
     assert result.manifest.command.format_for_shell().endswith("--advice none --failure-matrix")
+
+
+def test_update_behind_a_polling_proxy_is_not_called_harmless_after_one_lucky_run() -> None:
+    """The old task serves for 2 s + 10 s after it leaves the list, which is polled every 15 s.
+
+    So a fifth of the phases fail requests.
+    """
+    polled = {
+        "services.web.replicas": 1,
+        "services.web.calls": "[{to: tasks.db, discovery: 15s, connection: new}]",
+        "services.db.replicas": 2,
+        "services.db.stop_grace_period": "10s",
+        "services.db.update_config": "{order: start-first}",
+    }
+
+    (row,) = (x for x in simulate_matrix(polled).failure_matrix if x.target == "db")
+
+    assert row.failed_requests.samples[0] == 0
+    assert row.outcome == "recovered"

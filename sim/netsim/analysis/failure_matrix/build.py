@@ -31,6 +31,7 @@ from netsim.analysis.failure_matrix.cases import (
     list_node_failures,
     list_zone_failures,
 )
+from netsim.analysis.failure_matrix.exposure import may_miss_task_stops
 from netsim.analysis.failure_matrix.observation import (
     RECOVERY_CONFIRMATION_PERIOD_S,
     CostedFailureCaseRun,
@@ -85,6 +86,9 @@ THOROUGH_BUDGET_FACTOR = 10
 #: Node failures get this many runs before an update gets a second one, because the time to detect
 #: a failure is random, while one update already stops several tasks.
 MIN_RUNS_PER_CASE = 3
+#: An update whose failures depend on the phase of a timer gets this many runs before it counts as
+#: harmless. They find failures that occur in a third of the phases with a probability of 96%.
+RUNS_FOR_TIMER_PHASES = 8
 #: The number of rows for which fixes are tried, by advice level, and the fixes for each.
 MAX_ROWS_WITH_FIXES = {"none": 0, "quick": 2, "full": 6}
 MAX_FIXES_TRIED_PER_ROW = 2
@@ -445,6 +449,7 @@ class _FailureMatrixBuilder:
         observer.work += sum(collect_results(self._first_batch))
         while batch := self._take_cases_within_budget():
             observer.work += sum(collect_results(self._start_first_runs(batch)))
+        self._sample_timer_phases()
         # Only a node with tasks leaves the swarm with less capacity.
         with_tasks = [
             each for each in self.series if each.case.nodes and each.case.description.services
@@ -466,6 +471,20 @@ class _FailureMatrixBuilder:
         self._judge_aftermaths(self.series, 1, self.further_runs_budget)
         for runs in range(2, MIN_RUNS_PER_CASE + 1):  # Swarm can choose other nodes in each run.
             self._judge_aftermaths(with_tasks, runs, self.further_runs_budget)
+
+    def _sample_timer_phases(self) -> None:
+        """Repeat the updates that may have failed no request only by luck, within the budget."""
+        observer, scenario = self.observer, self.observer.model.scenario
+        lucky = [
+            each
+            for each in self.series
+            if each.case.description.kind == "update"
+            and each.row.outcome == "unaffected"
+            and may_miss_task_stops(scenario, each.case.subject)
+        ]
+        for _ in range(1, RUNS_FOR_TIMER_PHASES):
+            if observer.work + sum(each.work for each in lucky) <= self.first_runs_budget:
+                observer.work += sum(observer.runner.pool.map(self._add_run, lucky))
 
     def _judge_aftermaths(self, cases: list[_FailureCaseRuns], runs: int, budget: float) -> None:
         """Judge the state after `runs` runs of each case, as far as a budget in events allows."""
