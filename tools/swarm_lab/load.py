@@ -3,7 +3,7 @@
 Usage: `python load.py --nodes 10.77.0.11 10.77.0.12 --rate 20 --seconds 30`
 
 Like netsim's default load balancer, it uses the nodes in round-robin order and skips a node after
-three failed TCP checks, two seconds apart. Clients do not retry. As a script, it prints a JSON list
+three failed TCP checks, two seconds apart. As a script, it prints a JSON list
 with the Unix start time, the latency in seconds and the success of each request.
 """
 
@@ -80,7 +80,8 @@ class Client:
         get_rate_per_s: Returns the request rate at a time (s) since the start.
         pool_size: The number of keep-alive connections, which are used in turn. With 0, each
             request opens a connection.
-        timeout_s: The time limit of a request, including the wait for a connection.
+        timeout_s: The time limit of an attempt, including the wait for a connection.
+        retries: How often a failed attempt is repeated, without a delay.
         path_count: The requests go to random paths from `/0` to this number minus one.
         rng: Draws the arrival times and the paths.
         requests: All requests so far, in the order of their start.
@@ -91,6 +92,7 @@ class Client:
     get_rate_per_s: Callable[[float], float]
     pool_size: int = 0
     timeout_s: float = 10.0
+    retries: int = 0
     path_count: int = 1
     rng: random.Random = field(default_factory=random.Random)
     requests: list[Request] = field(default_factory=list)
@@ -108,6 +110,12 @@ class Client:
 
     async def _send(self, pool: asyncio.Queue[Connection | None], path: int) -> None:
         self.requests.append(request := Request(time.time()))
+        for _ in range(1 + self.retries):
+            if (result := await self._attempt(pool, path)) == "200":
+                break
+        request.end_s, request.result = time.time(), result
+
+    async def _attempt(self, pool: asyncio.Queue[Connection | None], path: int) -> str:
         connection, has_slot, is_reusable = None, False, False
         try:
             async with asyncio.timeout(self.timeout_s):
@@ -121,11 +129,11 @@ class Client:
                 result, is_reusable = await _get(connection, path, keep_alive=has_slot)
         except (OSError, EOFError) as error:
             result = type(error).__name__
-        request.end_s, request.result = time.time(), result
         if connection and not is_reusable:
             connection[1].close()
         if has_slot:
             pool.put_nowait(connection if is_reusable else None)
+        return result
 
 
 async def _get(connection: Connection, path: int, *, keep_alive: bool) -> tuple[str, bool]:

@@ -68,6 +68,7 @@ def generate_load(lab: Lab) -> Iterator[Load]:
             lambda _, rate_per_s=spec.rate.peak_per_s: rate_per_s,
             spec.connection.pool or 0,
             spec.timeout / PS_PER_S,
+            spec.retries.max,
         )
     is_over = threading.Event()
 

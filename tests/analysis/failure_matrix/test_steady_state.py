@@ -14,6 +14,15 @@ from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCa
 from netsim.report.presentation import build_run_view
 from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, run_without_advice, simulate_matrix
 
+POLLED_DB = {
+    "nodes.manager.count": 1,
+    "nodes.worker.count": 1,
+    "services.web.replicas": 1,
+    "services.web.calls": "[{to: tasks.db, discovery: 15s, connection: new}]",
+    "services.db.stop_grace_period": "5s",
+    "services.db.update_config": "{order: start-first}",
+}
+
 
 def observe(target: str, overrides: dict[str, Any]) -> FailureCaseRun:
     run = run_without_advice(overrides)
@@ -85,20 +94,21 @@ def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> Non
     assert result.manifest.command.format_for_shell().endswith("--advice none --failure-matrix")
 
 
+def test_start_first_update_is_observed_until_the_last_old_task_is_killed() -> None:
+    """web polls so rarely that it still calls the old task of db when that is killed."""
+    calls = "[{to: tasks.db, discovery: 100s, connection: new}]"
+    changes = {"services.db.stop_grace_period": "20s", "services.web.calls": calls}
+
+    run = observe("db", POLLED_DB | changes)
+
+    assert run.observed_s > 2 + 20
+    assert run.impact.failed_requests > 0
+
+
+@pytest.mark.slow
 def test_update_behind_a_polling_proxy_is_not_called_harmless_after_one_lucky_run() -> None:
-    """The old task serves for 2 s + 10 s after it leaves the list, which is polled every 15 s.
-
-    So a fifth of the phases fail requests.
-    """
-    polled = {
-        "services.web.replicas": 1,
-        "services.web.calls": "[{to: tasks.db, discovery: 15s, connection: new}]",
-        "services.db.replicas": 2,
-        "services.db.stop_grace_period": "10s",
-        "services.db.update_config": "{order: start-first}",
-    }
-
-    (row,) = (x for x in simulate_matrix(polled).failure_matrix if x.target == "db")
+    """The old task serves for 3 s + 5 s after it leaves a list that is polled every 15 s."""
+    (row,) = (x for x in simulate_matrix(POLLED_DB).failure_matrix if x.target == "db")
 
     assert row.failed_requests.samples[0] == 0
     assert row.outcome == "recovered"

@@ -385,6 +385,10 @@ class _RecoveryWatch:
             self.settled_s = max(self.settled_s, run.env.now)
         if run.env.now < max(self.settled_s + self.quiet_s / 2, self.quiet_s + 1):
             return False
+        # A start-first update is complete before its last old task has been killed.
+        if run.swarm.agents.has_stopping_tasks():
+            self.settled_s = run.env.now
+            return False
         # A dead connection fails a request only when its turn comes, which can be much later.
         failed_so_far = int(self._samples[-1][0][:, 1].sum())
         if count_dead_connections(plane.memory) > NEGLIGIBLE_DEAD_CONNECTION_SHARE * failed_so_far:

@@ -77,6 +77,14 @@ class Agents(SwarmComponent):
         """Return a task's container, or None if its node has none."""
         return None if task.node is None else self.containers[task.node].get(task)
 
+    def has_stopping_tasks(self) -> bool:
+        """Return whether a process still runs although the managers have shut its task down."""
+        return any(
+            container.is_alive and task.desired_state > TaskState.RUNNING
+            for node in range(len(self.containers))
+            for task, container in self.containers[node].items()
+        )
+
     def handle_assignment(self, task: StoredTask) -> None:
         """Let a node's agent act on a task that the managers have assigned or changed.
 
