@@ -93,5 +93,6 @@ nav:
           - internals/controlplane.md
           - internals/compiler.md
           - internals/consistency.md
+          - internals/swarm-lab.md
           - internals/extending.md
           - internals/software-files.md

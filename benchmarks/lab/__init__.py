@@ -8,6 +8,9 @@ recorded output is in `tests/data/lab` and `tests/data/swarm`.
 - Control plane: `faults`, `overlay_attach`, `replica_growth` and `fwmark_rules`.
 - Reverse proxies: `proxies`.
 - CPU time, database calls and capacity of real programs: `program_costs`.
-- Applications: `measure_application` runs `shop` or `forum` on a `local_swarm` with the
-  `load_generator`. `compare_predictions` and `background_load` simulate the recordings.
+- Applications: `measure_application` runs `shop` or `forum` on a `local_swarm` with
+  `tools.swarm_lab.load`. `compare_predictions` and `background_load` simulate the recordings.
+
+These nodes share the host's kernel and run at full speed, so they suit measurements of CPU time.
+For IPVS, the routing mesh and crashes, use `tools.swarm_lab`, whose nodes have their own kernels.
 """

@@ -1,1 +1,8 @@
-"""x."""
+"""A real Docker swarm of User-mode Linux guests, against which netsim's predictions are checked.
+
+- `swarm.sh` builds, boots and crashes the guests, and `lab` deploys a scenario's stack on them.
+- `starts` measures how slowly they start tasks.
+- `trials` performs the rows of a failure matrix under the `load` of the scenario.
+- `counters` reads the counters of network devices.
+- `recordings` stores and compares the results, and `tables` publishes them.
+"""

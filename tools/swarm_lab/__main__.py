@@ -10,7 +10,7 @@ from pathlib import Path
 
 import netsim
 from netsim.network.build import build_model
-from tools.swarm_lab import recordings
+from tools.swarm_lab import recordings, tables
 from tools.swarm_lab.counters import measure_counters
 from tools.swarm_lab.lab import LabError, start_lab
 from tools.swarm_lab.starts import describe_starts
@@ -47,8 +47,6 @@ def measure(options: argparse.Namespace) -> None:
                 print(line, file=sys.stderr)
                 with (folder / "measured.jsonl").open("a") as file:
                     print(line, file=file)
-    from tools.swarm_lab import tables
-
     print(tables.format_matrix([folder]))
 
 
@@ -69,6 +67,7 @@ def record_counters(options: argparse.Namespace) -> None:
         time.sleep(STARTUP_WAIT_S)
         lines = [f"{json.dumps(each)}\n" for each in measure_counters(lab, folder)]
     (folder / "measured.jsonl").write_text("".join(lines))
+    print(tables.format_counters(folder))
 
 
 def main() -> None:
@@ -80,6 +79,8 @@ def main() -> None:
         command = commands.add_parser(name, help=function.__doc__)
         command.add_argument("folder", type=Path, help="has stack.yml and scenario.yaml")
         command.set_defaults(function=function)
+    publishing = commands.add_parser("publish", help=tables.publish.__doc__)
+    publishing.set_defaults(function=lambda _: tables.publish())
     measuring = commands.choices["measure"]
     measuring.add_argument("--trials", type=int, default=3, help="for each row")
     measuring.add_argument("--only", nargs="+", help='kinds or rows, such as node or "update web"')

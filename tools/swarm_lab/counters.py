@@ -6,6 +6,7 @@ docker_gwbridge, the conntrack entries of all namespaces, and IPVS's connections
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
 import sys
@@ -24,7 +25,6 @@ from tools.swarm_lab.lab import SCRIPT, Lab, run_script
 #: By hostname, the value of each counter.
 Counters = dict[str, Counter[str]]
 HOST_ADDRESS, PEER_PORT = "10.77.0.1", 8000
-ETHERNET_HEADER_BYTES = 14
 #: Preamble, checksum and gap, which are on the wire but not in the counters of Linux.
 ETHERNET_FRAMING_BYTES = 24
 #: IPVS updates its statistics every two seconds.
@@ -130,8 +130,28 @@ def _build_client_command(lab: Lab, folder: Path, name: str, duration_s: float) 
     return [SCRIPT, "docker", task["node"], *command]
 
 
+def read_counters(folder: Path) -> dict[str, Counters]:
+    """Return the recorded counters of each workload, without the idle traffic.
+
+    `conntrack` is the sum of all kinds of namespace.
+    """
+    idle, *recordings = map(json.loads, (folder / "measured.jsonl").read_text().splitlines())
+    by_workload: dict[str, Counters] = {}
+    for recording in recordings:
+        share = recording["seconds"] / idle["seconds"]
+        for node, values in recording["counters"].items():
+            usual = Counter({name: round(share * n) for name, n in idle["counters"][node].items()})
+            counters = Counter(values) - usual
+            counters["conntrack"] = sum(n for x, n in counters.items() if x.startswith("conntrack"))
+            by_workload.setdefault(recording["workload"], {})[node] = counters
+    return by_workload
+
+
 def simulate_counters(folder: Path, workload: str) -> Counters:
-    """Return the counters after a simulation of one workload, in the units of Linux."""
+    """Return the counters after a simulation of one workload, as Linux would count.
+
+    A VXLAN device of Linux counts only the inner IP packets.
+    """
     path = folder / "scenario.yaml"
     others = {f"load.{name}": None for name in netsim.load(path).load if name != workload}
     simulation = netsim.Simulation(netsim.load(path, others))
@@ -145,7 +165,7 @@ def simulate_counters(folder: Path, workload: str) -> Counters:
         each = counters[node.hostname] = Counter(
             nic_bytes=nic.tx_bytes + nic.rx_bytes - ETHERNET_FRAMING_BYTES * frames,
             nic_packets=frames,
-            vxlan_bytes=vxlan.tx_bytes + vxlan.rx_bytes,
+            vxlan_bytes=vxlan.tx_bytes + vxlan.rx_bytes - vxlan.header_bytes * tunneled,
             vxlan_packets=tunneled,
             gwbridge_bytes=bridge.bytes,
             gwbridge_packets=bridge.packets,

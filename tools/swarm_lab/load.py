@@ -172,7 +172,9 @@ def main() -> None:
     parser.add_argument("--articles", type=int, default=4000)
     parser.add_argument("--seed", type=int, default=1)
     requests = asyncio.run(_generate_load(parser.parse_args()))
-    rows = [(round(x.start_s, 4), round(x.end_s - x.start_s, 5), not x.has_failed) for x in requests]
+    rows = [
+        (round(x.start_s, 4), round(x.end_s - x.start_s, 5), not x.has_failed) for x in requests
+    ]
     print(json.dumps(rows))
 
 

@@ -156,7 +156,9 @@ def _drain_and_activate(lab: Lab, node: int) -> None:
     wait_until(
         lambda: (
             time.time() > deadline_s
-            or (lab.has_converged(node) and all(x["node"] != node for x in lab.list_running_tasks()))
+            or (
+                lab.has_converged(node) and all(x["node"] != node for x in lab.list_running_tasks())
+            )
         ),
         "the drain",
     )

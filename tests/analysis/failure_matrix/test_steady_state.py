@@ -12,7 +12,12 @@ from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.cases import list_cases, list_drains
 from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
 from netsim.report.presentation import build_run_view
-from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, run_without_advice, simulate_matrix
+from tests.analysis.failure_matrix.scenarios import (
+    PINNED_DB,
+    RPS,
+    run_without_advice,
+    simulate_matrix,
+)
 
 POLLED_DB = {
     "nodes.manager.count": 1,
@@ -95,7 +100,7 @@ def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> Non
 
 
 def test_start_first_update_is_observed_until_the_last_old_task_is_killed() -> None:
-    """web polls so rarely that it still calls the old task of db when that is killed."""
+    """Web polls so rarely that it still calls the old task of db when that is killed."""
     calls = "[{to: tasks.db, discovery: 100s, connection: new}]"
     changes = {"services.db.stop_grace_period": "20s", "services.web.calls": calls}
 

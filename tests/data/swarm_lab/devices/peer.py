@@ -1,4 +1,4 @@
-"""Exchanges 400 B requests and 4 KiB responses: `serve PORT` or `call PORT COUNT RATE POOL HOST...`.
+"""Exchanges 400 B for 4 KiB. Usage: `serve PORT` or `call PORT COUNT RATE POOL HOST...`.
 
 The client closes first. After its last request, it keeps its pool open until its input ends.
 """

@@ -1,0 +1,56 @@
+"""netsim against the recordings of a real swarm (docs/internals/swarm-lab.md)."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from tools.swarm_lab import tables
+from tools.swarm_lab.counters import read_counters, simulate_counters
+
+DEVICES = tables.DATA_DIR / "devices"
+#: The idle traffic of a node varies by about 15 kB between two recordings.
+MIN_COMPARED_BYTES = 100_000
+
+
+@pytest.mark.parametrize("workload", read_counters(DEVICES))
+def test_bytes_and_ipvs_connections_of_each_node_match_linux(workload: str) -> None:
+    def select(nodes: dict[str, dict[str, int]]) -> dict[tuple[str, str], int]:
+        return {
+            (node, name): value
+            for node, counters in nodes.items()
+            for name, value in counters.items()
+            if (name.endswith("bytes") and value > MIN_COMPARED_BYTES)
+            or (name.startswith("ipvs") and value)
+        }
+
+    measured = select(read_counters(DEVICES)[workload])
+    simulated = select(simulate_counters(DEVICES, workload))
+
+    if workload == "dnsrr":  # DNS chooses the server at random, but the client sees all traffic.
+        measured, simulated = (
+            {key: n for key, n in each.items() if key[0] == "node-4"}
+            for each in (measured, simulated)
+        )
+    assert measured
+    assert simulated == pytest.approx(measured, rel=tables.MAX_COUNTER_ERROR)
+
+
+def test_speed_of_a_profile_scales_the_work_of_dockerd(tmp_path: Path) -> None:
+    def measure_start_s(speed: float) -> float:
+        (tmp_path / "host.yaml").write_text(f"base: stock\nspeed: {speed}")
+        (path := tmp_path / "scenario.yaml").write_text(
+            "netsim: 1\nnodes: {node: {role: manager, cores: 64, profile: host.yaml}}\n"
+            "services: {web: {}}\noperations: [{at: 0s, scale: {web: 2}}]"
+        )
+        simulation = netsim.Simulation(path)
+        simulation.env.run(simulation.task_running("web"))
+        return simulation.env.now
+
+    # The managers' part does not scale, so it cancels in the differences.
+    usual_s, half_s, quarter_s = map(measure_start_s, (1, 0.5, 0.25))
+
+    assert half_s > usual_s + 0.1
+    assert quarter_s - half_s == pytest.approx(2 * (half_s - usual_s), rel=0.01)
