@@ -200,6 +200,19 @@ def test_active_check_ejects_one_of_several_services(
     assert 10 * low_s - 1 <= np.sum(log.outcome > 0) <= 10 * high_s + 1
 
 
+def test_new_backend_is_ejected_by_its_first_failed_probe() -> None:
+    """As in HAProxy's log: DOWN at the first refusal, and UP only after `rise` passed checks."""
+    check = {"interval": "1s", "failures": 100, "successes": 2}
+    call = {"to": "tasks.app", "discovery": "100ms", "active_check": check}
+    app = {"replicas": 1, "image": {"startup_time": "8s"}}
+    operations = [{"at": "1s", "scale": {"app": 2}}]
+
+    log = run_log(call, {"constant": "20/s"}, app=app, operations=operations)
+
+    # Half of the requests fail for at most one interval, and not for the whole startup.
+    assert 0 < np.sum(log.outcome > 0) <= 10 + 1
+
+
 def test_each_backend_is_tried_once() -> None:
     call = {**TASKS, "timeout": "1s", "retries": {"try_all_backends": True}}
     faults = [{"at": "1s", "degrade_task": f"app.{slot}", "delay": "2s"} for slot in (1, 2)]

@@ -31,7 +31,7 @@ from netsim.analysis.failure_matrix.cases import (
     list_node_failures,
     list_zone_failures,
 )
-from netsim.analysis.failure_matrix.exposure import may_miss_task_stops
+from netsim.analysis.failure_matrix.exposure import depends_on_proxy_timer
 from netsim.analysis.failure_matrix.observation import (
     RECOVERY_CONFIRMATION_PERIOD_S,
     CostedFailureCaseRun,
@@ -480,7 +480,7 @@ class _FailureMatrixBuilder:
             for each in self.series
             if each.case.description.kind == "update"
             and each.row.outcome == "unaffected"
-            and may_miss_task_stops(scenario, each.case.subject)
+            and depends_on_proxy_timer(scenario, each.case.subject)
         ]
         for _ in range(1, RUNS_FOR_TIMER_PHASES):
             if observer.work + sum(each.work for each in lucky) <= self.first_runs_budget:

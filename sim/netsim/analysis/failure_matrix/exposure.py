@@ -41,17 +41,17 @@ class Exposure(NamedTuple):
         )
 
 
-def may_miss_task_stops(scenario: Scenario, service: str) -> bool:
-    """Return whether a caller polls for a service's tasks too rarely to notice every stop in time.
+def depends_on_proxy_timer(scenario: Scenario, service: str) -> bool:
+    """Return whether the phase of a caller's timer can decide if a service's update fails requests.
 
-    Whether an update then fails requests depends on the phase of the caller's timer.
+    A caller that polls rarely can miss a stop, and a probe can hit a task that is still starting.
     """
     notice_ps = load_swarm_constants().binding_drain_ps
     return any(
         resolve_target_to_endpoint(scenario, target) == service
         for spec in scenario.endpoints.values()
         for _, call in iter_calls(spec)
-        if (call.discovery or 0) > notice_ps
+        if (call.discovery or 0) > notice_ps or call.active_check
         for target in list_targets(call.to)
     )
 

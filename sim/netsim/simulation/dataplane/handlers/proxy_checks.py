@@ -39,7 +39,11 @@ def queue_probe(run: RunState, backend_id: BackendId) -> None:
 
 @event(unit="proxy_checks")
 def send_probe(run: RunState, backend_id: BackendId) -> None:
-    """Probe a backend. A proxy that has exited, or does not list it, forgets its state instead."""
+    """Probe a backend. A proxy that has exited, or does not list it, forgets its state instead.
+
+    A backend that has not passed a probe since it was listed is ejected by its first failure
+    (measured with HAProxy 3.0, tests/data/swarm_lab/api).
+    """
     check = run.backends[backend_id].active
     tables = conntrack_state_at(run.conntrack_tables_address)
     if has_exited(run.clients[check.probe_client_id].process_epoch) or (
@@ -50,6 +54,7 @@ def send_probe(run: RunState, backend_id: BackendId) -> None:
     ):
         check.is_down = 0
         finish_probe(run, backend_id, RequestOutcome.COMPLETED)
+        check.streak = check.failures - 1
         return
     check.probe_count += 1
     key = derive_key(check.entity_key, RandomKeyPurpose.ARRIVAL, check.probe_count)

@@ -93,6 +93,7 @@ def _build_active_fields(client: SimulatedClient, check: ActiveCheck) -> dict[st
         "interval_ps": interval_ps,
         "is_interval_from_end": check.interval_from == "end",
         "failures": check.failures,
+        "streak": check.failures - 1,  # See `proxy_checks.send_probe`.
         "successes": check.successes,
         "due_ps": client.topology.make_stream_key(timer, "probe phase") % interval_ps,
         "due_backends": NULL_ROW_INDEX,
