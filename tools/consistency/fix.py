@@ -5,11 +5,13 @@ from __future__ import annotations
 import random
 import shutil
 import subprocess
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import netsim
+from netsim.core.time_units import PS_PER_S
 from tools.consistency.case import Case
 from tools.consistency.claims import Figure, Observation, claim
 from tools.consistency.long_run import is_clear_failure, run_longer, run_plain
@@ -24,54 +26,73 @@ APPLICATIONS = ("web", "api")
 #: The load keeps this many CPUs of each application busy.
 BUSY_CPUS = 0.8
 
-Service = dict[str, Any]
+
+@dataclass
+class Problem:
+    """A stack file and its scenario. Each `plant_` method gives an application one defect."""
+
+    stack: dict[str, Any]
+    scenario: dict[str, Any]
+
+    def plant_too_few_replicas(self, name: str) -> None:
+        """Allow 0.7 CPUs in total."""
+        self._deploy(name, replicas=2, resources={"limits": {"cpus": "0.35"}})
+
+    def plant_too_few_workers(self, name: str) -> None:
+        """Allow two requests at a time, although about three are in progress."""
+        self.stack["services"][name]["command"] = "gunicorn app:app -b :8000 -w 1 --threads 2"
+        self._deploy(name, replicas=1)
+
+    def plant_single_replica(self, name: str) -> None:
+        """Stop the only task before its successor starts."""
+        self._deploy(name, replicas=1, update_config={"order": "stop-first"})
+
+    def plant_update_of_all_at_once(self, name: str) -> None:
+        """Stop all tasks before their successors start."""
+        self._deploy(name, update_config={"parallelism": 0})
+
+    def plant_short_start_period(self, name: str) -> None:
+        """Declare each new task unhealthy before it has started."""
+        self.stack["services"][name]["healthcheck"] |= {"interval": "1s", "start_period": "1s"}
+        self.scenario["services"][name]["image"] = {"startup_time": "12s"}
+
+    def plant_polling_proxy(self, _: str) -> None:
+        """Put Traefik in front, which polls the tasks of web every 15 s."""
+        web = self.stack["services"]["web"]
+        self.stack["services"]["traefik"] = {"image": "traefik:v3.3", "ports": ["80:80"]}
+        self._deploy("web", labels=["traefik.enable=true"])
+        web.pop("ports", None)
+        self.scenario["services"]["traefik"] = {"calls": [{"to": "web"}]}
+        self.scenario["load"]["users"]["to"] = "traefik:80"
+
+    def plant_small_subnet(self, name: str) -> None:
+        """Leave fewer addresses than tasks, virtual IPs and nodes need."""
+        self._deploy(name, replicas=4)
+        self.stack["networks"] = {"default": {"ipam": {"config": [{"subnet": "10.9.0.0/28"}]}}}
+
+    def _deploy(self, name: str, **keys: object) -> None:
+        self.stack["services"][name]["deploy"] |= keys
 
 
-def _plant_too_few_replicas(service: Service) -> None:
-    service["deploy"] |= {"replicas": 2, "resources": {"limits": {"cpus": "0.35"}}}
+DEFECTS = tuple(value for name, value in vars(Problem).items() if name.startswith("plant_"))
 
 
-def _plant_too_few_workers(service: Service) -> None:
-    service["command"] = "gunicorn app:app -b :8000 --workers 1 --threads 2"
-    service["deploy"]["replicas"] = 1
-
-
-def _plant_single_replica(service: Service) -> None:
-    service["deploy"] |= {"replicas": 1, "update_config": {"order": "stop-first"}}
-
-
-def _plant_update_of_all_at_once(service: Service) -> None:
-    service["deploy"]["update_config"] = {"parallelism": 0}
-
-
-DEFECTS: tuple[Callable[[Service], None], ...] = (
-    _plant_too_few_replicas,
-    _plant_single_replica,
-    _plant_too_few_workers,
-    _plant_update_of_all_at_once,
-)
-
-
-def generate_problem(seed: int) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return a stack with a defect in one or both applications, and a scenario for it."""
+def generate_problem(seed: int) -> Problem:
+    """Return a small stack with one or two defects. Successive seeds take the first in turn."""
     rng = random.Random(seed)
-    services: dict[str, Service] = {
+    services: dict[str, dict[str, Any]] = {
         name: {
             "image": f"example/{name}:1",
-            "command": "gunicorn app:app -b :8000 --workers 2 --threads 16",
+            "command": f"gunicorn app:app -b :8000 --workers 2 --threads {rng.choice([8, 16])}",
             "healthcheck": {"test": "true", "interval": "2s", "start_period": "10s"},
-            "deploy": {"replicas": rng.randint(3, 4)},
+            "deploy": {"replicas": rng.randint(2, 3)},
         }
         for name in APPLICATIONS
     }
     services["web"]["ports"] = ["80:8000"]
-    first, second = rng.sample(APPLICATIONS, 2)
-    DEFECTS[seed % len(DEFECTS)](services[first])
-    if rng.random() < 0.5:
-        rng.choice(DEFECTS)(services[second])
     services["beat"] = {"image": "example/api:1", "command": "celery -A app beat"}
     services["db"] = {"image": "postgres:16", "volumes": ["data:/var/lib/postgresql/data"]}
-    rps = rng.choice([20, 30, 40])
+    rps = rng.choice([15, 20, 30])
     work = {"cpu": f"{1000 * BUSY_CPUS / rps:.0f}ms", "io_wait": f"{rng.randint(2, 3) / rps:.3f}s"}
     users = {"from": "outside", "to": "web:80", "rate": f"{rps}/s", "connection": "new"}
     scenario = {
@@ -79,48 +100,66 @@ def generate_problem(seed: int) -> tuple[dict[str, Any], dict[str, Any]]:
         "stack": "stack.yml",
         "seed": seed,
         "duration": "20s",
-        "nodes": {"node": {"count": 3, "role": "manager", "cores": rng.choice([4, 8])}},
+        "nodes": {"node": {"count": 3, "role": "manager", "cores": rng.choice([2, 4, 8])}},
         "services": {
             "web": {"work": work, "calls": [{"to": "api", "connection": "new"}]},
             "api": {"work": dict(work), "calls": [{"to": "db"}]},
             "db": {"work": {"cpu": "1ms"}},
         },
         "load": {"users": users | {"timeout": "5s"}},
-        "thresholds": ["users.latency.p95 < 1s", "users.errors < 1%"],
+        "thresholds": ["users.latency.p95 < 1.5s", "users.errors < 1%"],
     }
-    return {"version": "3.8", "services": services, "volumes": {"data": {}}}, scenario
+    problem = Problem({"version": "3.8", "services": services, "volumes": {"data": {}}}, scenario)
+    first, second = rng.sample(APPLICATIONS, 2)
+    DEFECTS[seed % len(DEFECTS)](problem, first)
+    if rng.random() < 0.5:
+        rng.choice(DEFECTS)(problem, second)
+    return problem
 
 
-def iter_missed_goals(file: Path, overrides: Mapping[str, object]) -> Iterator[tuple[str, bool]]:
+def iter_missed_goals(
+    file: Path, overrides: Mapping[str, object], first: str = ""
+) -> Iterator[tuple[str, bool]]:
     """Yield each goal that plain runs miss, and whether they do so clearly.
 
-    A goal is the name of an updated service, or "" for the thresholds.
+    A goal is the name of an updated service, or "" for the thresholds. `first` is checked first.
     """
     scenario = netsim.load(file, overrides)
     assert (rate := scenario.load["users"].rate) is not None
-    result = run_longer(scenario, rate.peak_per_s)
-    if result.status != "pass":
-        yield "", any(map(is_clear_failure, result.thresholds))
-    for name in APPLICATIONS:
-        update = {"at": "2s", "update": {name: {"image": f"example/{name}:2"}}}
-        duration = f"{20 + 15 * scenario.services[name].replicas}s"
-        event = {"operations": [update], "duration": duration}
-        runs = run_plain(netsim.load(file, {**overrides, **event}), 3)
-        if failed := runs.failovers[0].failed_requests:
-            yield name, failed >= 1
+    for name in sorted(("", *APPLICATIONS), key=lambda each: each != first):
+        try:
+            if not name:
+                result = run_longer(scenario, rate.peak_per_s)
+                if result.status != "pass":
+                    yield "", any(map(is_clear_failure, result.thresholds))
+                continue
+            image = {"name": f"example/{name}:2"}
+            image["startup_time"] = f"{scenario.services[name].image.startup_time / PS_PER_S}s"
+            event = {
+                "operations": [{"at": "2s", "update": {name: {"image": image}}}],
+                "duration": f"{20 + 25 * scenario.services[name].replicas}s",
+            }
+            update = run_plain(netsim.load(file, {**overrides, **event}), 3).failovers[0]
+        except netsim.NetsimError:  # The stack exceeds a hard limit.
+            yield name, True
+            continue
+        if update.failed_requests or update.outcome != "recovered":
+            yield name, update.failed_requests >= 1 or update.outcome == "not_recovered"
 
 
 @claim("fix")
 def check_fix(case: Case) -> Iterator[Observation]:
     """Fix a generated stack, apply the patch with git, and check it with plain runs."""
-    stack, scenario = generate_problem(case.seed)
-    case.write("stack.yml", stack)
-    file = case.write("problem.yaml", scenario)
-    fix = netsim.fix(file, zero_downtime=True, accept=["db"])
+    problem = generate_problem(case.seed)
+    case.write("stack.yml", problem.stack)
+    file = case.write("problem.yaml", problem.scenario)
+    accepted = [name for name in ("db", "traefik") if name in problem.stack["services"]]
+    fix = netsim.fix(file, zero_downtime=True, accept=accepted)
     changes = [each.set for each in fix.changes]
-    for left_out in changes:
-        others = {k: v for each in changes if each is not left_out for k, v in each.items()}
-        yield NEEDED.observe(any(iter_missed_goals(file, others)), f"{left_out} of {changes}")
+    for change in fix.changes:
+        others = {k: v for each in changes if each is not change.set for k, v in each.items()}
+        is_needed = any(iter_missed_goals(file, others, change.goal.target))
+        yield NEEDED.observe(is_needed, f"{change.set} of {changes}")
     touched = {key.split(".")[1] for each in changes for key in each}
     yield KEEPS_DATA.observe(touched.isdisjoint({"db", "beat"}), changes)
 
@@ -135,5 +174,5 @@ def check_fix(case: Case) -> Iterator[Observation]:
     claimed = [each.target for each in fix.goals if each.after.status == "pass"]
     yield REPAIRED.observe(not missed, f"{missed} after {changes}")
     yield HONEST.observe(not any(map(missed.get, claimed)), f"{missed} after {changes}")
-    again = netsim.fix(file, zero_downtime=True, accept=["db"])
+    again = netsim.fix(file, zero_downtime=True, accept=accepted)
     yield SETTLED.observe(not again.changes, again.diff)

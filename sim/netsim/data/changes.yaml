@@ -109,7 +109,6 @@ change.replicas:
   causes: [single_replica]
   bottlenecks: [cpu, cpu_credits, cpu_limit, threads, workers]
 change.spare_replicas: {cost: resources, causes: [overload, unserved]}
-change.shorter_queues: {cost: resources, causes: [task_stopped]}
 change.workers: {cost: resources, bottlenecks: [workers]}
 change.processes:
   {cost: resources, bottlenecks: [threads], side_effects: [change.processes_need_support]}

@@ -27,7 +27,7 @@ from netsim.scenario.safety import (
 )
 from netsim.scenario.schema.root import Scenario
 
-_REPLICA_CHANGES = {"change.replicas", "change.spare_replicas", "change.shorter_queues"}
+_REPLICA_CHANGES = {"change.replicas", "change.spare_replicas"}
 _KEYS_THAT_CHANGE_THE_PRICE = (("cores",), ("memory",), ("nic", "rate"), ("nic", "burst"))
 
 

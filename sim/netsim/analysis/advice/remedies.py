@@ -495,15 +495,6 @@ def propose_spare_replicas(scenario: Scenario, where: str) -> Iterator[ScenarioC
         yield change_replicas(where, old, new)._replace(instructions=(step,))
 
 
-def propose_shorter_queues(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose more replicas of a service whose stopping tasks reset the requests in their queue."""
-    if where in scenario.services and scenario.services[where].image.drops_queued_requests:
-        for change in propose_spare_replicas(scenario, where):
-            old, new = (change.title.params[key] for key in ("old", "new"))
-            step = message("change.shorter_queues", service=where, old=old, new=new)
-            yield change._replace(instructions=(step,))
-
-
 def propose_standby(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a standby on another node for the database `where`, with automatic failover."""
     written = scenario.get_input_at(("services", where))
@@ -586,7 +577,6 @@ PROPOSERS: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "sessions.add_delay": propose_reconnect_jitter,
     "change.replicas": propose_second_replica,
     "change.spare_replicas": propose_spare_replicas,
-    "change.shorter_queues": propose_shorter_queues,
     "change.memory_limit": propose_higher_memory_limit,
     "change.standby": propose_standby,
     "change.managers": propose_more_managers,

@@ -156,6 +156,11 @@ class ChangeSearch:
             changes = extended
         return changes
 
+    def has_proposals(self, goal: Goal[Any], changes: Changes) -> bool:
+        """Return whether any change that a goal's assessment proposes may be tried."""
+        current = self.assess(goal, changes)
+        return bool(current and any(self._can_add(changes, x) for x in current.propose_changes()))
+
     def get_reason(self, change: ScenarioChange) -> Goal[Any]:
         """Return the goal for which the search has added a change."""
         return self._reasons[repr(change.cli_overrides)]

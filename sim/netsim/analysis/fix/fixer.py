@@ -51,12 +51,16 @@ class Aim:
     """A goal of the search, with its name and its figures before any change for it.
 
     `goal` is None if it cannot be simulated, because the swarm fails even without the event.
+    `is_out_of_reach` says that it is missed, and that no edit of the files addresses its causes, as
+    with the update of a single database task. It is then not simulated again for each change.
     """
 
     name: GoalName
     goal: Goal[Any] | None
     is_required: bool
     before: GoalFigures
+    was_met: bool = False  # When the search last worked on it.
+    is_out_of_reach: bool = False
 
 
 @dataclass
@@ -96,15 +100,15 @@ class Fixer:
         self.changes = self._search.prune([self._thresholds], self.changes)
         for name, goal, is_required in list(self._list_event_goals()):
             self._add_aim(name, goal, is_required=is_required)
+        unmet = self.aims[1:]
         for _ in range(MAX_PASSES):
             earlier = self.changes
-            for aim in self.aims[1:]:
-                self._pursue(aim)
+            unmet = [aim for aim in unmet if not (self._pursue(aim) or aim.is_out_of_reach)]
             if self.changes == earlier:
                 break
         number = 1
         while True:
-            goals = [a.goal for a in self.aims if a.goal and a.is_required]
+            goals = [a.goal for a in self._list_reachable_aims() if a.goal]
             self.changes = self._search.prune(goals, self.changes)
             self.on_step(message("fix.verifying"))
             runner = self.create_runner(number)
@@ -157,26 +161,36 @@ class Fixer:
         self.aims.append(Aim(name, goal, is_required, before))
         return self.aims[-1]
 
-    def _pursue(self, aim: Aim, goal: Goal[Any] | None = None) -> None:
-        """Add changes that the files can express. Only a required goal may need hardware."""
+    def _list_reachable_aims(self) -> list[Aim]:
+        return [aim for aim in self.aims if aim.is_required and not aim.is_out_of_reach]
+
+    def _pursue(self, aim: Aim, goal: Goal[Any] | None = None) -> bool:
+        """Add changes that the files can express, and return whether the goal is met.
+
+        Only a required goal may need hardware. `goal` replaces that of the aim.
+        """
 
         def admits(earlier: Changes, new: ScenarioChange) -> bool:
             is_affordable = aim.is_required or new.cost != "hardware"
             return is_affordable and not self.patcher.edit(add_change(earlier, new)).manual
 
-        if goal := goal or aim.goal:
-            self._search.admits, self._names[goal] = admits, aim.name
-            guards = [self._thresholds]
-            self.changes = self._search.improve(goal, self.changes, MAX_STEPS_PER_GOAL, guards)
+        if (goal := goal or aim.goal) is None:
+            return False
+        search, earlier = self._search, self.changes
+        search.admits, self._names[goal] = admits, aim.name
+        self.changes = search.improve(goal, earlier, MAX_STEPS_PER_GOAL, [self._thresholds])
+        aim.was_met = bool((result := search.assess(goal, self.changes)) and result.is_met)
+        if not aim.was_met and self.changes == earlier and aim.before.status == "fail":
+            aim.is_out_of_reach = not search.has_proposals(goal, earlier)
+        return aim.was_met
 
     def _continue_after_surprise(self, verification: Verification) -> bool:
-        """Add changes for a goal that only the search's runs meet. Return whether any helped."""
+        """Add changes for a goal that the search had met, or return False if none helps."""
         earlier = self.changes
-        for aim in self.aims:
-            if aim.goal and aim.is_required:
+        for aim in self._list_reachable_aims():
+            if aim.goal and aim.was_met:
                 repeated, figures = verification.check(aim.goal)
-                own = figures.status != "pass" and self._search.assess(aim.goal, earlier)
-                if own and own.is_met:
+                if figures.status != "pass":
                     self._pursue(aim, repeated)
                 if self.changes != earlier:
                     return True

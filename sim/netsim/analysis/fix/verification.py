@@ -108,7 +108,7 @@ class Verification:
 def _find_complete_row(rows: Sequence[FailureImpact], goal: CaseGoal) -> FailureImpact | None:
     for row in rows:
         is_same = (row.kind, row.target) == ("update", goal.case.description.target)
-        if is_same and row.failed_requests.samples and row.simulated_fraction == 1:
+        if is_same and row.method == "simulated" and row.simulated_fraction == 1:
             return row
     return None
 

@@ -8,8 +8,6 @@ nodes: >-
 managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
 spare_replicas: scale {{ service }} from {{ old }} to {{ new }} replicas, to have some in reserve
-shorter_queues: >-
-  scale {{ service }} from {{ old }} to {{ new }} replicas, so that fewer requests wait in a task that stops
 must_be_stateless: This requires {{ service }} to be stateless.
 workers: >-
   give each {{ service }} replica {{ new }} {{ "worker processes" if process_setting else "workers" }} instead of {{ old }}
