@@ -2,6 +2,7 @@
 #
 #   cost:         free (a setting), resources (more of the existing nodes is used) or hardware.
 #                 Cheaper changes are tried first, and otherwise those that come first here.
+#                 Changes to the clients come after all that need no hardware.
 #   causes:       The causes of failed requests, during or after an event, that it addresses.
 #   bottlenecks:  The limits on the load that it raises. The bottleneck decides its size.
 #                 A change with neither key is an alternative to one of its neighbors.
@@ -10,7 +11,8 @@
 #                 application, clients, hosts or data.
 #
 # The cause `unserved` also stands for the causes of requests that wait for a busy resource, and
-# `undetected_node` for those of a node that is cut off.
+# `undetected_node` for those of a node that is cut off. `restart` is the update of a service that
+# must not have a second task; only `netsim fix` looks for its remedies.
 
 # Updates and shutdown
 change.proxy_vip: {cost: free, causes: [stale_backends], side_effects: [change.vip_per_connection]}
@@ -34,6 +36,7 @@ change.serve_after_sigterm:
   causes: [task_stopped, stale_backends]
   side_effects: [change.delay_sigterm]
   manual: application
+change.graceful_shutdown: {cost: free, causes: [task_stopped], manual: application}
 
 # Networks
 change.host_mode: {cost: free, bottlenecks: [link], side_effects: [change.host_mode_needs_task]}
@@ -74,6 +77,11 @@ change.retries:
   causes: [undetected_node, task_stopped]
   side_effects: [change.must_be_idempotent]
   manual: clients
+change.retry_until_restarted:
+  cost: free
+  causes: [restart]
+  side_effects: [change.must_be_idempotent]
+  manual: application
 change.call_tasks: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
 change.round_robin: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
 change.reuse_connections: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}

@@ -290,6 +290,9 @@ def _apply_to_call(
     given = CallSpec.expand_short_form(written)
     if entries.get("discovery") == "once" and not has_many_addresses and "discovery" not in given:
         values["dns"] = {"once": True}  # The single address is not looked up again either.
+    is_closed = "connection" in values.keys() - given.keys() and _closes_first(scenario, callee)
+    if is_closed:
+        values |= {"connection": "new", "closes_first": 0}
     if "connection" in values:  # Only the keys that apply are shown.
         values["connection"] = drop_pool_for_channel(values["connection"], given.get("connection"))
     merged = merge_client_settings(values, given)
@@ -308,11 +311,18 @@ def _apply_to_call(
         f"calls.{key}": _omit_keys(values[key], given.get(key))
         for key in update
         if key not in given or getattr(call, key) != update[key]
+        if key not in ("connection", "closes_first") or not is_closed
     }
     used |= {"calls.tasks": True} if sees_tasks and bypasses_vip and merged["discovery"] else {}
     if sees_tasks and "discovery" in update:
         update["to"] = replace(call.to, is_tasks=True)
     return call.model_copy(update=update)
+
+
+def _closes_first(scenario: Scenario, name: str) -> bool:
+    """Return whether a server closes each connection after its response, so no pool can keep it."""
+    is_known = name in scenario.endpoints
+    return is_known and compute_preset_values(scenario, name).get("callers.connection") == "new"
 
 
 def _omit_keys(value: Any, given: Any) -> Any:

@@ -15,7 +15,7 @@ from netsim.analysis.advice.change import (
     change_replicas,
     change_workers,
 )
-from netsim.analysis.advice.patch import Patcher
+from netsim.analysis.advice.patch import Patcher, convert_overrides_to_changes
 from netsim.analysis.advice.remedies import PROPOSERS
 from netsim.analysis.loading import load
 from netsim.core.errors import InputFileError
@@ -127,3 +127,36 @@ def test_no_file_is_written_if_one_has_changed(scenario: Scenario) -> None:
         patch.write()
 
     assert Path("swarm.yaml").read_text() == SCENARIO
+
+
+@pytest.mark.parametrize(
+    ("key", "values"),
+    [
+        ("networks.default.encrypted", ("true", "false")),
+        ("services.traefik.ports[0].mode", ("host", "ingress")),
+    ],
+)
+def test_setting_is_written_in_both_directions(
+    scenario: Scenario, key: str, values: tuple[str, str]
+) -> None:
+    Path("stack.yml").write_text(STACK.replace('"80:80"', "{published: 80, target: 80}"))
+    for value in values:
+        wanted = load("swarm.yaml", {key: value})
+        changes = convert_overrides_to_changes(wanted, {key: value})
+
+        Patcher(load("swarm.yaml")).build_patch(changes).write()
+
+        written = load("swarm.yaml")
+        assert written.networks["default"].encrypted == (value == "true")
+        assert (written.services["traefik"].ports[0].mode == "host") == (value == "host")
+
+
+@pytest.mark.parametrize(("threads", "is_pooled"), [("", False), (" --threads 4", True)])
+def test_proxy_keeps_no_connections_to_synchronous_workers(
+    scenario: Scenario, threads: str, *, is_pooled: bool
+) -> None:
+    Path("stack.yml").write_text(STACK.replace("--workers 2", f"--workers 2{threads}"))
+
+    (call,) = load("swarm.yaml").services["traefik"].calls
+
+    assert bool(call.connection.pool) == is_pooled

@@ -9,7 +9,7 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.remedies import propose_second_replica
+from netsim.analysis.advice.remedies.services import propose_second_replica
 from netsim.cli.main import main
 from netsim.core.messages import message
 from netsim.network.build import build_model

@@ -8,9 +8,10 @@ from netsim.core.cause import CauseCode
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.network.demand import compute_demand
-from netsim.network.model.cpu_load import CpuLoad
+from netsim.network.model.cpu_load import CpuLoad, Placement
 from netsim.network.model.deployments import LIKELY_SHARE, get_deployments
 from netsim.network.model.entities import Model
+from netsim.network.model.placement import EQUAL_UTILIZATION_RATIO
 from netsim.results.schema.summary import Capacity, CapacityRange, Summary
 
 #: With this many samples, a placement that Swarm chooses one time in 20 is missed once in 170.
@@ -35,10 +36,7 @@ def add_placement_range(capacity: Capacity, model: Model) -> Capacity:
     fixed = max(others, default=0.0)
     own = max(fixed, load.compute_peak(model.placement))
     is_limiting = code == CauseCode.CPU or own * factor >= BUSY_UTILIZATION
-    deployments = get_deployments(model.scenario, model.nodes.values())
-    count = deployments.count_affordable_samples(PLACEMENT_SAMPLES)
-    samples = (each for each in map(deployments.sample, range(count)) if not each.errors)
-    peaks = filter(None, (max(fixed, load.compute_peak(each.nodes)) for each in samples))
+    peaks = filter(None, (max(fixed, load.compute_peak(each)) for each in _sample(model)))
     ratios = [own / x if is_limiting else min(1.0, 1 / (x * factor)) for x in peaks] or [1.0]
     update = {
         "placement_range_rps": CapacityRange(low=rps * min(1, *ratios), high=rps * max(1, *ratios)),
@@ -56,3 +54,18 @@ def list_placement_warnings(summary: Summary) -> list[Message]:
     if share < LIKELY_SHARE or (capacity.factor.value or 0) < 1:
         return []
     return [message("run_warning.placement_overloaded", share=share, low_rps=low_rps)]
+
+
+def find_unlucky_placement(model: Model) -> Placement | None:
+    """Return the worst placement that is still likely, if it makes a node busy and busier."""
+    load = CpuLoad(model.scenario, model.nodes, compute_demand(model).cpus)
+    samples = sorted(_sample(model), key=load.compute_peak, reverse=True)
+    limit = max(BUSY_UTILIZATION, EQUAL_UTILIZATION_RATIO * load.compute_peak(model.placement))
+    likely = samples[int(LIKELY_SHARE * len(samples)) :]
+    return likely[0] if likely and load.compute_peak(likely[0]) > limit else None
+
+
+def _sample(model: Model) -> list[Placement]:
+    deployments = get_deployments(model.scenario, model.nodes.values())
+    count = deployments.count_affordable_samples(PLACEMENT_SAMPLES)
+    return [each.nodes for each in map(deployments.sample, range(count)) if not each.errors]

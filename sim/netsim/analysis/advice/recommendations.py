@@ -17,7 +17,7 @@ from netsim.analysis.advice.change import ScenarioChange, join_changes
 from netsim.analysis.advice.load_goal import LoadAssessment, LoadGoal
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.root_cause import BOTTLENECK_TEST_OVERLOAD_FACTOR
-from netsim.analysis.advice.search import Changes, ChangeSearch
+from netsim.analysis.advice.search import ChangeSearch
 from netsim.analysis.advice.trial import Trial
 from netsim.core.messages import message
 from netsim.scenario.schema.root import Scenario
@@ -69,7 +69,6 @@ class CapacityExperiment:
         runner, before = self.user_facing_load_tester.runner, self.capacity_before
         search = ChangeSearch.in_memory(self.scenario, MAX_TRIES_PER_STEP)
         search.stop = lambda: runner.is_over_event_budget
-        search.admits = _is_first_or_in_swarm
         load, runs = self._choose_load(), SEARCH_AFTER_CHANGE.max_runs
         runs = runs if load == 1 else 1  # A higher load is only a direction, and no promise.
         goal = LoadGoal(
@@ -92,6 +91,8 @@ class CapacityExperiment:
             if result and (pool := result.find_full_client_pool()):
                 note = message("change.next_limit", resource=pool.description)
                 change = change._replace(notes=(*change.notes, note))
+            elif result and load == 1 and not result.is_met:
+                change = change._replace(notes=(*change.notes, message("change.not_enough")))
             variant, current = change.apply_to(self.scenario), self.measure_current_load(change)
             after = find_capacity(runner, self.objectives, variant, current, SEARCH_AFTER_CHANGE)
             if after and self._is_gain(after):
@@ -114,9 +115,3 @@ class CapacityExperiment:
         judge = self.user_facing_load_tester.reevaluate_thresholds
         statuses = [judge(each.outcome_by_load_factor[1.0]).status for each in searches]
         return new > MIN_CAPACITY_GAIN_FACTOR * old or statuses == ["fail", "pass"]
-
-
-def _is_first_or_in_swarm(earlier: Changes, new: ScenarioChange) -> bool:
-    """Return False for a later step that changes the clients, which does not fix the swarm."""
-    changes_clients = any(path[0] == "load" for path in new.values_by_key_path)
-    return not (new.cli_additions or (earlier and changes_clients))

@@ -7,7 +7,7 @@ on retries only if they disappear when the same run is repeated without retries.
 from __future__ import annotations
 
 from netsim.analysis.advice.fault_impact import FaultRemedyExperiment
-from netsim.analysis.advice.remedies import propose_no_retries
+from netsim.analysis.advice.remedies.callers import propose_no_retries
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.results.records.run_record import RunRecord

@@ -71,6 +71,18 @@ class Goal(ABC, Generic[AssessmentT]):
         )
 
 
+def _is_first_or_in_swarm(earlier: Changes, new: ScenarioChange) -> bool:
+    """Return False for a later step that changes the clients, which does not fix the swarm."""
+    changes_clients = any(path[0] == "load" for path in new.values_by_key_path)
+    return not (new.cli_additions or (earlier and changes_clients))
+
+
+def _rank(change: ScenarioChange) -> tuple[bool, bool, int, bool]:
+    """Sort by cost, except that an operator has less control over clients than over resources."""
+    is_for_clients = any(kind.manual == "clients" for kind in change.kinds)
+    return change.cost == "hardware", is_for_clients, COSTS.index(change.cost), change.is_manual
+
+
 @dataclass
 class ChangeSearch:
     """Finds changes that meet goals. Each goal is simulated once for each set of changes.
@@ -86,7 +98,7 @@ class ChangeSearch:
     apply: Callable[[Changes], Scenario]
     max_tries: int
     stop: Callable[[], bool] = lambda: False
-    admits: Callable[[Changes, ScenarioChange], bool] = lambda _, new: not new.cli_additions
+    admits: Callable[[Changes, ScenarioChange], bool] = _is_first_or_in_swarm
     on_try: Callable[[ScenarioChange], None] = lambda change: None
     _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
     _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
@@ -126,7 +138,7 @@ class ChangeSearch:
         """
         before, tries, helpful = self.assess(goal, changes), 0, list[set[str]]()
         proposed = {repr(c.cli_overrides): c for c in before.propose_changes()} if before else {}
-        for change in sorted(proposed.values(), key=lambda c: (COSTS.index(c.cost), c.is_manual)):
+        for change in sorted(proposed.values(), key=_rank):
             if tries == self.max_tries or self.stop():
                 return
             is_larger = any(keys <= change.cli_overrides.keys() for keys in helpful)

@@ -119,8 +119,9 @@ class Fixer:
 
     def find_manual_steps(self) -> Iterator[ManualStep]:
         """Yield changes that the patch cannot make, and that bring an unmet goal closer."""
-        search, changes = self._search, self.changes
+        search = self._search
         for aim in self.aims:
+            changes = self.changes  # Each goal's steps stand on their own.
             is_minor = aim.name.kind == "node" and aim.before.has_recovered
             if aim.goal is None or is_minor:
                 continue

@@ -86,6 +86,15 @@ def create_threshold_goal(scenario: Scenario, runner: TrialRunner) -> LoadGoal:
     return ScenarioGoal(runner, objectives, 1, MAX_RUNS, has_control_plane=True)
 
 
+class _CaseAssessment(EventAssessment):
+    def propose_changes(self) -> Iterator[ScenarioChange]:
+        """Yield the remedies for the causes, and those for an unavoidable restart."""
+        yield from super().propose_changes()
+        for cause in self.list_causes() if self.runs.scenario.operations else ():
+            if cause.code == "single_replica":
+                yield from propose_remedies(self.runs.scenario, "restart", cause.where)
+
+
 @dataclass(eq=False)
 class CaseGoal(Goal[EventAssessment]):
     """Losing no request in one case of the failure matrix.
@@ -122,7 +131,7 @@ class CaseGoal(Goal[EventAssessment]):
             return None
         records = [run.record for run in runs if run]
         experiment = FaultRemedyExperiment(runs[0].scenario, records, None, lambda *_: None)
-        return EventAssessment(experiment, 0)
+        return _CaseAssessment(experiment, 0)
 
     def _rate_similarity(self, other: Case) -> tuple[int, bool, int, bool]:
         old, new = self.case.description, other.description

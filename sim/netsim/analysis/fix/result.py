@@ -94,7 +94,7 @@ class ManualStep(FixChange):
 
     Attributes:
         add: The entries for `--add` that it needs, by path.
-        before: The figures with the patch and the earlier manual steps.
+        before: The figures with the patch and the earlier manual steps for this goal.
         after: The figures with this step too, and the same seeds.
     """
 

@@ -75,6 +75,7 @@ def fix(
             if aim.is_required or aim.name in changed_goals
         ]
         matrix, manual_steps = verification.matrix, tuple(fixer.find_manual_steps())
+        notes = (verification.check_unlucky_placement(), matrix.failure_matrix_note)
         is_interrupted = interrupt.is_set()
     patch, rates = patcher.build_patch(fixer.changes), get_peak_rates(scenario)
     status = combine_statuses(each.after.status for each in results if each.is_required)
@@ -94,7 +95,7 @@ def fix(
         price_per_h=(old_price, new_price),
         currency=scenario.price.currency if scenario.price else None,
         failure_matrix=matrix.failure_matrix,
-        notes=(*_list_caveats(fixer, patched), *filter(None, [matrix.failure_matrix_note])),
+        notes=(*_list_caveats(fixer, patched), *filter(None, notes)),
         hostnames=get_hostnames(patched),
         manifest=FixManifest(
             seed=first_seed,

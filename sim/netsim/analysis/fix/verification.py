@@ -12,17 +12,20 @@ from typing import Any
 
 from netsim.analysis.advice.advise import CompletedSimulation
 from netsim.analysis.advice.load_goal import LoadAssessment, LoadGoal
+from netsim.analysis.advice.placement_range import find_unlucky_placement
 from netsim.analysis.advice.search import Changes, ChangeSearch, Goal
-from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.advice.trial_runner import MIN_RUNS_FOR_VERDICT, TrialRunner
 from netsim.analysis.failure_matrix.build import add_failure_matrix
 from netsim.analysis.failure_matrix.redundancy import MIN_RESCHEDULING_RUNS
 from netsim.analysis.fix.goals import CaseGoal, RedundancyGoal, describe_assessment
 from netsim.analysis.fix.result import GoalFigures
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
+from netsim.network.model.deployments import LIKELY_SHARE
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
+from netsim.scenario.replace import replace_values
 from netsim.scenario.thresholds import parse_thresholds
 
 #: An update counts as free of failures only after this many runs with new seeds.
@@ -76,6 +79,25 @@ class Verification:
         model = replace(trial.model, scenario=scenario)
         run = CompletedSimulation(scenario, model, trial.records[:3], runner.engine, runner.pool)
         return add_failure_matrix(Summary(), run, "none", runner.stop, lambda _: None)
+
+    def check_unlucky_placement(self) -> Message | None:
+        """Return a caveat if the thresholds fail with another placement that Swarm may choose."""
+        goal = self.check(self.threshold_goal)[0]
+        load: LoadAssessment | None = self.search.assess(goal, self.changes)
+        trial = load.outcome.trial if load and load.is_met else None
+        if not (trial and (placement := find_unlucky_placement(trial.model))):
+            return None
+        tasks: dict[str, tuple[str, ...]] = dict.fromkeys(trial.model.nodes, ())
+        for name, nodes in placement.items():
+            for slot, node in enumerate(nodes, 1):
+                tasks[node] += (f"{name}.{slot}",)
+        scenario = replace_values(self.search.apply(self.changes), {("swarm", "tasks"): tasks})
+        other = replace(self.threshold_goal, runner=self.runner, max_runs=MIN_RUNS_FOR_VERDICT)
+        unlucky = other.assess(scenario)
+        worst = unlucky.outcome.worst_check if unlucky else None
+        if worst is None or (worst.status != "fail" and (worst.margin or 0) >= 0):
+            return None
+        return message("fix.unlucky_placement", share=LIKELY_SHARE, threshold=worst.text)
 
     def list_matrix_checks(self) -> list[ThresholdResult]:
         """Return the verdicts on the scenario's thresholds that refer to the failure matrix."""

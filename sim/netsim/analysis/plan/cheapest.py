@@ -163,7 +163,13 @@ class CheapestMachineSearch:
         if (best := self.best) is None:
             return high
         rank = (best.monthly_cost, best.count, best.machine)
-        return bisect_left(range(1, high + 1), rank, key=partial(_get_cost_sort_key, machine))
+        count = bisect_left(range(1, high + 1), rank, key=partial(_get_cost_sort_key, machine))
+        return count - 1 if count > 1 and self._leaves_two_managers(count) else count
+
+    def _leaves_two_managers(self, count: int) -> bool:
+        """Return whether a count gives two managers, who lose their quorum if either one fails."""
+        groups = {n: x.count for n, x in self.scenario.nodes.items() if x.role == "manager"}
+        return self.group in groups and sum((groups | {self.group: count}).values()) == 2
 
     def _passes_static_checks(self, machine: MachineType, count: int) -> bool:
         return self._check_without_simulating(machine, count).status != "fail"
@@ -177,6 +183,8 @@ class CheapestMachineSearch:
         candidate = partial(PlanCandidate, at=count, **_describe(machine, count))
         if isinstance(variant, Message):
             return candidate(status="fail", reason=variant)
+        if self._leaves_two_managers(count):
+            return candidate(status="fail", reason=message("analysis.two_managers"))
         try:
             model = build_model(variant, audit=True)
         except ScenarioError as error:

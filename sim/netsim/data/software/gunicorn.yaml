@@ -28,6 +28,9 @@ image.keeps_connections:
 image.drops_queued_requests:
   formula: "true if worker_class | lower == 'sync' and threads == 1 else none"
   source: "measured: a synchronous worker finished its request, and the five queued ones were reset"
+callers.connection:
+  formula: "'new' if worker_class | lower == 'sync' and threads == 1 else none"
+  source: "documented: a synchronous worker closes each connection after its response"
 work.backlog: {value: 2048, source: measured}
 options:
   workers:

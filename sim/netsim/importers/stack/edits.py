@@ -22,6 +22,7 @@ _DEPLOY_KEYS = ("replicas", "placement", "resources", "update_config", "endpoint
 _SERVICE_KEYS = ("healthcheck", "ulimits", "stop_grace_period")
 _NETWORK_KEYS: dict[str, KeyPath] = {
     "mtu": ("driver_opts", "com.docker.network.driver.mtu"),
+    "encrypted": ("driver_opts", "encrypted"),
     "subnet": ("ipam", "config", 0, "subnet"),
 }
 #: The first version of the file format that has all keys that netsim writes.
@@ -75,6 +76,8 @@ class StackEditor:
             self._keep_constraints(stack, (*root, "deploy", *key), value)
         elif key[0] == "ports" and "host" in text:
             self._publish_in_host_mode(stack, root)
+        elif key[0] == "ports" and "ingress" in text:
+            self._publish_in_ingress_mode(stack, root)
         elif key in (("work", "workers"), ("work", "threads")):
             return self._scale_processes(stack, root, service, scale)
         elif key[0] in (*_DEPLOY_KEYS, *_SERVICE_KEYS) and key != ("healthcheck",):
@@ -114,7 +117,14 @@ class StackEditor:
             if key in _NETWORK_KEYS and not stack.is_external("networks", own):
                 path = ("networks", own, *_NETWORK_KEYS[key])
                 # A later definition of a network replaces the earlier ones as a whole.
-                self._set(stack, path, f'"{text}"' if key == "mtu" else text, depth=2)
+                file, old = self._find(stack, path, depth=2)
+                if text != "false":
+                    self._set(stack, path, text if key == "subnet" else f'"{text}"', depth=2)
+                elif old:  # Older engines encrypt whatever the value of the option is.
+                    _, options = self._find(stack, path[:-1], depth=2)
+                    is_last = options and len(options.list_children()) == 1
+                    at, empty = (path[:-1], "{}") if is_last else (path, None)
+                    self.texts[file] = set_value(self.texts[file], at, empty)
                 return True
         return False
 
@@ -175,6 +185,11 @@ class StackEditor:
                 protocol = f", protocol: {match[3]}" if match[3] else ""
                 text = f"{{target: {target}, published: {published}{protocol}, mode: host}}"
                 self.texts[file] = set_value(self.texts[file], at, text)
+
+    def _publish_in_ingress_mode(self, stack: Stack, root: KeyPath) -> None:
+        for file, at, port in self._iter_list_items(stack, (*root, "ports")):
+            if (mode := port.find(("mode",))) and mode.value == "host":
+                self.texts[file] = set_value(self.texts[file], (*at, "mode"), "ingress")
 
     def _scale_processes(
         self, stack: Stack, root: KeyPath, service: StackService, scale: float

@@ -4,6 +4,7 @@
 invalid_scenario: "{{ problem }}"
 point_failed: "the simulation failed with {{ error }}"
 worker_died: the worker process died, probably because it ran out of memory
+two_managers: two managers lose their quorum if either one fails, so use one or three
 quorum_lost: >-
   the managers lose quorum ({{ remaining }} of {{ managers }} left), so tasks are not rescheduled
 container_lost: "standalone container {{ container }} is not restarted on another node"

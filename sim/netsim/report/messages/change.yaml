@@ -71,6 +71,9 @@ tolerant_check: >-
 start_period: set the health check start_period of {{ service }} to {{ period_s | duration }}
 grace_period: set the stop_grace_period of {{ service }} to {{ period_s | duration }}
 serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }} after SIGTERM
+graceful_shutdown: >-
+  let {{ service }} handle SIGTERM by closing its idle connections, finishing its requests and exiting within {{ period_s | duration }}
+retry_until_restarted: let {{ callers | listed }} retry requests to {{ service }} until it has restarted
 resolve_again: >-
   resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
   and a variable in proxy_pass)
@@ -96,6 +99,7 @@ imbalance: >-
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: The check must fail until the task can serve requests.
+not_enough: This may not be enough for the current load. `netsim fix` searches further.
 two_at_once: The old and the new task then run side by side for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
 must_be_idempotent: Do this only if the requests are idempotent.

@@ -15,3 +15,7 @@ margin: >-
 load_assumed: The load is assumed. Specify yours with --load.
 needs_baseline: "Not checked, because fix has no baseline: {{ thresholds | listed }}."
 unreached: No request reaches {{ services | listed }}, so updates there were not judged.
+unlucky_placement: >-
+  The figures are for a typical placement. At least {{ share | percent }} of the placements that Swarm may
+  choose load one node more, and a simulation of one of them missed "{{ threshold }}". Keep busy services
+  apart with constraints or CPU reservations, or add nodes.

@@ -1,0 +1,112 @@
+"""Remedies in the timeouts and retries of calls and workloads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.analysis.advice.change import (
+    ScenarioChange,
+    can_scale,
+)
+from netsim.analysis.advice.client_settings import (
+    list_callers_of,
+)
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.overrides import to_yaml_text
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.safety import (
+    is_assumed_service,
+)
+from netsim.scenario.schema.client import RetrySpec
+from netsim.scenario.schema.root import Scenario
+
+# Far longer than a normal call, and far shorter than TCP's retransmission timeout.
+PROPOSED_CALL_TIMEOUT_S = 1
+PROPOSED_CLIENT_RETRIES = 2
+# These retries cover a restart of 15 s, and add little delay once the service is back.
+RETRIES_DURING_RESTART = {"max": 30, "backoff": "500ms", "exponential": False}
+
+
+def propose_retries_until_restarted(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose that callers wait out the restart of a service that cannot have a second task."""
+    if where in scenario.services and not can_scale(scenario, where):
+        callers = [path for path, each in list_callers_of(scenario, where) if not each.retries.max]
+        if callers:
+            names = list(dict.fromkeys(path[1] for path in callers))
+            yield ScenarioChange.from_keys_and_value(
+                [(*path, "retries") for path in callers],
+                RetrySpec.model_validate(RETRIES_DURING_RESTART),
+                message("change.retry_until_restarted", service=where, callers=names),
+                to_yaml_text(RETRIES_DURING_RESTART),
+            )
+
+
+def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
+    """Propose turning off the retries of workloads and calls, because they add to an overload.
+
+    Retries that happen only when no connection could be opened are kept.
+    """
+    retries: dict[PathTuple, RetrySpec] = {
+        **{("load", name): load.retries for name, load in scenario.load.items()},
+        **{
+            ("services", name, *call_path): call.retries
+            for name, service in scenario.services.items()
+            for call_path, call in iter_calls(service)
+        },
+    }
+    paths = [
+        (*path, "retries")
+        for path, spec in retries.items()
+        if spec.max and spec.retry_on != "no-connection"
+    ]
+    if paths:
+        step = message("change.no_retries", clients=list(dict.fromkeys(p[1] for p in paths)))
+        yield ScenarioChange.from_keys_and_value(paths, RetrySpec(max=0), step, "0")
+
+
+def propose_client_retries(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose client retries, so that a request to a dead task is repeated on another task."""
+    workloads = [
+        name
+        for name, load in scenario.load.items()
+        if load.bulk is None and load.datagram is None and not load.retries.max
+    ]
+    if workloads:
+        yield ScenarioChange.from_keys_and_value(
+            [("load", name, "retries") for name in workloads],
+            RetrySpec(max=PROPOSED_CLIENT_RETRIES),
+            message("change.retries", workloads=workloads, retries=PROPOSED_CLIENT_RETRIES),
+            str(PROPOSED_CLIENT_RETRIES),
+        )
+
+
+def propose_call_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a timeout for every call that does not have one, and then for such users.
+
+    Without one, a call to a dead task blocks its worker until TCP gives up after about 15 minutes,
+    and soon all workers are blocked.
+    """
+    paths: list[PathTuple] = [
+        ("services", name, *call_path, "timeout")
+        for name, service in scenario.services.items()
+        for call_path, call in iter_calls(service)
+        if call.timeout is None and not is_assumed_service(name)
+    ]
+    yield from _propose_timeouts(paths)
+    if scenario.faults:  # After a fault, users without a timeout can wait forever.
+        names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
+        yield from _propose_timeouts([("load", name, "timeout") for name in names])
+
+
+def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
+    """Propose setting the `timeout` keys at `paths`, if there are any."""
+    if paths:
+        callers = list(dict.fromkeys(path[1] for path in paths))
+        yield ScenarioChange.from_keys_and_value(
+            paths,
+            PROPOSED_CALL_TIMEOUT_S * PS_PER_S,
+            message("change.call_timeouts", callers=callers, timeout_s=PROPOSED_CALL_TIMEOUT_S),
+            f"{PROPOSED_CALL_TIMEOUT_S}s",
+        )

@@ -1,0 +1,111 @@
+"""Remedies for proxies that keep calling tasks which are gone."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from netsim.analysis.advice.change import (
+    ScenarioChange,
+)
+from netsim.analysis.advice.client_settings import (
+    list_callers_of,
+)
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.overrides import to_yaml_text
+from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.programs import identify_endpoint, parse_image_version
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
+
+PROPOSED_DNS_VALIDITY_S = 5
+
+
+def find_services_discovered_by_polling(scenario: Scenario) -> dict[str, tuple[str, int]]:
+    """Find the services whose task list a caller polls, as Traefik does, instead of using the VIP.
+
+    Returns:
+        The caller and its polling interval in picoseconds, by polled service.
+    """
+    return {
+        resolve_target_to_endpoint(scenario, call.to): (name, call.discovery)
+        for name, service in scenario.services.items()
+        for _, call in iter_calls(service)
+        if call.discovery
+    }
+
+
+def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose that a proxy calls the VIP of the service `where`, and not the tasks that it polls.
+
+    Docker takes a task out of the VIP before it stops the task.
+    """
+    service = scenario.services.get(where)
+    if service is None or service.endpoint_mode != "vip":
+        return
+    values: dict[PathTuple, Any] = {}
+    overrides, options = {}, service.proxy_options | {"lbswarm": "true"}
+    for path, call in list_callers_of(scenario, where):
+        is_polled = isinstance(call, CallSpec) and call.discovery and not call.to.group
+        if is_polled and "lbswarm" in identify_endpoint(scenario, str(path[1])).facts.get(
+            "labels", ()
+        ):
+            values |= {(*path, key): None for key in ("discovery", "active_check", "passive_check")}
+            values[*path, "to"] = target = replace(call.to, is_tasks=False)
+            overrides[format_key_path((*path, "to"))] = str(target)
+            if scenario.get_input_at((*path, "discovery")):
+                overrides[format_key_path((*path, "discovery"))] = "null"
+            proxy = str(path[1])
+    if values:
+        values[path := ("services", where, "proxy_options")] = options
+        overrides[format_key_path(path)] = to_yaml_text(options)
+        # Traefik 3.2.2 renamed the labels of its Swarm provider.
+        is_renamed = parse_image_version(scenario.endpoints[proxy].image.name) >= (3, 2, 2)
+        label = f"traefik.{'swarm' if is_renamed else 'docker'}.lbswarm"
+        step = message("change.proxy_vip", proxy=proxy, service=where, label=label)
+        yield ScenarioChange(values, overrides, (step,))
+
+
+def propose_faster_polling(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose that a proxy polls the task list of the service `where` every second."""
+    if not (polled := find_services_discovered_by_polling(scenario).get(where)):
+        return
+    caller = polled[0]
+    targets: dict[PathTuple, str] = {
+        ("services", caller, *call_path): str(call.to)
+        for call_path, call in iter_calls(scenario.services[caller])
+        if call.discovery and call.discovery > PS_PER_S
+    }
+    if targets:
+        step = message("change.poll_faster", caller=caller)
+        uses_dns = identify_endpoint(scenario, caller).name in ("nginx", "caddy", "haproxy")
+        note = message("change.dns_refresh") if uses_dns else message("change.traefik_refresh")
+        yield _change_discovery(targets, 1, step, note)
+
+
+def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+    """Propose that proxies which resolve a service's name only at startup do so regularly."""
+    callers = list_callers_of(scenario, service)
+    once = {
+        path: str(x.to)
+        for path, x in callers
+        if getattr(x, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
+    }
+    if once:
+        step = message("change.resolve_again", service=service, interval_s=PROPOSED_DNS_VALIDITY_S)
+        yield _change_discovery(once, PROPOSED_DNS_VALIDITY_S, step, None)
+
+
+def _change_discovery(
+    targets: dict[PathTuple, str], interval_s: int, step: Message, note: Message | None
+) -> ScenarioChange:
+    paths = [(*path, "discovery") for path in targets]
+    change = ScenarioChange.from_keys_and_value(
+        paths, interval_s * PS_PER_S, step, f"{interval_s}s", note
+    )
+    # A call that comes from a preset can only be overridden together with its target.
+    overrides = {format_key_path((*path, "to")): target for path, target in targets.items()}
+    return change._replace(cli_overrides={**overrides, **change.cli_overrides})

@@ -1,0 +1,140 @@
+"""Remedies that give tasks a node to run on, or keep the managers' quorum."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from ipaddress import IPv4Network
+
+from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
+from netsim.analysis.advice.change import (
+    ScenarioChange,
+    can_scale,
+    change_node_count,
+    change_replicas,
+    propose_more_nodes,
+    round_up_to_odd,
+)
+from netsim.analysis.experiment.steady_state import get_peak_rates
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.demand import compute_min_cpus
+from netsim.scenario.fan_out import list_used_endpoints
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.safety import (
+    NODE_BOUND_STORAGE,
+    get_storage,
+)
+from netsim.scenario.schema.root import Scenario
+
+# The most managers that Docker recommends.
+MAX_MANAGERS = 7
+
+
+def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose the next higher odd number of managers, so that a failure leaves a quorum.
+
+    `where` is unused. All functions that propose remedies share this signature.
+    """
+    groups = {name: spec.count for name, spec in scenario.nodes.items() if spec.role == "manager"}
+    # If operations promote or demote nodes, their order is the problem.
+    if not groups or any(step.promote or step.demote for step in scenario.operations):
+        return
+    old = sum(groups.values())
+    crashes = max((len(fault.crash.nodes) for fault in scenario.faults if fault.crash), default=0)
+    new = max(3, round_up_to_odd(old + 1), 2 * min(crashes, MAX_MANAGERS // 2) + 1)
+    name, count = next(iter(groups.items()))
+    step = message("change.managers", old=old, new=new)
+    yield change_node_count(scenario, name, count + new - old)._replace(instructions=(step,))
+
+
+def propose_fewer_placement_constraints(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose removing the constraints that tie the service `where` to particular nodes.
+
+    If it has `node.hostname` constraints, only those are removed. Constraints on roles stay.
+    """
+    constraints = (
+        scenario.services[where].placement.constraints if where in scenario.services else ()
+    )
+    pins = [text for text in constraints if not text.startswith("node.role")]
+    if removed := [text for text in pins if text.startswith("node.hostname")] or pins:
+        remaining = tuple(text for text in constraints if text not in removed)
+        yield ScenarioChange.from_keys_and_value(
+            [("services", where, "placement", "constraints")],
+            remaining,
+            message("change.remove_constraints", service=where, constraints=removed),
+            "[" + ", ".join(f"'{text}'" for text in remaining) + "]",
+        )
+
+
+def propose_more_replicas_per_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a higher `max_replicas_per_node`, so that a node can take over from another."""
+    service = scenario.services.get(where)
+    if service and (old := service.placement.max_replicas_per_node):
+        path = ("services", where, "placement", "max_replicas_per_node")
+        step = message("change.replicas_per_node", service=where, old=old, new=2 * old)
+        yield ScenarioChange.from_keys_and_value([path], 2 * old, step)
+
+
+def propose_lower_cpu_reservation(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose reserving only the CPUs that the requests of the service `where` need."""
+    service = scenario.services.get(where)
+    if service and (old := service.resources.reservations.cpus) and not service.is_global:
+        needed = compute_min_cpus(scenario, get_peak_rates(scenario)).get(where, 0.0)
+        new = math.ceil(10 * needed / max(1, service.replicas) / TARGET_UTILIZATION) / 10
+        if 0 < new < old and not service.work.background_threads:
+            path = ("services", where, "resources", "reservations", "cpus")
+            step = message("change.cpu_reservation", service=where, old=old, new=new)
+            yield ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
+
+
+def propose_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose one more node, and then also one more replica of each replicated service."""
+    is_service = where in scenario.services
+    if is_service and scenario.faults and get_storage(scenario, where) in NODE_BOUND_STORAGE:
+        return  # It would recover on the new node without its data.
+    for change in propose_more_nodes(scenario, where):
+        yield change
+        for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
+            old = scenario.services[name].replicas
+            if old > 1 and can_scale(scenario, name):
+                change = change.combine(change_replicas(name, old, old + 1))
+        if change.parts:
+            yield change
+    if not scenario.has_task_changes:  # The tasks do not even fit at the start.
+        yield from propose_more_nodes(scenario, where, len(scenario.node_names()))
+
+
+def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose ever larger subnets for the network named `where`."""
+    network = scenario.networks.get(where)
+    if network is None:
+        return
+    default = f"10.250.0.0/{scenario.swarm.default_addr_pool_mask_length}"
+    old = IPv4Network(default if network.subnet is None else network.subnet)
+    for new in (old.supernet(bits) for bits in (1, 2, 4) if old.prefixlen - bits >= 8):
+        step = message("change.subnet", network=where, old=old.prefixlen, new=new.prefixlen)
+        yield ScenarioChange.from_keys_and_value([("networks", where, "subnet")], str(new), step)
+
+
+def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose fixes for the `block` and `restart_vpn` faults whose target is `where`.
+
+    To open a firewall, the user removes the faults. The simulation shortens them to an instant
+    instead, so that all events keep their positions in the result.
+    """
+    faults = {
+        index: fault for index, fault in enumerate(scenario.faults) if str(fault.block) == where
+    }
+    if faults:
+        traffic = list(dict.fromkeys(fault.traffic for fault in faults.values()))
+        step = message("change.open_firewall", node=where, traffic=traffic)
+        paths: list[PathTuple] = [("faults", index, "for") for index in faults]
+        change = ScenarioChange.from_keys_and_value(paths, PS_PER_S // 10**9, step)
+        # Removing an entry moves the later ones up, so the last one goes first.
+        yield change._replace(cli_overrides={f"faults[{i}]": "null" for i in reversed(faults)})
+    groups = [name for name, spec in scenario.nodes.items() if spec.behind_nat]
+    if groups and any(str(fault.restart_vpn) == where for fault in scenario.faults):
+        paths = [("nodes", group, "behind_nat") for group in groups]
+        step = message("change.vpn_endpoints", groups=groups)
+        yield ScenarioChange.from_keys_and_value(paths, value=False, step=step, yaml_value="false")
