@@ -74,7 +74,8 @@ def test_every_value_of_a_preset_is_valid_and_applied(name: str) -> None:
     scenario = load_with(f"software: {name}", "endpoint_mode: dnsrr")
 
     applied = {value.key for preset in scenario.applied_presets for value in preset.values}
-    assert applied == set(compute_preset_values(scenario, "proxy"))
+    # The key `callers.connection` applies to other services.
+    assert applied == set(compute_preset_values(scenario, "proxy")) - {"callers.connection"}
 
 
 @pytest.mark.parametrize(

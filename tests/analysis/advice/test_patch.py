@@ -160,3 +160,14 @@ def test_proxy_keeps_no_connections_to_synchronous_workers(
     (call,) = load("swarm.yaml").services["traefik"].calls
 
     assert bool(call.connection.pool) == is_pooled
+
+
+def test_new_nodes_are_written_without_the_label_that_pins_a_service(scenario: Scenario) -> None:
+    Path("swarm.yaml").write_text(SCENARIO.replace("manager", "manager, labels: {db: [a, b, b]}"))
+    pin = {"services.traefik.placement.constraints": "[node.labels.db == a]"}
+    pinned = load("swarm.yaml", pin)
+
+    edited = Patcher(pinned).edit([change_node_count(pinned, "node", 5)])
+
+    assert edited.manual == ()
+    assert [edited.scenario.nodes["node"].label("db", i) for i in range(5)].count("a") == 1

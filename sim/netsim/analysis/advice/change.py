@@ -258,7 +258,8 @@ def list_labels_of_grown_group(
     """Return the values of each label on the nodes of a group that has grown to `count` nodes.
 
     New nodes repeat the group's labels. The exception is a label that ties a single-replica service
-    to one node, because it usually marks the node that holds the service's data.
+    to one node, because it usually marks the node that holds the service's data. New nodes get
+    the value `none` for it.
     """
     spec = scenario.nodes[group]
     pins = {
@@ -272,7 +273,7 @@ def list_labels_of_grown_group(
         values = [str(spec.label(key, index)) for index in range(count)]
         unique = {value for value, n in Counter(values[: spec.count]).items() if n == 1}
         pinned = {value for value in unique if f"node.labels.{key} == {value}".casefold() in pins}
-        added = ("" if value in pinned else value for value in values[spec.count :])
+        added = ("none" if value in pinned else value for value in values[spec.count :])
         labels[key] = (*values[: spec.count], *added)
     return labels
 
