@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -98,3 +99,28 @@ def test_planted_defect_is_repaired(tmp_path: Path) -> None:
 
     assert [each for each in summaries if not each.is_met] == []
     assert REPAIRED in [each.figure for each in summaries]
+
+
+@pytest.mark.slow
+def test_command_in_the_readme_saves_a_patch() -> None:
+    readme = (Path(__file__).parents[2] / "README.md").read_text()
+    (command,) = re.findall(r"^netsim (fix [^#\n]*)", readme, re.MULTILINE)
+
+    result = invoke(command)
+
+    assert result.exit_code in (0, 99)
+    assert "+++ b/stack.yml" in Path("fix.patch").read_text()
+
+
+def test_cheapest_machines_are_never_two_managers() -> None:
+    # One node cannot serve the 1.2 CPUs of this load, and two could.
+    Path("types.yaml").write_text("small: {cores: 1, price: 1 EUR/month}")
+    Path("two.yaml").write_text("""netsim: 1
+duration: 5s
+nodes: {node: {count: 3, role: manager}}
+services: {web: {mode: global, ports: ["80:80"], work: {cpu: 20ms, workers: 16}}}
+load: {users: {from: outside, to: "web:80", rate: 60/s, connection: new}}
+thresholds: [users.latency.p95 < 2s]
+""")
+
+    assert netsim.plan("two.yaml", cheapest="node", catalog="types.yaml", margin=0).count == 3

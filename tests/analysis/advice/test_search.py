@@ -93,3 +93,22 @@ def test_second_change_of_a_setting_starts_from_the_original_value() -> None:
 
 def test_every_change_that_addresses_a_cause_can_be_proposed() -> None:
     assert {name for name, kind in load_change_catalog().items() if kind.causes} == set(PROPOSERS)
+
+
+def test_client_retries_come_after_swarm_changes_and_never_join_them() -> None:
+    load = 'load: {users: {from: outside, to: "a:80", rate: 1/s}}'
+    scenario = loads(
+        f'netsim: 1\nnodes: {{n: {{}}}}\nservices: {{a: {{ports: ["80:80"]}}}}\n{load}'
+    )
+    (retries,), replicas = PROPOSERS["change.retries"](scenario, ""), change_replicas("a", 1, 2)
+
+    class EitherHelps(Row):
+        def propose_changes(self) -> Iterator[ScenarioChange]:
+            yield from (retries, replicas)
+
+    class HarmGoal(Goal[Row]):
+        def assess(self, scenario: Scenario) -> Row:
+            gain = scenario.services["a"].replicas + scenario.load["users"].retries.max
+            return EitherHelps(9 - gain, "a")
+
+    assert ChangeSearch.in_memory(scenario, 4).improve(HarmGoal(), (), 4) == (replicas,)

@@ -143,6 +143,6 @@ def test_new_nodes_repeat_zones_but_not_the_label_of_a_database() -> None:
     grown = add_nodes(loads(THREE_MANAGERS, overrides=overrides), "node", 5)
 
     assert grown.nodes["node"].labels == {
-        "db": ("yes", "no", "no", "", "no"),
+        "db": ("yes", "no", "no", "none", "no"),
         "zone": ("a", "b", "c", "a", "b"),
     }
