@@ -96,10 +96,11 @@ def test_every_change_that_addresses_a_cause_can_be_proposed() -> None:
 
 
 def test_client_retries_come_after_swarm_changes_and_never_join_them() -> None:
-    load = 'load: {users: {from: outside, to: "a:80", rate: 1/s}}'
-    scenario = loads(
-        f'netsim: 1\nnodes: {{n: {{}}}}\nservices: {{a: {{ports: ["80:80"]}}}}\n{load}'
-    )
+    scenario = loads("""netsim: 1
+nodes: {node: {role: manager}}
+services: {a: {ports: ["80:80"]}}
+load: {users: {from: outside, to: "a:80", rate: 1/s}}
+""")
     (retries,), replicas = PROPOSERS["change.retries"](scenario, ""), change_replicas("a", 1, 2)
 
     class EitherHelps(Row):
