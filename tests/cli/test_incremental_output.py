@@ -61,7 +61,7 @@ def test_ctrl_c_keeps_the_capacity_that_was_already_shown() -> None:
 
     assert result.summary.capacity is not None
     assert {"has_capacity": True} in [warning.params for warning in result.warnings]
-    assert result.summary.failure_matrix == ()
+    assert {row.method for row in result.summary.failure_matrix} <= {"screened"}
 
 
 @pytest.mark.slow

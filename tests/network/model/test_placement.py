@@ -14,7 +14,6 @@ from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model, reuse_model
 from netsim.network.model.deployments import get_deployments
-from netsim.network.model.placement import keep_placement
 from netsim.network.model.ranking import TaskPlacementRanker
 from netsim.results.schema.summary import Capacity, Summary
 from tests.network.limits.helpers import find_limits, model_of
@@ -145,12 +144,6 @@ def test_listed_tasks_stay_and_others_go_to_the_emptiest_node() -> None:
 )
 def test_listed_tasks_that_are_not_kept_are_reported(text: str) -> None:
     assert len(find_limits(text, "placement-not-kept")) == 1
-
-
-def test_kept_placement_survives_the_removal_of_the_load() -> None:
-    model = model_of(LISTED + TWO_BUSY)
-    scenario = keep_placement(loads("netsim: 1\n" + TWO_BUSY), model).with_workloads({})
-    assert build_model(scenario).placement == model.placement
 
 
 def test_task_that_fits_only_if_it_comes_first_is_placed_and_reported() -> None:

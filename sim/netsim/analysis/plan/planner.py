@@ -70,6 +70,20 @@ class SearchOptions:
     on_point: Callable[[PlanPoint], None] | None = None
 
 
+def get_scalable_load(scenario: Scenario, name: str) -> float:
+    """Return the peak rate of a workload in req/s, or its number of users.
+
+    Raises:
+        EngineError: It has neither.
+    """
+    workload = scenario.load[name]
+    if current := workload.rate.peak_per_s if workload.rate else workload.users:
+        return current
+    raise EngineError(
+        f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
+    )
+
+
 @dataclass
 class CapacityPlanner:
     """Runs a `netsim plan` search and collects the evaluated loads or node counts."""
@@ -88,10 +102,7 @@ class CapacityPlanner:
     def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
         workload = scenario.load[name]
-        if not (current := workload.rate.peak_per_s if workload.rate else workload.users):
-            raise EngineError(
-                f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
-            )
+        current = get_scalable_load(scenario, name)
 
         def scale(factor: float | None) -> float | None:
             return factor and round(factor * current, 9)

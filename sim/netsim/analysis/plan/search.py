@@ -22,7 +22,7 @@ from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
-from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
+from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions, get_scalable_load
 from netsim.analysis.plan.result import (
     GrowthForecast,
     PlanCandidate,
@@ -72,6 +72,8 @@ def plan(
     group = question.min_nodes if question.cheapest is None else question.cheapest
     engine, original = resolve_engine(search.engine), load(file, overrides)
     require_known_name("workload", question.max_load, original.load)
+    if question.max_load is not None:
+        get_scalable_load(original, question.max_load)  # Fail before the engine is compiled.
     require_known_name("node group", group, original.nodes)
     for name in question.accept:
         require_known_name("service", name, original.services)

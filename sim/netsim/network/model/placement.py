@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 from netsim.network.model.cpu_load import CpuLoad, estimate_cpu_shares
 from netsim.network.model.deployments import Deployment, Deployments, get_deployments
-from netsim.network.model.entities import Model, SwarmNode
+from netsim.network.model.entities import SwarmNode
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.problems import join_quoted
@@ -49,16 +49,6 @@ def choose_placement(
         problem = f'cannot schedule task "{name}.{len(chosen.nodes[name]) + 1}": {reason}'
         problems.report(path, "NO_SUITABLE_NODE", problem, help)
     return chosen.nodes
-
-
-def keep_placement(scenario: Scenario, model: Model) -> Scenario:
-    """Return a copy of a scenario whose tasks start on the same nodes as those of a model."""
-    tasks: dict[str, list[str]] = {name: [] for name in model.nodes}
-    for task in model.tasks.values():
-        if task.service:
-            tasks[task.node.name].append(task.name)
-    swarm = scenario.swarm.replace(tasks={node: tuple(names) for node, names in tasks.items()})
-    return scenario.model_copy(update={"swarm": swarm})
 
 
 def _find_typical(deployments: Deployments, preferred: Deployment, load: CpuLoad) -> Deployment:
