@@ -1,4 +1,4 @@
-"""Divides a budget of work among the cases of the failure matrix, and tries fixes for the worst."""
+"""Divides a budget of work among the cases of the failure matrix."""
 
 from __future__ import annotations
 
@@ -7,18 +7,12 @@ import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
-from itertools import chain, count, islice, product
-from typing import Any
+from itertools import count, product
 
 from netsim.analysis.advice.advise import AdviceLevel, CompletedSimulation
-from netsim.analysis.advice.fault_impact import (
-    JOB_OR_SESSION_METRIC_BY_CAUSE,
-    FaultRemedyExperiment,
-)
 from netsim.analysis.advice.objectives import parse_scenario_threshold, remove_workloads
-from netsim.analysis.advice.remedies import choose_cause_to_fix, has_safe_remedy
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.experiment.steady_state import to_steady_state
@@ -28,27 +22,24 @@ from netsim.analysis.failure_matrix.cases import (
     explain_unsupported,
     list_cases,
     list_drains,
-    list_node_failures,
     list_zone_failures,
 )
 from netsim.analysis.failure_matrix.exposure import depends_on_proxy_timer
+from netsim.analysis.failure_matrix.fixes import FixFinder
 from netsim.analysis.failure_matrix.observation import (
     RECOVERY_CONFIRMATION_PERIOD_S,
     CostedFailureCaseRun,
-    FailureCaseRun,
     FailureCaseSimulator,
 )
 from netsim.analysis.failure_matrix.reproduction import describe_typical_run
 from netsim.analysis.failure_matrix.rows import (
     add_thresholds,
-    build_failure_matrix_row,
-    build_screened_row,
     is_missed,
     mark_unreached_services,
 )
 from netsim.analysis.failure_matrix.screening import Prediction, Screener
 from netsim.analysis.failure_matrix.selection import WorkloadReach, rank_cases
-from netsim.core.cause import Cause
+from netsim.analysis.failure_matrix.series import CaseSeries
 from netsim.core.messages import Message, message
 from netsim.core.process_pool import count_usable_cores, fork_background_workers
 from netsim.core.time_units import PS_PER_S
@@ -59,7 +50,7 @@ from netsim.results.metrics.phases import find_typical_run
 from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
-from netsim.results.schema.summary import Recommendation, Summary
+from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.judge import judge
 from netsim.scenario.fan_out import list_unreached_services
@@ -89,13 +80,6 @@ MIN_RUNS_PER_CASE = 3
 #: An update whose failures depend on the phase of a timer gets this many runs before it counts as
 #: harmless. They find failures that occur in a third of the phases with a probability of 96%.
 RUNS_FOR_TIMER_PHASES = 8
-#: The number of rows for which fixes are tried, by advice level, and the fixes for each.
-MAX_ROWS_WITH_FIXES = {"none": 0, "quick": 2, "full": 6}
-MAX_FIXES_TRIED_PER_ROW = 2
-#: A row that recovers needs a fix only if it loses the requests of this many seconds.
-MIN_OUTAGE_TO_SEEK_FIX_S = 1
-#: The worst update needs one from this many failed requests on. Halving fewer is within the noise.
-MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
 #: The impact of an event cannot be measured if, with all nodes up, a swarm fails this threshold or
 #: a default check of these kinds.
 BASELINE_ERROR_THRESHOLD = "*.errors < 5%"
@@ -211,8 +195,7 @@ def _finish_failure_matrix(
     wait()
     rows = builder.list_rows_worst_first()
     recommendations = list(summary.recommendations)
-    fixes = builder.find_fixes(rows, MAX_ROWS_WITH_FIXES[level])
-    for fix in chain(fixes, builder.find_fixes_for_jobs_and_sessions(rows * (level != "none"))):
+    for fix in FixFinder(builder.observer, builder.first_runs_budget).find(rows, level):
         if not stop() and all(fix.set != other.set for other in recommendations):
             recommendations.append(fix)
     screened = [series for _, series in rows if not series.runs]
@@ -270,31 +253,6 @@ def _judge_runs(model: Model, records: Sequence[RunRecord]) -> list[ThresholdRes
     return judge(compute_run_metrics(replace(model, scenario=scenario), records))
 
 
-@dataclass
-class _FailureCaseRuns:
-    """The simulation runs so far of one node failure or update, and the run indexes to use next."""
-
-    case: Case
-    prediction: Prediction
-    run_indexes: Iterator[int]
-    runs: list[FailureCaseRun] = field(default_factory=list)
-    work: float = 0.0  # Of the last run in events, or the estimate for the first.
-    simulation_count: int = 0  # Includes those without load.
-    attempt_count: int = 0  # Includes the runs that were interrupted or over budget.
-    row: FailureImpact = field(init=False)  # It has no `checks`.
-    aftermaths: list[RunRecord] = field(default_factory=list)  # They follow the first runs.
-    checks: list[ThresholdResult] = field(default_factory=list)  # The verdict on `aftermaths`.
-
-    def __post_init__(self) -> None:
-        self.row = build_screened_row(self.case, self.prediction)
-
-    def add(self, run: FailureCaseRun, work: float) -> None:
-        self.runs.append(run)
-        self.case, self.work = run.case, work
-        row = build_failure_matrix_row(self.case, self.runs)
-        self.row = row.model_copy(update={"screening": self.prediction.screening})
-
-
 class _FailureMatrixBuilder:
     """Builds the failure matrix by screening all cases, and simulating the riskiest first.
 
@@ -342,7 +300,7 @@ class _FailureMatrixBuilder:
         observer.on_second = lambda: on_progress(min(next(seconds) / expected_s, 0.95))
         self._first_batch = self._start_first_runs(batch, len(required))
 
-    def _screen_cases(self, run: CompletedSimulation) -> list[_FailureCaseRuns]:
+    def _screen_cases(self, run: CompletedSimulation) -> list[CaseSeries]:
         """Return all cases with their predictions and costs, in the order of their simulation."""
         model, scenario = self.observer.model, self.observer.model.scenario
         is_same = self.observer.baseline is run.records[0]  # Its demand is then known already.
@@ -359,7 +317,7 @@ class _FailureMatrixBuilder:
             reach = WorkloadReach(model, self._screener.traffic.requests_by_workload)
             ranked = [(self._leave_out_workloads(*each, reach), each[1]) for each in ranked]
         return [
-            _FailureCaseRuns(
+            CaseSeries(
                 case,
                 prediction,
                 case.iter_run_indexes(model, self.seed),
@@ -392,15 +350,13 @@ class _FailureMatrixBuilder:
             left_out = reach.list_untouched((case.subject, *row.services))
         return replace(case, left_out=left_out, load_share=reach.compute_share_without(left_out))
 
-    def _take_cases_within_budget(
-        self, planned: Sequence[_FailureCaseRuns] = ()
-    ) -> list[_FailureCaseRuns]:
+    def _take_cases_within_budget(self, planned: Sequence[CaseSeries] = ()) -> list[CaseSeries]:
         """Remove and return the next cases that fit the budget, besides those that are planned.
 
         A case that does not fit is not passed by a less risky one of its kind.
         """
 
-        def get_work(series: _FailureCaseRuns) -> float:
+        def get_work(series: CaseSeries) -> float:
             if series.case.description.kind != "update":
                 return series.work
             longest = MIN_CASE_BUDGET_TO_TYPICAL_RATIO * self._estimate_work(series.case)
@@ -419,7 +375,7 @@ class _FailureMatrixBuilder:
         return batch
 
     def _start_first_runs(
-        self, batch: Sequence[_FailureCaseRuns], required_count: int = 0
+        self, batch: Sequence[CaseSeries], required_count: int = 0
     ) -> list[PendingCall[float]]:
         """Start the first run of each case in `batch`, in the thread pool.
 
@@ -486,7 +442,7 @@ class _FailureMatrixBuilder:
             if observer.work + sum(each.work for each in lucky) <= self.first_runs_budget:
                 observer.work += sum(observer.runner.pool.map(self._add_run, lucky))
 
-    def _judge_aftermaths(self, cases: list[_FailureCaseRuns], runs: int, budget: float) -> None:
+    def _judge_aftermaths(self, cases: list[CaseSeries], runs: int, budget: float) -> None:
         """Judge the state after `runs` runs of each case, as far as a budget in events allows."""
         observer, batch, planned_work = self.observer, [], self.observer.work
         for series in cases:
@@ -505,7 +461,7 @@ class _FailureMatrixBuilder:
                     planned_work += work
         observer.work += sum(observer.runner.pool.map(self._add_aftermath, batch))
 
-    def _add_aftermath(self, series: _FailureCaseRuns) -> float:
+    def _add_aftermath(self, series: CaseSeries) -> float:
         """Judge the state after one more run, or several if a miss is in doubt. Return the cost."""
         model, work = self.observer.model, 0.0
         # A drain is too long to repeat outside the budget.
@@ -525,7 +481,7 @@ class _FailureMatrixBuilder:
                 break
         return work
 
-    def _choose_cases_to_repeat(self, kind: str, max_runs: int) -> list[_FailureCaseRuns]:
+    def _choose_cases_to_repeat(self, kind: str, max_runs: int) -> list[CaseSeries]:
         """Return the cases of one `kind` that get one more run, the worst first.
 
         Each run is assumed to cost as much as the last one of its case.
@@ -541,7 +497,7 @@ class _FailureMatrixBuilder:
                 planned_work += series.work
         return batch
 
-    def _list_cases_worth_repeating(self) -> list[_FailureCaseRuns]:
+    def _list_cases_worth_repeating(self) -> list[CaseSeries]:
         """Return the simulated cases whose precision matters, the worst first.
 
         Unless the matrix must be thorough, that leaves out updates that clearly fail too few
@@ -562,7 +518,7 @@ class _FailureMatrixBuilder:
             or (row.failed_requests.high or 0) >= MIN_COMPARED_OUTAGE_S * self.observer.load_rps
         ]
 
-    def _add_run(self, series: _FailureCaseRuns, *budgets: float) -> float:
+    def _add_run(self, series: CaseSeries, *budgets: float) -> float:
         """Simulate a node failure or update once more, and return the cost in simulated events.
 
         The run is appended to `series`. `budgets` are the optional `max_work` and
@@ -581,7 +537,7 @@ class _FailureMatrixBuilder:
                 observer.on_second()  # A worker cannot report its progress.
         return work
 
-    def list_rows_worst_first(self) -> list[tuple[FailureImpact, _FailureCaseRuns]]:
+    def list_rows_worst_first(self) -> list[tuple[FailureImpact, CaseSeries]]:
         """Return the row and the runs of each case, worst first.
 
         If several managers can be the failing Raft leader, only the worst one is kept. One that is
@@ -600,7 +556,7 @@ class _FailureMatrixBuilder:
             if row is leader or (row.kind, row.target) != ("node", LEADER_TARGET)
         ]
 
-    def add_typical_run(self, row: FailureImpact, series: _FailureCaseRuns) -> FailureImpact:
+    def add_typical_run(self, row: FailureImpact, series: CaseSeries) -> FailureImpact:
         """Return a copy of a row that says how to repeat it as a plain run."""
         if not series.runs:
             return row
@@ -612,113 +568,3 @@ class _FailureMatrixBuilder:
             placement = {name: each.nodes for name, each in services.items()}
             update["imbalance"] = self._screener.measure_imbalance(placement)
         return row.model_copy(update=update)
-
-    def find_fixes(
-        self, rows: Sequence[tuple[FailureImpact, _FailureCaseRuns]], max_rows: int
-    ) -> Iterator[Recommendation]:
-        """Simulate fixes for the most harmful failures, and yield the fixes that help.
-
-        `rows` are the rows of the failure matrix, worst first. At most `max_rows` of them are
-        tried, each with a different cause. The worst update that has a remedy is tried in addition,
-        because updates happen far more often than crashes.
-        """
-        observer, tried, has_tried_update = self.observer, set[tuple[str, ...]](), False
-        for index, (_, series) in enumerate(rows if max_rows else ()):
-            # Fixes address the outage itself, and not the thresholds that are missed afterward.
-            row, cause = series.row, choose_cause_to_fix(series.row)
-            is_first_update = row.kind == "update" and not has_tried_update
-            is_affordable = not tried or observer.work <= self.first_runs_budget
-            min_failed = MIN_OUTAGE_TO_SEEK_FIX_S * observer.load_rps
-            if is_first_update:
-                min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)
-            if (
-                cause is None
-                or row.kind not in ("node", "update")
-                or not (is_first_update or (is_affordable and len(tried) < max_rows))
-                or cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
-                or (row.kind, cause.code, cause.where) in tried
-                or row.simulated_fraction < 1
-                or (row.outcome == "recovered" and series.work > self.first_runs_budget / 2)
-                or (row.outcome == "recovered" and (row.failed_requests.value or 0) < min_failed)
-                or not has_safe_remedy(series.runs[0].scenario, cause)
-            ):
-                continue
-            tried.add((row.kind, cause.code, cause.where))
-            has_tried_update |= is_first_update
-            yield from self._find_fix(series, cause, index)
-
-    def find_fixes_for_jobs_and_sessions(
-        self, rows: Sequence[tuple[FailureImpact, _FailureCaseRuns]]
-    ) -> Iterator[Recommendation]:
-        """Simulate fixes for harm to queued jobs and client sessions, and yield those that help.
-
-        `rows` are the simulated node failures and updates, worst first. Each cause of harm is
-        tried once, on the worst row that has it.
-        """
-        tried = set[tuple[str, str]]()
-        for index, (row, series) in enumerate(rows):
-            effects = (row.jobs, row.sessions) if row.kind in ("node", "update") else ()
-            for cause in (each.cause for each in effects if each):
-                if cause and row.outcome == "not_recovered" and cause != row.outcome_cause:
-                    continue  # No client setting helps while the service itself is down.
-                if (
-                    cause
-                    and cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
-                    and (cause.code, cause.where) not in tried
-                ):
-                    tried.add((cause.code, cause.where))
-                    yield from self._find_fix(series, cause, index)
-
-    def _find_fix(
-        self, series: _FailureCaseRuns, cause: Cause, row_index: int
-    ) -> Iterator[Recommendation]:
-        experiment = FaultRemedyExperiment(
-            series.runs[0].scenario,
-            [run.record for run in series.runs],
-            None,
-            partial(self._simulate_fix, series.case, cause),
-        )
-        if fix := experiment.find_remedy(cause, 0, MAX_FIXES_TRIED_PER_ROW):
-            yield fix.model_copy(
-                update={
-                    "goal": "failure_matrix",
-                    "failover_index": None,
-                    "failure_matrix_index": row_index,
-                }
-            )
-
-    def _simulate_fix(
-        self, case: Case, cause: Cause, scenario: Scenario, number: int
-    ) -> RunRecord | None:
-        """Simulate a node failure or update again in a scenario that contains a proposed fix.
-
-        `cause` is the problem that the fix addresses, and `number` counts the repetitions from 0.
-
-        A change can move tasks. The node that crashes is then the one that took over the tasks,
-        because otherwise any change that empties the original node would look like a fix. But
-        if a service is freed from a node to which others stay pinned, that node crashes again.
-        """
-        original = self.observer.model.scenario
-        scenario = to_steady_state(scenario).model_copy(update={"warmup": original.warmup_ps})
-        model, old = build_model(scenario), case.description
-        scope: dict[str, Any] = {"left_out": case.left_out, "load_share": case.load_share}
-        if old.kind == "node":
-            pinned = {
-                name
-                for name in scenario.services.keys() & set(case.services_only_on_this_node)
-                for rule in scenario.services[name].placement.constraints
-                if cause.code == "no_suitable_node" and rule != "node.role == worker"
-            }
-            case = max(
-                list_node_failures(model, self.observer.baseline),
-                key=lambda each: (
-                    len(pinned.intersection(each.description.services)),
-                    cause.where in old.services and cause.where in each.description.services,
-                    (each.description.target == LEADER_TARGET) == (old.target == LEADER_TARGET),
-                    len({*each.description.services} & {*old.services}),
-                    each.subject == case.subject,
-                ),
-            )
-        index = next(islice(case.iter_run_indexes(model, self.seed), number, None))
-        run = self.observer.observe(scenario, replace(case, swarm_recovery_s=None, **scope), index)
-        return run.record if run else None

@@ -1,0 +1,48 @@
+"""Collects the runs of one case of the failure matrix."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from netsim.analysis.failure_matrix.cases import (
+    Case,
+)
+from netsim.analysis.failure_matrix.observation import (
+    FailureCaseRun,
+)
+from netsim.analysis.failure_matrix.rows import (
+    build_failure_matrix_row,
+    build_screened_row,
+)
+from netsim.analysis.failure_matrix.screening import Prediction
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.thresholds import ThresholdResult
+
+
+@dataclass
+class CaseSeries:
+    """The runs so far of one case, the row that they give, and the run indexes to use next."""
+
+    case: Case
+    prediction: Prediction
+    run_indexes: Iterator[int]
+    runs: list[FailureCaseRun] = field(default_factory=list)
+    work: float = 0.0  # Of the last run in events, or the estimate for the first.
+    simulation_count: int = 0  # Includes those without load.
+    attempt_count: int = 0  # Includes the runs that were interrupted or over budget.
+    row: FailureImpact = field(init=False)  # It has no `checks`.
+    aftermaths: list[RunRecord] = field(default_factory=list)  # They follow the first runs.
+    checks: list[ThresholdResult] = field(default_factory=list)  # The verdict on `aftermaths`.
+
+    def __post_init__(self) -> None:
+        """Start with the row that screening predicts."""
+        self.row = build_screened_row(self.case, self.prediction)
+
+    def add(self, run: FailureCaseRun, work: float) -> None:
+        """Add a run that cost `work` events, and update the row."""
+        self.runs.append(run)
+        self.case, self.work = run.case, work
+        row = build_failure_matrix_row(self.case, self.runs)
+        self.row = row.model_copy(update={"screening": self.prediction.screening})
