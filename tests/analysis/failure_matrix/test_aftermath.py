@@ -32,13 +32,15 @@ def test_row_is_degraded_if_the_remaining_node_is_too_slow() -> None:
 
 
 @SLOW
-def test_node_with_the_only_channel_has_its_own_row() -> None:
-    rows = [row for row in simulate_rows("matrix-channel").values() if "api" in row.services]
+def test_crash_hits_the_only_channel_in_some_runs() -> None:
+    """The channel goes to any of four tasks. Its loss fails 30 req/s until Swarm detects it."""
+    rows = simulate_rows("matrix-channel").values()
+    crashes = [row for row in rows if row.kind == "node" and "api" in row.services]
 
-    assert [(row.outcome, len(row.equivalent)) for row in rows] == [
-        ("recovered", 0),
-        ("unaffected", 2),
-    ]
+    failed = [count for row in crashes for count in row.failed_requests.samples]
+    assert sum(1 + len(row.equivalent) for row in crashes) == 4
+    assert crashes[0].outcome == "recovered"
+    assert min(failed) == 0 < 30 * 3 < max(failed)
 
 
 @SLOW
