@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import math
 from pathlib import Path
 
 import pytest
 
 import netsim
-from netsim.analysis.experiment.run_length import RunLength
 from netsim.results.schema.summary import Capacity
 
 pytestmark = pytest.mark.slow
@@ -36,21 +34,6 @@ def test_max_load_is_just_below_the_rate_of_the_workers(name: str, service_rps: 
     assert 0.85 * service_rps < capacity.rps.low <= capacity.rps.value < service_rps
     assert capacity.rps.high == pytest.approx(service_rps, rel=1e-3)
     assert capacity.cause.code == "workers"
-
-
-@pytest.mark.parametrize("seed", [1, 2, 3])
-def test_coarse_search_of_a_large_swarm_covers_the_exact_max_load(
-    seed: int, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The p99 of M/M/1 is ln(100) / (service rate - arrival rate)."""
-    monkeypatch.setattr(RunLength, "is_expensive", lambda *_: True)
-    monkeypatch.setattr(RunLength, "is_very_expensive", lambda *_: True)
-
-    rps = search("saturation", seed, thresholds="[users.latency.p99 < 200ms]").rps
-
-    exact_rps = 50 - math.log(100) / 0.2
-    assert rps.low < exact_rps < rps.high
-    assert rps.value == pytest.approx(exact_rps, rel=0.2)
 
 
 def test_headroom_threshold_limits_the_load() -> None:

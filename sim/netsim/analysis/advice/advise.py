@@ -15,7 +15,6 @@ from netsim.analysis.advice.assumption_ranges import (
 )
 from netsim.analysis.advice.capacity import (
     CapacitySearchResult,
-    LoadSearchOptions,
     LoadTester,
     find_capacity,
     list_capacity_caveats,
@@ -332,9 +331,7 @@ class _SummaryBuilder:
         current = self._trial_from_original_runs if is_stable else None
         if self.level != "none":
             current = current if has_constant_load(scenario) else None
-            options = LoadSearchOptions(may_be_coarse=self.level != "full")
-            search = find_capacity(self.runner, objectives, steady, current, options)
-            findings.capacity_search = search
+            findings.capacity_search = find_capacity(self.runner, objectives, steady, current)
         if findings.capacity_search is not None:
             return self._analyze_capacity(findings, findings.capacity_search)
         if current is not None and self.level == "none":

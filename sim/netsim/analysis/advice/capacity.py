@@ -55,10 +55,6 @@ MAX_RUN_STRETCH = 4
 # Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
 # falls exponentially with the spare capacity, so the interval is extended downward by this factor.
 COLLAPSE_SAFETY_FACTOR = 0.9
-# The most runs for one load if a run takes about a second or more.
-MAX_EXPENSIVE_RUNS = 3
-# If it takes several seconds, the second search ends once its interval has this relative width.
-COARSE_TOLERANCE = 0.5
 
 
 @dataclass(slots=True)
@@ -170,8 +166,6 @@ class LoadSearchOptions:
         max_runs: The most runs for one load.
         workload: The only workload to scale. None scales all of them.
         min_duration_ps: Every run has at least the requests of this time at the current load.
-        may_be_coarse: Whether a scenario with very long runs gets a wider interval instead of more
-            runs. Both ends of the interval are tested as usual.
         review: Receives each load factor and its outcome, and returns the outcome that counts.
     """
 
@@ -179,7 +173,6 @@ class LoadSearchOptions:
     max_runs: int = 8
     workload: str | None = None
     min_duration_ps: int = 0
-    may_be_coarse: bool = False
     review: Callable[[float, TrialOutcome], TrialOutcome] = lambda _, outcome: outcome
 
 
@@ -243,12 +236,9 @@ class _LoadSearch:
         start = [guess / half, guess * half] if ends[1:] else ends
         runs = self.options.max_runs
         if self.length.is_expensive(guess) and not self.options.workload:
-            runs = min(runs, MAX_EXPENSIVE_RUNS)
+            runs = min(runs, 3)
         known = [1.0] if self._is_reliable(1.0) else []
-        if ends[1:] and self.options.may_be_coarse and self.length.is_very_expensive(guess):
-            bracket = self._confirm(space, known, guess, runs)
-        else:
-            bracket = self._bisect(space, [*known, *start], runs)
+        bracket = self._bisect(space, [*known, *start], runs)
         estimate = self._estimate(bracket, guess)
         is_at_bound = (estimate.value or 0) * half**2 >= self.bound
         return CapacitySearchResult(
@@ -279,18 +269,6 @@ class _LoadSearch:
     def _bisect(self, space: SearchSpace, start: list[float], runs: int) -> SearchResult:
         return find_pass_fail_boundary(partial(self._test, runs), space, start, self.runner.stop)
 
-    def _confirm(
-        self, space: SearchSpace, known: list[float], guess: float, runs: int
-    ) -> SearchResult:
-        """Bracket a guess by adding runs at the nearest loads that are likely to be decided."""
-        below, above = guess / (1 + space.tolerance), guess * (1 + space.tolerance)
-        low = max((x for x in self.outcomes if below**2 / guess < x <= below), default=below)
-        high = min((x for x in self.outcomes if above <= x < above**2 / guess), default=above)
-        found = self._bisect(space._replace(tolerance=COARSE_TOLERANCE), [*known, low, high], runs)
-        # The single runs were closer to the boundary, so they locate it better.
-        is_inside = (found.passing_bound or math.inf) < guess < (found.failing_bound or 0)
-        return found._replace(crossing=guess) if is_inside else found
-
     def _is_reliable(self, factor: float) -> bool:
         """Return whether a load has had enough runs, of enough length, to bound the interval."""
         outcome = self.outcomes[factor]
@@ -315,9 +293,7 @@ class _LoadSearch:
     def _simulate(self, factor: float, runs: int) -> TrialOutcome:
         """Simulate a load. If it does not fail but could collapse, longer runs decide."""
         usual = self._build_variant(factor)
-        trial = self.outcomes[factor].trial if factor in self.outcomes else None
-        done = trial.records if trial and factor != 1 and trial.scenario == usual else ()
-        outcome = self.runner.evaluate(usual, self.objectives, runs, done=done)
+        outcome = self.runner.evaluate(usual, self.objectives, runs)
         longer = self._build_variant(factor, outcome.trial)
         if outcome.status == "fail" or longer.duration <= usual.duration:
             return outcome

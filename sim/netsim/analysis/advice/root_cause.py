@@ -100,11 +100,6 @@ def find_bottleneck(
             suspects = _list_equally_busy_candidates(outcome.trial)
             suspects.sort(key=lambda each: not each.is_hardware_resource)
             return RootCause(suspects[0], affects_users=False) if suspects else None
-        if outcome and outcome.trial and search.run_length.is_very_expensive(capacity):
-            # Saturated hardware is no symptom of another limit, so it needs no experiment.
-            busiest = outcome.trial.busiest_resource
-            if busiest and busiest.is_hardware_resource and outcome.is_saturated:
-                return RootCause(busiest)
         rivals = _list_equally_busy_candidates(search.get_highest_passing_trial()[1])
         # With less overload, removing only one of two equal limits could pass.
         min_overload = (

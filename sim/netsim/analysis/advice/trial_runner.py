@@ -137,7 +137,6 @@ class TrialRunner:
         objectives: ServiceLevelObjectives,
         max_runs: int = 1,
         simulate: Callable[[int], RunRecord | None] | None = None,
-        done: Sequence[RunRecord] = (),
     ) -> TrialOutcome:
         """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
@@ -146,7 +145,6 @@ class TrialRunner:
             objectives: The thresholds to meet.
             max_runs: The number of runs after which the outcome may remain inconclusive.
             simulate: Returns the run with a given number, instead of a plain run of `scenario`.
-            done: The first runs, if they are already simulated.
 
         Returns:
             The outcome. An invalid variant fails, and an interrupted one is inconclusive.
@@ -157,9 +155,9 @@ class TrialRunner:
             reason = message("overload.invalid", problem=error.problems[0].summary)
             return TrialOutcome("fail", reason=reason)
         job = SimulationJob(model, check_engine(self.engine, scenario), self.seed, ideal_swarm=True)
-        records = list(done)
+        records: list[RunRecord] = []
         while True:
-            total = min(max_runs, max(3 * len(records), MIN_RUNS_FOR_VERDICT))
+            total = min(max_runs, 3 * len(records) or MIN_RUNS_FOR_VERDICT)
             numbers = range(len(records), total)
             if simulate:
                 batch = list(filter(None, self.pool.map(simulate, numbers)))
@@ -170,7 +168,7 @@ class TrialRunner:
             if len(records) < total:  # The batch was interrupted.
                 return TrialOutcome("inconclusive")
             outcome = judge_trial(Trial(scenario, model, records), objectives)
-            if total >= max_runs or not outcome.runs or _is_settled(outcome, max_runs):
+            if total == max_runs or not outcome.runs or _is_settled(outcome, max_runs):
                 return outcome
 
     def simulate(

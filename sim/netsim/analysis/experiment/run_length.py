@@ -111,10 +111,6 @@ class RunLength:
         """Return whether even the shortest run at this load takes about a second or more."""
         return factor * self.events_per_ps * self.min_duration_ps > EXPENSIVE_EVENTS
 
-    def is_very_expensive(self, factor: float) -> bool:
-        """Return whether even the shortest run at this load takes several seconds."""
-        return factor * self.events_per_ps * self.min_duration_ps > MAX_EVENTS / 2
-
     def cover_feedback(self, period_ps: int, factor: float) -> RunLength:
         """Return the length at which a feedback loop with this period can show at this load."""
         affordable_ps = MAX_EVENTS / (self.events_per_ps * factor)
