@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from pathlib import Path
+from statistics import fmean
 
 import pytest
 
 import netsim
 from tools.swarm_lab import tables
 from tools.swarm_lab.counters import read_counters, simulate_counters
+from tools.swarm_lab.recordings import compare, predict
 
 DEVICES = tables.DATA_DIR / "devices"
 #: The idle traffic of a node varies by about 15 kB between two recordings.
@@ -54,3 +56,24 @@ def test_speed_of_a_profile_scales_the_work_of_dockerd(tmp_path: Path) -> None:
 
     assert half_s > usual_s + 0.1
     assert quarter_s - half_s == pytest.approx(2 * (half_s - usual_s), rel=0.01)
+
+
+def test_published_tables_show_every_recorded_trial() -> None:
+    page = tables.PAGE.read_text()
+
+    assert tables.format_matrix(tables.STACKS) in page
+    assert tables.format_fixes(tables.STACKS) in page
+
+
+@pytest.mark.slow
+def test_failure_matrices_agree_with_the_real_swarm() -> None:
+    pairs = {
+        f"{folder.name}: {pair.row.key}": pair
+        for folder in tables.STACKS
+        for pair in compare(folder, predict(folder))
+    }
+
+    assert len(pairs) == sum(len(compare(folder)) for folder in tables.STACKS)
+    assert fmean(pair.is_close for pair in pairs.values()) >= 0.85
+    wrong = {name for name, pair in pairs.items() if pair.row.outcome != pair.outcome}
+    assert wrong <= {"api: update api"}  # docs/validation.md explains this miss.
