@@ -21,7 +21,12 @@ services:
   app:
     image: {name: "python:3.13", startup_time: 4.2s, startup_cpu: 2.8s, listens_after: 50%}
     work: {cpu: 5ms}
-    calls: [{to: cache, client: redis-py-url, request_size: 50B, response_size: 10B}]
+    calls:
+      - to: cache
+        client: redis-py-url
+        retries: {max: 30, backoff: 500ms, exponential: false}
+        request_size: 50B
+        response_size: 10B
   cache:
     image: {name: "redis:8", startup_time: 500ms, startup_cpu: 500ms}
     work: {cpu: 1ms}

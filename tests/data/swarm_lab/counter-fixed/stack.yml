@@ -17,6 +17,10 @@ services:
     command: [gunicorn, --chdir, /srv, --threads, "8", --bind, "0.0.0.0:8000", "app:app"]
     environment: {REDIS_URL: "redis://cache:6379"}
     configs: [{source: app, target: /srv/app.py}]
+    healthcheck:
+      test: [CMD, wget, -qO-, "http://127.0.0.1:8000/health"]
+      interval: 5s
+      start_period: 10s
     deploy:
       replicas: 3
       labels:
@@ -27,4 +31,4 @@ services:
   cache:
     image: redis:8
 configs:
-  app: {file: ../counter/app.py}
+  app: {file: ./app.py}

@@ -25,6 +25,7 @@ services:
       - to: db
         client: psycopg
         connection: {pool: 2, detect_close: on_use}
+        retries: {max: 30, backoff: 500ms, exponential: false}
         request_size: 50B
         response_size: 100B
   db:

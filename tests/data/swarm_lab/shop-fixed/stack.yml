@@ -32,4 +32,4 @@ volumes:
   data: {}
 configs:
   nginx: {file: ./nginx.conf}
-  app: {file: ../shop/app.py}
+  app: {file: ./app.py}
