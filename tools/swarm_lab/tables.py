@@ -14,7 +14,8 @@ from tools.swarm_lab.recordings import Comparison, Row, compare
 ROOT = Path(__file__).resolve().parents[2]
 DATA_DIR, PAGE = ROOT / "tests" / "data" / "swarm_lab", ROOT / "docs" / "validation.md"
 STACKS = [DATA_DIR / name for name in ("shop", "counter", "api")]
-MAX_COUNTER_ERROR = 0.1
+#: The tables mark figures beyond these limits as misses.
+MAX_COUNTER_ERROR, MIN_REMOVED_SHARE = 0.1, 0.9
 COUNTER_TITLES = {
     "nic_bytes": "NIC bytes",
     "vxlan_bytes": "VXLAN bytes",
@@ -63,18 +64,23 @@ def format_matrix(folders: Iterable[Path]) -> str:
 
 
 def format_fixes(folders: Iterable[Path]) -> str:
-    """Return the trials of the updates before and after the changes in `FOLDER-fixed`."""
+    """Return the trials of the updates before and after the changes in `FOLDER-fixed`.
+
+    An update without new trials counts as unchanged.
+    """
     rows = []
     for folder in folders:
-        before = {pair.row.key: pair for pair in compare(folder)}
-        for new in compare(folder.with_name(f"{folder.name}-fixed")):
-            old = before[new.row.key]
-            figures = (_list_failed(old), f"{new.row.failed:.0f}", _list_failed(new))
-            removed = 1 - fmean(new.failed) / fmean(old.failed)
-            share = _mark(f"{removed:.0%}", is_miss=removed < 0.9)
-            rows.append((folder.name, _describe_event(new.row), *figures, share))
-    header = ("Stack", "Event", "Before", "Predicted after", "Measured after", "Removed")
-    return _format_table(header, rows)
+        fixed = {pair.row.key: pair for pair in compare(folder.with_name(f"{folder.name}-fixed"))}
+        before = after = 0.0
+        for old in (pair for pair in compare(folder) if pair.row.kind == "update"):
+            new = fixed.get(old.row.key)
+            figures = (f"{new.row.failed:.0f}", _list_failed(new)) if new else ("-", "not repeated")
+            rows.append((folder.name, _describe_event(old.row), _list_failed(old), *figures))
+            before, after = before + fmean(old.failed), after + fmean((new or old).failed)
+        removed = 1 - after / before
+        total = _mark(f"{after:.0f} ({removed:.0%} removed)", is_miss=removed < MIN_REMOVED_SHARE)
+        rows.append((folder.name, "Sum of the means", f"{before:.0f}", "-", total))
+    return _format_table(("Stack", "Event", "Before", "Predicted after", "Measured after"), rows)
 
 
 def format_counters(folder: Path) -> str:
