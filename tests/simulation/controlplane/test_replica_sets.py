@@ -273,8 +273,9 @@ def test_failure_matrix_of_an_imported_mongodb_set_survives_every_member() -> No
     rows = {(row.kind, row.target): row for row in result.summary.failure_matrix}
     assert not any(row.is_ongoing or row.outcome == "not_recovered" for row in rows.values())
     assert rows["update", "mongo3"].outcome == "unaffected"
-    assert {row.outcome for row in rows.values() if "mongo3" in row.services} == {"degraded"}
-    for row in (each for each in rows.values() if each.kind == "node"):
+    crashes = [row for row in rows.values() if row.kind == "node"]
+    assert {row.outcome for row in crashes if "mongo3" in row.services} == {"degraded"}
+    for row in crashes:
         # Each node also serves api, so the election is only one of the causes.
         assert ("failover" in {each.code for each in row.causes}) == ("mongo1" in row.services)
 
