@@ -116,10 +116,13 @@ def add_thresholds(row: FailureImpact, checks: Sequence[ThresholdResult]) -> Fai
     """Return a row with the checks of the state after its event, degraded if any is missed."""
     update: dict[str, object] = {"thresholds": tuple(checks)}
     if missed := [each for each in checks if is_missed(each)]:
+        # The reason of an undecided value is about its precision, and not about the swarm.
+        is_imprecise = missed[0].status == "inconclusive" and missed[0].value is not None
         text = message(
             "matrix.thresholds_unmet",
             thresholds=[each.text for each in missed],
-            reason=missed[0].reason,
+            is_certain=any(each.status == "fail" for each in missed),
+            reason=None if is_imprecise else missed[0].reason,
         )
         if cause := row.outcome_cause:
             text = message("cause.several", causes=[cause.message, text])

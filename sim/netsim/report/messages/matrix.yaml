@@ -24,5 +24,5 @@ interrupted: the simulation was interrupted
 never_settles: the swarm does not settle after the crash
 errors_continue: requests still failed after {{ observed_s | duration }} ({{ target }})
 thresholds_unmet: >-
-  the thresholds were no longer met afterward ({{ thresholds | join(", ") }})
+  the thresholds were {{ "" if is_certain else "probably " }}no longer met afterward ({{ thresholds | join(", ") }})
   {%- if reason %}: {{ reason }}{% endif %}
