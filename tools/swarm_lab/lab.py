@@ -198,7 +198,7 @@ class Lab:
             self.set_availability(node, "active")
 
     def start_update(self, service: str) -> Callable[[], bool]:
-        """Start a rolling update, and return a function that tells whether it is over."""
+        """Start a rolling update, and return a function that reports whether it is over."""
         old = {task["ID"] for task in self.list_running_tasks() if task["service"] == service}
         name = f"{STACK_NAME}_{service}"
         self.run_docker("service", "update", "-d", "--force", "--no-resolve-image", name)

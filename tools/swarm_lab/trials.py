@@ -138,7 +138,7 @@ def _choose_victim(lab: Lab, row: Row) -> int:
 
 
 def _start_event(lab: Lab, row: Row, victim: int | None) -> Callable[[], bool]:
-    """Start a row's event, and return a function that tells whether the swarm has settled."""
+    """Start a row's event, and return a function that reports whether the swarm has settled."""
     if victim:
         lab.crash(victim)
         return lambda: lab.manager is None or lab.has_converged()

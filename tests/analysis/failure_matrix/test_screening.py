@@ -133,7 +133,7 @@ def test_check_names_the_undersized_zone() -> None:
 
 
 def test_check_finds_a_pinned_task_among_many_distinct_nodes() -> None:
-    """The pinned task's node has the fewest tasks, and each other node has services of its own."""
+    """The pinned task's node has the fewest tasks, and each other node has its own services."""
     services = {
         f"s{k}": {"placement": {"constraints": ["node.role == worker"]}} for k in range(120)
     }

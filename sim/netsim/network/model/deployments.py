@@ -40,7 +40,7 @@ class Deployment(NamedTuple):
 class Deployments:
     """The possible deployments of a scenario's services. `get_deployments` creates instances.
 
-    Two instances are equal if the scheduler cannot tell their scenarios apart.
+    Two instances are equal if the scheduler cannot distinguish their scenarios.
     """
 
     def __init__(self, scenario: Scenario, nodes: Iterable[SwarmNode]) -> None:
