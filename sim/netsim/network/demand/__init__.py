@@ -9,7 +9,18 @@ Read the modules in this order: `ledger` (demand and capacity), `transit` (the c
 paths), `times` (response times), `usage` (what a request occupies) and `compute`.
 """
 
-from netsim.network.demand.compute import Demand, compute_demand, compute_min_cpus
+from netsim.network.demand.compute import (
+    Demand,
+    compute_demand,
+    compute_min_cpus,
+    find_limiting_resources,
+)
 from netsim.network.demand.ledger import ResourceDemand
 
-__all__ = ["Demand", "ResourceDemand", "compute_demand", "compute_min_cpus"]
+__all__ = [
+    "Demand",
+    "ResourceDemand",
+    "compute_demand",
+    "compute_min_cpus",
+    "find_limiting_resources",
+]

@@ -67,12 +67,17 @@ def compute_demand(model: Model) -> Demand:
     loads = {name: load for name, load in model.scenario.load.items() if load.bulk is None}
     time_s = {name: times.get_response_time_s(times.flows.get(("load", name))) for name in loads}
     rps = {name: _compute_rps(load, time_s[name]) for name, load in loads.items()}
-    certain = replace(model, scenario=_remove_avoidable_work(model.scenario))
-    minimum = Usage(
-        ResponseTimes(certain, is_lower_bound=True), _get_certain_rps(certain.scenario, rps)
-    )
-    usage, limiting = Usage(times, rps), minimum.find_tightest_set()
+    usage, limiting = Usage(times, rps), find_limiting_resources(model, rps)
     return Demand(usage.list_utilizations(), rps, time_s, limiting, dict(usage.cpus_by_name))
+
+
+def find_limiting_resources(
+    model: Model, rps_by_workload: dict[str, float]
+) -> tuple[ResourceDemand, ...]:
+    """Return `Demand.limiting` for these rates. This is faster, as it needs no packet paths."""
+    certain = replace(model, scenario=_remove_avoidable_work(model.scenario))
+    rates = _get_certain_rps(certain.scenario, rps_by_workload)
+    return Usage(ResponseTimes(certain, is_lower_bound=True), rates).find_tightest_set()
 
 
 def compute_min_cpus(scenario: Scenario, rps_by_workload: dict[str, float]) -> dict[str, float]:

@@ -10,7 +10,7 @@ from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.build import replace_services
-from netsim.network.demand import ResourceDemand, compute_demand
+from netsim.network.demand import ResourceDemand, find_limiting_resources
 from netsim.network.model.entities import Model
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
@@ -81,8 +81,8 @@ def _find_limiting(
 ) -> list[ResourceDemand]:
     """Return the busiest resource, if any, under the rates that are final before a given time."""
     scenario = keep_lasting_load(model.scenario, before_ps, closed_rps)
-    model = model if scenario.load == model.scenario.load else replace(model, scenario=scenario)
-    return [*compute_demand(model).limiting[:1]] if scenario.load else []
+    rates = {name: load.rate.peak_per_s for name, load in scenario.load.items() if load.rate}
+    return [*find_limiting_resources(replace(model, scenario=scenario), rates)[:1]] if rates else []
 
 
 def _belongs_to(model: Model, resource: str, endpoints: set[str]) -> bool:
