@@ -56,7 +56,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
     counts: Int64Array
     busy_by_slice_ps: Int64Array
     has_busy_time_series: npt.NDArray[np.bool_]
-    wait_histograms: Int64Array
+    wait_histograms: npt.NDArray[np.int32]
     burst_credit: dict[str, tuple[int | None, int | None]] = field(default_factory=dict)
     _cache: dict[str, ResourceRecord] = field(default_factory=dict, repr=False)
 
@@ -88,7 +88,7 @@ class ResourceTable(Mapping[str, ResourceRecord]):
             np.array(counts, np.int64),
             busy_ps,
             np.array([bool(record.busy_by_slice_ps) for record in records], np.bool_),
-            np.array(waits, np.int64).reshape(-1, 3),
+            np.array(waits, np.int32).reshape(-1, 3),
             {
                 name: (record.burst_credit_left_bytes, record.credit_exhausted_at_ps)
                 for name, record in resources.items()

@@ -131,7 +131,7 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
             memory.cells, run.busy_ps_by_time_slice, 0, len(by_name) * run.timeline.slice_count
         ).reshape(len(by_name), -1)[ids],
         np.ones(count, np.bool_),
-        waits,
+        waits.astype(np.int32),
         _collect_burst_credits(memory),
     )
 

@@ -71,6 +71,8 @@ FREE_LIST_LINK_OFFSET_BY_TABLE = {
 PARENT_TABLE_BY_SIDE_TABLE = {
     f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")
 } | {"request_failures": "requests"}
+#: Free rows use memory too, so a table with more rows than this grows by only a part of its size.
+MAX_ROWS_TO_DOUBLE, LARGE_TABLE_GROWTH_DIVISOR = 1 << 15, 8
 FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: Queue messages that are delivered between two checks for free rows.
 MESSAGE_DELIVERY_BATCH_SIZE = 16
@@ -604,7 +606,7 @@ class DataPlaneMemory:
                 self._resize_tables()
 
     def grow_tables(self) -> None:
-        """Double every table that has few free rows left."""
+        """Enlarge every table that has few free rows left."""
         for name in FREE_LIST_LINK_OFFSET_BY_TABLE:
             left = (
                 getattr(self.run, name).left
@@ -612,7 +614,9 @@ class DataPlaneMemory:
                 else loop.count_free_event_rows(self.run)
             )
             if left < self._spare_rows:
-                self.row_capacity_by_table[name] *= 2
+                rows = self.row_capacity_by_table[name]
+                step = max(MAX_ROWS_TO_DOUBLE, self._spare_rows, rows // LARGE_TABLE_GROWTH_DIVISOR)
+                self.row_capacity_by_table[name] += min(rows, step)
         self.topology.flow_tables.table.reserve_records(self._spare_rows)
         self._resize_tables()
 
