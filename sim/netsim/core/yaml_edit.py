@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Any, Literal
 
 import yaml
@@ -87,8 +88,9 @@ class Span:
         return forms[self.target.kind]
 
 
+@lru_cache(maxsize=4)  # One edit reads the old and the new text several times.
 def parse_spans(text: str) -> Span:
-    """Return the root node of the first document in a text.
+    """Return the root node of the first document in a text. Callers must not change it.
 
     Raises:
         YamlEditError: The text is not valid YAML.
