@@ -13,7 +13,7 @@ from netsim.report.presentation import build_run_view
 from netsim.results.schema.failovers import JobImpact
 from tests.report.browser.chromium import CHROMIUM_PATH, ChromiumTab, launch_chromium
 from tests.report.hostile_results import make_hostile
-from tests.report.html.sample_pages import ANALYSIS_PAGES
+from tests.report.html.sample_pages import ANALYSIS_PAGES, REALISTIC_PAGES
 from tests.report.simulated_results import QUICK_KINDS, simulate
 
 pytestmark = pytest.mark.skipif(CHROMIUM_PATH is None, reason="Chromium is not installed")
@@ -93,6 +93,18 @@ def test_page_has_no_layout_or_script_problems(
 
     assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
     assert tab.list_console_problems() == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", REALISTIC_PAGES)
+def test_realistic_page_is_readable_and_small(tab: ChromiumTab, name: str) -> None:
+    page = REALISTIC_PAGES[name]()
+
+    for size in DESKTOP_SIZE, PHONE_SIZE:
+        tab.open(page, size)
+        assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
+        assert tab.list_console_problems() == []
+    assert len(page) <= 2 * len(REALISTIC_PAGES["quickstart"]())
 
 
 @pytest.mark.slow

@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
+from pathlib import Path
 
+import netsim
+from benchmarks.realistic_swarms import generate_yaml
 from netsim.analysis.compare.diff import compare_results
+from netsim.analysis.loading import loads
 from netsim.report.html.compare_page import render_comparison
 from netsim.report.html.plan_page import render_plan
+from netsim.report.html.run_page import render_run
 from netsim.report.html.sweep_page import render_sweep
 from netsim.report.html.verify_page import render_verification
 from tests.analysis.sample_results import make_plan, make_sweep, make_verification
@@ -19,4 +25,26 @@ ANALYSIS_PAGES: dict[str, Callable[[], str]] = {
         compare_results(simulate("steady"), simulate("fault"), ("before", "after"))
     ),
     "verify": lambda: render_verification(make_verification()),
+}
+
+_ROOT = Path(__file__).parents[3]
+_STACKS = _ROOT / "tests/data/slowdowns"
+
+
+def _render_large_swarm() -> str:
+    """Render 400 services and 10,000 tasks, from a run that is only long enough to fill a page."""
+    return render_run(
+        netsim.run(loads(generate_yaml("large") + "duration: 200ms\nwarmup: 0s\n"), runs=1)
+    )
+
+
+REALISTIC_PAGES: dict[str, Callable[[], str]] = {
+    "quickstart": cache(
+        lambda: render_run(netsim.run(_ROOT / "scenarios/quickstart.yaml", advice="quick"))
+    ),
+    "market": lambda: render_run(netsim.run(_STACKS / "market/swarm.yaml", advice="quick")),
+    "large-swarm": _render_large_swarm,
+    "video-sweep": lambda: render_sweep(
+        netsim.sweep(_STACKS / "video/sweep.yaml", overrides={"duration": "4s"}, cache=False)
+    ),
 }
