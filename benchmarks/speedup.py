@@ -31,7 +31,7 @@ REPOSITORY_ROOT = Path(__file__).parents[1]
 QUICKSTART = "scenarios/quickstart.yaml"
 EXIT_CODES_WITH_RESULT = (0, 98, 99)
 #: A command is stopped after this much CPU time, so its figures are lower bounds.
-MAX_CPU_S = 1200
+MAX_CPU_S = 1800
 #: The first line with a figure: the estimate, or else the thresholds.
 FIRST_ANSWER_PREFIXES = ("Estimate before", "THRESHOLDS")
 CPU_TARGET_BY_SIZE = {"small": 0.33, "medium": 0.2, "large": 0.2}

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 
 from pydantic import BaseModel
 
-from netsim.analysis.experiment.run_length import count_needed_requests
+from netsim.analysis.experiment.run_length import MIN_WARMUP_TO_P99_RATIO, count_needed_requests
 from netsim.analysis.experiment.steady_state import get_peak_rates
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
@@ -40,6 +40,8 @@ SHORT_RUN_COUNT, MIN_FULL_RUNS_BEFORE_EARLY_STOP = 4, 3
 #: A short run measures at least this long, this many events, and this many requests of the busiest
 #: workload, which puts 40 of them above the p99. Its warm-up is half as long as that period.
 MIN_SHORT_RUN_DURATION_S, MIN_SIM_EVENTS_PER_SHORT_RUN, MIN_REQUESTS_PER_SHORT_RUN = 1, 5e5, 4000
+#: The warm-up also outlasts the time in which a workload opens all of its connections.
+WARMUP_TO_POOL_CYCLE_RATIO = 1.5
 #: An undecided verdict gets this multiple of the runs that it seems to need, as the value may move,
 #: and up to this multiple of the usual number of runs.
 SPARE_RUNS_FACTOR, MAX_RUNS_FACTOR = 2, 4
@@ -48,9 +50,8 @@ MIN_TIME_INVARIANT_IDLE_PS = 10 * PS_PER_S
 SHORT_RUN_DURATION_GROWTH_FACTOR = 4
 #: Short runs are tried only if they cost at most this fraction of the full ones.
 MAX_SHORT_RUN_COST_FRACTION = 0.3
-#: The queues of an M/M/1 system settle in 5 to 8 times its p99 if it is 85% to 90% utilized, and
-#: in far longer above that (the relaxation time; Morse, Operations Research 3, 1955).
-MIN_WARMUP_TO_P99_RATIO, MAX_UTILIZATION_FOR_SHORT_RUNS = 5, 0.88
+#: Above this utilization, queues take far longer to settle than `MIN_WARMUP_TO_P99_RATIO` says.
+MAX_UTILIZATION_FOR_SHORT_RUNS = 0.88
 
 #: The keys that have the same effect in any second of a run, by section. A scenario that sets any
 #: other key of these sections, including a key that is added later, is simulated in full.
@@ -142,18 +143,19 @@ def _iter_short_rules(model: Model, events_per_run: float) -> Iterator[VerdictRu
             MIN_SIM_EVENTS_PER_SHORT_RUN * full_s / events_per_run,
             MIN_REQUESTS_PER_SHORT_RUN / max(rates.values()),
             *(count_needed_requests(scenario, k, SHORT_RUN_COUNT) / r for k, r in rates.items()),
-            # The warm-up uses each connection twice.
-            *(4 * scenario.load[name].connection.size / rate for name, rate in rates.items()),
         )
     )
+    cycle_s = max(scenario.load[name].connection.size / rate for name, rate in rates.items())
+    warmup_s = max(window_s / 2, WARMUP_TO_POOL_CYCLE_RATIO * cycle_s)
     budget_s = MAX_SHORT_RUN_COST_FRACTION * scenario.runs * full_s
-    while (most := int(budget_s / (1.5 * window_s))) >= SHORT_RUN_COUNT:
-        window_ps = window_s * PS_PER_S
-        length = {"duration": window_ps, "warmup": min(window_ps // 2, scenario.warmup_ps)}
+    while (most := int(budget_s / (warmup_s + window_s))) >= SHORT_RUN_COUNT:
+        warmup_ps = min(round(warmup_s * PS_PER_S), scenario.warmup_ps)
+        length = {"duration": window_s * PS_PER_S, "warmup": warmup_ps}
         short = replace(model, scenario=scenario.model_copy(update=length))
         most = min(most, MAX_RUNS_FACTOR * SHORT_RUN_COUNT)
         yield VerdictRule(SHORT_RUN_COUNT, EARLY_STOP_PRECISION, most, model=short, is_short=True)
         window_s *= SHORT_RUN_DURATION_GROWTH_FACTOR
+        warmup_s = max(window_s / 2, 2 * warmup_s)
 
 
 def _is_time_invariant(scenario: Scenario) -> bool:

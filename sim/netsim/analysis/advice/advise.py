@@ -15,6 +15,7 @@ from netsim.analysis.advice.assumption_ranges import (
 )
 from netsim.analysis.advice.capacity import (
     CapacitySearchResult,
+    LoadSearchOptions,
     LoadTester,
     find_capacity,
     list_capacity_caveats,
@@ -331,7 +332,10 @@ class _SummaryBuilder:
         current = self._trial_from_original_runs if is_stable else None
         if self.level != "none":
             current = current if has_constant_load(scenario) else None
-            findings.capacity_search = find_capacity(self.runner, objectives, steady, current)
+            options = LoadSearchOptions(may_be_coarse=self.level != "full")
+            findings.capacity_search = find_capacity(
+                self.runner, objectives, steady, current, options
+            )
         if findings.capacity_search is not None:
             return self._analyze_capacity(findings, findings.capacity_search)
         if current is not None and self.level == "none":
@@ -374,6 +378,8 @@ class _SummaryBuilder:
             findings.capacity = add_placement_range(findings.capacity, trial.model)
         findings.causes = (current_cause.bottleneck.to_cause(),) if current_cause else ()
         findings.notes = tuple(list_capacity_caveats(scenario, search.sustained_load_factor))
+        if search.is_coarse and search.max_load_factor.value:
+            findings.notes += (message("summary.coarse_search"),)
         if search.outcome_by_load_factor[1.0].status == "fail":
             findings.overload_reason = explain_failure(search.outcome_by_load_factor[1.0])
         elif search.analytically_predicted_bottleneck and search.sustained_load_factor < 1:

@@ -55,6 +55,11 @@ MAX_RUN_STRETCH = 4
 # Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
 # falls exponentially with the spare capacity, so the interval is extended downward by this factor.
 COLLAPSE_SAFETY_FACTOR = 0.9
+# A coarse search starts with the loads that give the busiest resource these expected utilizations.
+# A few short runs rarely decide a load between them, so their ratio is also its tolerance.
+COARSE_SEARCH_UTILIZATIONS = (0.82, 1.1)
+# It judges a load after every this many runs, which are enough to show an overload.
+COARSE_BATCH_RUNS = 2
 
 
 @dataclass(slots=True)
@@ -69,6 +74,7 @@ class CapacitySearchResult:
         outcome_by_load_factor: The verdict and measurements for each load that was simulated.
         analytically_predicted_bottleneck: The bottleneck, if a formula found it instead of the
             simulation. This applies to resources that take minutes to run out, such as ports.
+        is_coarse: Whether the search tested fewer loads, because each run took several seconds.
     """
 
     max_load_factor: Estimate
@@ -76,6 +82,7 @@ class CapacitySearchResult:
     run_length: RunLength
     outcome_by_load_factor: dict[float, TrialOutcome]
     analytically_predicted_bottleneck: BottleneckCandidate | None = None
+    is_coarse: bool = False
 
     @property
     def sustained_load_factor(self) -> float:
@@ -164,6 +171,7 @@ class LoadSearchOptions:
     Attributes:
         tolerance: The relative width of the confidence interval that is narrow enough.
         max_runs: The most runs for one load.
+        may_be_coarse: Whether a wider interval is enough if each run takes several seconds.
         workload: The only workload to scale. None scales all of them.
         min_duration_ps: Every run has at least the requests of this time at the current load.
         review: Receives each load factor and its outcome, and returns the outcome that counts.
@@ -171,6 +179,7 @@ class LoadSearchOptions:
 
     tolerance: float = 0.12
     max_runs: int = 8
+    may_be_coarse: bool = False
     workload: str | None = None
     min_duration_ps: int = 0
     review: Callable[[float, TrialOutcome], TrialOutcome] = lambda _, outcome: outcome
@@ -223,13 +232,26 @@ class _LoadSearch:
         #: The fraction of the current requests that the search scales.
         self.share = sum(map(rates.__getitem__, self.scaled)) / (sum(rates.values()) or 1) or 1.0
         self.outcomes: dict[float, TrialOutcome] = {}
+        self.is_coarse = False
         self._record(1.0, judge_trial(current, objectives))
         self.bound, self.exhausted = self._compute_bound()
 
     def run(self) -> CapacitySearchResult:
         guess = min(self.bound, self.outcomes[1.0].predict_capacity(1.0) or math.inf)
         guess = guess if guess < math.inf else 1.0
-        space, half = self._build_space(guess), math.sqrt(1 + self.options.tolerance)
+        self.is_coarse = self.options.may_be_coarse and self.length.is_very_expensive(guess)
+        search = self._search_coarsely if self.is_coarse else self._search_twice
+        bracket, guess = search(self._build_space(guess), guess)
+        estimate = self._estimate(bracket, guess)
+        is_at_bound = (estimate.value or 0) * (1 + self.options.tolerance) >= self.bound
+        exhausted = self.exhausted if is_at_bound else None
+        return CapacitySearchResult(
+            estimate, bracket, self.length, self.outcomes, exhausted, self.is_coarse
+        )
+
+    def _search_twice(self, space: SearchSpace, guess: float) -> tuple[SearchResult, float]:
+        """Return the bracket from repeated runs, and the guess from the single runs before."""
+        half = math.sqrt(1 + space.tolerance)
         rough = self._bisect(space, [1.0, guess / half], 1)
         ends = [x for x in (rough.passing_bound, rough.failing_bound) if x] or [guess]
         guess = rough.crossing or math.sqrt(ends[0] * ends[-1])
@@ -238,12 +260,26 @@ class _LoadSearch:
         if self.length.is_expensive(guess) and not self.options.workload:
             runs = min(runs, 3)
         known = [1.0] if self._is_reliable(1.0) else []
-        bracket = self._bisect(space, [*known, *start], runs)
-        estimate = self._estimate(bracket, guess)
-        is_at_bound = (estimate.value or 0) * half**2 >= self.bound
-        return CapacitySearchResult(
-            estimate, bracket, self.length, self.outcomes, self.exhausted if is_at_bound else None
-        )
+        return self._bisect(space, [*known, *start], runs), guess
+
+    def _search_coarsely(self, space: SearchSpace, guess: float) -> tuple[SearchResult, float]:
+        """Return a wider bracket, and the demand model's guess that replaces the single runs.
+
+        The busiest of thousands of resources in one short run is partly just the unluckiest.
+        """
+        self.length = self.length.fit_warmup(self.current.metrics)
+        resources = compute_demand(self.current.model).resources
+        if resources and self.outcomes[1.0].status == "pass":
+            guess = min(self.bound, 1 / resources[0].utilization)
+        low, high = (guess * utilization for utilization in COARSE_SEARCH_UTILIZATIONS)
+        known = [1.0] if self._is_reliable(1.0) else []
+        space = space._replace(tolerance=high / low - 1)
+        bracket = self._bisect(space, [*known, low, high], self.options.max_runs)
+        guess *= SATURATED_UTILIZATION
+        # A utilization levels off at 100%, so interpolating it over a wide bracket overshoots.
+        if bracket.crossing and (bracket.passing_bound or 0) < guess < bracket.crossing:
+            bracket = bracket._replace(crossing=guess)
+        return bracket, guess
 
     def _compute_bound(self) -> tuple[float, BottleneckCandidate | None]:
         """Return the load that must fail, and its resource if that takes minutes to run out."""
@@ -293,11 +329,12 @@ class _LoadSearch:
     def _simulate(self, factor: float, runs: int) -> TrialOutcome:
         """Simulate a load. If it does not fail but could collapse, longer runs decide."""
         usual = self._build_variant(factor)
-        outcome = self.runner.evaluate(usual, self.objectives, runs)
+        evaluate = partial(self.runner.evaluate, batch_runs=self.is_coarse * COARSE_BATCH_RUNS)
+        outcome = evaluate(usual, self.objectives, runs)
         longer = self._build_variant(factor, outcome.trial)
         if outcome.status == "fail" or longer.duration <= usual.duration:
             return outcome
-        return self.runner.evaluate(longer, self.objectives, runs)
+        return evaluate(longer, self.objectives, runs)
 
     def _explain_bound(self) -> Message | None:
         if self.exhausted:

@@ -25,7 +25,7 @@ from netsim.scenario.schema.root import Scenario
 # A change must multiply the maximum load by this much to be recommended.
 MIN_CAPACITY_GAIN_FACTOR = 1.1
 # Several changes may be tried, so their confidence intervals can be wider.
-SEARCH_AFTER_CHANGE = LoadSearchOptions(tolerance=0.2, max_runs=4)
+SEARCH_AFTER_CHANGE = LoadSearchOptions(tolerance=0.2, max_runs=4, may_be_coarse=True)
 # If a change is not enough for the current load, up to this many others are added to it.
 MAX_FURTHER_STEPS = 3
 MAX_TRIES_PER_STEP = 6

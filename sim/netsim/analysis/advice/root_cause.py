@@ -12,6 +12,7 @@ from netsim.analysis.advice.trial import Trial
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, HARDWARE_RESOURCE_KINDS
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
@@ -93,6 +94,7 @@ def find_bottleneck(
         return None
     factor = 1.0
     rivals: list[BottleneckCandidate] = []
+    saturated = None
     if capacity:
         outcome = search.outcome_by_load_factor.get(search.lowest_failing_load_factor or 0)
         if outcome and outcome.trial and tester.reevaluate_thresholds(outcome).status == "pass":
@@ -101,6 +103,9 @@ def find_bottleneck(
             suspects.sort(key=lambda each: not each.is_hardware_resource)
             return RootCause(suspects[0], affects_users=False) if suspects else None
         rivals = _list_equally_busy_candidates(search.get_highest_passing_trial()[1])
+        saturated = _find_saturated_hardware(search, rivals)
+        if saturated and search.is_coarse:
+            return saturated
         # With less overload, removing only one of two equal limits could pass.
         min_overload = (
             BOTTLENECK_TEST_OVERLOAD_FACTOR if rivals[1:] else MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR
@@ -118,8 +123,35 @@ def find_bottleneck(
     before = tester.reevaluate_thresholds(search.outcome_by_load_factor[factor])
     cause = find_bottleneck_by_enlarging_resources(tester, scenario, factor, before, max_candidates)
     if rivals[1:] and not (cause and cause.is_sufficient):
-        return _find_joint_bottleneck(tester, scenario, factor, rivals) or cause
-    return cause
+        cause = _find_joint_bottleneck(tester, scenario, factor, rivals) or cause
+    # No enlargement helps if the tested overload also saturates the next resource.
+    return cause or saturated
+
+
+def _find_saturated_hardware(
+    search: CapacitySearchResult, rivals: list[BottleneckCandidate]
+) -> RootCause | None:
+    """Return the hardware among `rivals` that is saturated at the failing end of a search.
+
+    Unlike a full pool, it is not just waiting for something else. The result is None if the
+    busiest rival is not such hardware.
+    """
+    outcome = search.outcome_by_load_factor.get(search.bracket.failing_bound or 0)
+    candidates = outcome.trial.bottleneck_candidates if outcome and outcome.trial else ()
+    parts = [
+        later
+        for each in takewhile(lambda each: each.is_hardware_resource, rivals)
+        if (later := each.find_candidate_for_same_resource(candidates))
+        and later.utilization >= SATURATED_UTILIZATION
+    ]
+    # Background threads and bulk transfers fill hardware without limiting the requests.
+    if not (parts and outcome and any(map(_is_unmet_capacity, outcome.checks))):
+        return None
+    return RootCause(BottleneckCandidate.join(parts) if parts[1:] else parts[0])
+
+
+def _is_unmet_capacity(check: ThresholdResult) -> bool:
+    return check.metric == "capacity" and check.status != "pass"
 
 
 def explain_limit(search: CapacitySearchResult) -> Message | None:

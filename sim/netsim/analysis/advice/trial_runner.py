@@ -48,6 +48,8 @@ def _is_settled(outcome: TrialOutcome, max_runs: int) -> bool:
     assert trial is not None
     if outcome.is_saturated:
         return True
+    if outcome.runs < MIN_RUNS_FOR_VERDICT and outcome.status != "fail":
+        return False
     # Runs without a collapse agree closely, but say little about how rare a collapse is.
     periods_ps = (find_feedback_period_ps(trial.scenario, each) for each in trial.records)
     if outcome.status == "pass" and outcome.runs == MIN_RUNS_FOR_VERDICT and any(periods_ps):
@@ -137,6 +139,7 @@ class TrialRunner:
         objectives: ServiceLevelObjectives,
         max_runs: int = 1,
         simulate: Callable[[int], RunRecord | None] | None = None,
+        batch_runs: int = 0,
     ) -> TrialOutcome:
         """Simulate a scenario without faults, adding runs until it clearly passes or fails.
 
@@ -145,6 +148,7 @@ class TrialRunner:
             objectives: The thresholds to meet.
             max_runs: The number of runs after which the outcome may remain inconclusive.
             simulate: Returns the run with a given number, instead of a plain run of `scenario`.
+            batch_runs: If set, the outcome is judged after every this many runs.
 
         Returns:
             The outcome. An invalid variant fails, and an interrupted one is inconclusive.
@@ -157,7 +161,9 @@ class TrialRunner:
         job = SimulationJob(model, check_engine(self.engine, scenario), self.seed, ideal_swarm=True)
         records: list[RunRecord] = []
         while True:
-            total = min(max_runs, 3 * len(records) or MIN_RUNS_FOR_VERDICT)
+            total = min(
+                max_runs, len(records) + (batch_runs or 2 * len(records) or MIN_RUNS_FOR_VERDICT)
+            )
             numbers = range(len(records), total)
             if simulate:
                 batch = list(filter(None, self.pool.map(simulate, numbers)))

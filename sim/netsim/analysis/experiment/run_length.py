@@ -10,8 +10,9 @@ from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
+from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.call_graph import iter_callers
+from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 from netsim.scenario.time_scales import estimate_handling_ps
@@ -20,11 +21,16 @@ MIN_DURATION_PS, MAX_DURATION_PS = PS_PER_S // 4, 86_400 * PS_PER_S
 #: A run must outlast many requests, or it starts and ends with the same few.
 MIN_DURATION_TO_LATENCY_RATIO = 20
 WARMUP_FRACTION = 0.25
+#: The queues of an M/M/1 system settle in 5 to 8 times its p99 if it is 85% to 90% utilized (the
+#: relaxation time; Morse, Operations Research 3, 1955).
+MIN_WARMUP_TO_P99_RATIO = 5
 #: A run has at least this many requests, and this many of each workload.
 MIN_REQUESTS, MIN_REQUESTS_PER_WORKLOAD = 3000, 150
 #: Setting up a run costs about half as much as the first number of events, so none has fewer. Only
 #: a time scale justifies more than the second. No load is tried that needs more than the third.
 MIN_EVENTS, EXPENSIVE_EVENTS, MAX_EVENTS = 1e5, 6e5, 4e6
+#: From this many events per run on, the default search for the max load tests only a few loads.
+VERY_EXPENSIVE_EVENTS = 3e6
 #: A run in which a feedback loop could start is this many times as long as usual, and as the loop.
 FEEDBACK_LENGTH_FACTOR = 4
 #: With this period, a run covers the 60 s of TIME_WAIT, after which port usage no longer grows.
@@ -110,6 +116,30 @@ class RunLength:
     def is_expensive(self, factor: float = 1.0) -> bool:
         """Return whether even the shortest run at this load takes about a second or more."""
         return factor * self.events_per_ps * self.min_duration_ps > EXPENSIVE_EVENTS
+
+    def is_very_expensive(self, factor: float) -> bool:
+        """Return whether even the shortest run at this load takes several seconds."""
+        shortest_ps = self.min_warmup_ps + self.min_duration_ps
+        return factor * self.events_per_ps * shortest_ps > VERY_EXPENSIVE_EVENTS
+
+    def fit_warmup(self, metrics: RunMetrics) -> RunLength:
+        """Return a copy whose warm-up is no longer than the measured latencies need.
+
+        `estimate_settling_ps` adds up the tails of all calls, which is far too long for a deep call
+        graph. It stays if some work can outlast the request that caused it.
+        """
+        scenario, workloads = metrics.model.scenario, metrics.workloads.values()
+        calls = (call for _, _, call in iter_endpoint_calls(scenario))
+        is_hidden = scenario.queues or any(call.optional or not call.wait for call in calls)
+        if is_hidden or any(each.sent != each.completed for each in workloads):
+            return self
+        needed_s = max(
+            ratio * (each.latency_s[name].value or math.inf)
+            for each in workloads
+            for name, ratio in (("p99", MIN_WARMUP_TO_P99_RATIO), ("max", 1))
+        )
+        needed_ps = max(MIN_DURATION_PS, needed_s * PS_PER_S)
+        return replace(self, min_warmup_ps=min(self.min_warmup_ps, needed_ps))
 
     def cover_feedback(self, period_ps: int, factor: float) -> RunLength:
         """Return the length at which a feedback loop with this period can show at this load."""

@@ -405,6 +405,8 @@ class _FailureMatrixBuilder:
         observer.work += sum(collect_results(self._first_batch))
         while batch := self._take_cases_within_budget():
             observer.work += sum(collect_results(self._start_first_runs(batch)))
+        if self._waiting and not self._is_thorough:  # The few simulated cases are expensive.
+            self.further_runs_budget = MIN_EVENT_BUDGET_FOR_REPEAT_RUNS
         self._sample_timer_phases()
         # Only a node with tasks leaves the swarm with less capacity.
         with_tasks = [

@@ -1,4 +1,5 @@
 # Conditions under which the maximum load holds: complete sentences.
+coarse_search: To save time, few loads were tested; --advice full narrows the interval.
 at_peak: Workload "{{ workload }}" varies over time and is counted at its peak of {{ peak_rps | rps }}.
 before_scaling: These figures apply before {{ service }} is scaled to {{ replicas | plural("replica") }}.
 extrapolated: >-

@@ -1,0 +1,55 @@
+"""Compares the search that large swarms get with queueing theory, on scenarios that run quickly."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from netsim.analysis.experiment import run_length
+from netsim.results.schema.summary import Capacity
+from tools.consistency.case import Case, run_until_max_load
+from tools.consistency.queues import QUEUES, ROUNDING
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def _count_every_run_as_very_expensive(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(run_length, "VERY_EXPENSIVE_EVENTS", 0)
+    monkeypatch.setenv("NETSIM_ADVICE", "quick")
+
+
+def search(document: dict[str, Any], folder: Path) -> Capacity:
+    case = Case(1, folder)
+    case.write("zero.yaml", {"name": "free", "base": "zero"})
+    summary = run_until_max_load(case.write("scenario.yaml", document), case.seed).summary
+    assert "summary.coarse_search" in [note.code for note in summary.notes]
+    return summary.capacity
+
+
+@pytest.mark.parametrize("name", QUEUES)
+def test_interval_covers_the_exact_max_load(name: str, tmp_path: Path) -> None:
+    rps = search(QUEUES[name].build_scenario(), tmp_path).rps
+
+    assert 0 < rps.low <= QUEUES[name].compute_max_rps() <= rps.high * (1 + ROUNDING)
+    assert rps.low <= rps.value <= QUEUES[name].service_rps
+
+
+def test_smallest_node_is_named_and_limits_the_load(tmp_path: Path) -> None:
+    """Round robin gives one CPU half of the requests, so it saturates at 2 / 10 ms."""
+    document = {
+        "netsim": 1,
+        "nodes": {
+            "large": {"role": "manager", "cores": 4, "profile": "zero.yaml"},
+            "small": {"cores": 1, "profile": "zero.yaml"},
+        },
+        "services": {"web": {"mode": "global", "ports": ["80:80"], "work": {"cpu": "10ms"}}},
+        "load": {"users": {"from": "outside", "to": "web:80", "rate": "60/s", "connection": "new"}},
+    }
+
+    capacity = search(document, tmp_path)
+
+    assert capacity.rps.low < capacity.rps.value <= 200 <= capacity.rps.high
+    assert (capacity.cause.code, capacity.cause.where) == ("cpu", "small")
