@@ -4,7 +4,7 @@ no_requests: the scenario has no requests that a failure could affect
 already_failing: the swarm already fails under this load with all nodes up
 unsupported: netsim cannot simulate failures together with {{ key }}
 over_budget: >-
-  {{ skipped }} of {{ total | plural("case") }} would have taken too long to simulate; --advice full
+  {{ "{:,}".format(skipped) }} of {{ total | plural("case") }} would have taken too long to simulate; --advice full
   simulates more
 screened: the case was only screened
 screened_outage: requests would keep failing ({{ target }}, screened)
