@@ -70,3 +70,14 @@ def test_no_resource_is_blamed_for_a_latency_that_does_not_depend_on_load() -> N
     capacity = search("slow-tail")
 
     assert (capacity.factor.value, capacity.cause) == (0, None)
+
+
+def test_latency_at_a_low_load_has_no_handshakes_of_a_large_pool() -> None:
+    """A request takes one round trip on an open connection, and two on a new one."""
+    overrides = {"load.users.connection": "{pool: 1000}", "outside.rtt": "200ms"}
+    scenario = netsim.load(CASES / "saturation.yaml", overrides=overrides)
+
+    lowest = netsim.run(scenario, advice="quick", failure_matrix=False).summary.curve[0]
+
+    assert lowest.factor < 1
+    assert 0.2 < lowest.p50_s < 0.3

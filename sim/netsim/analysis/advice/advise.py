@@ -52,6 +52,7 @@ from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner, is_cheap_to_repeat
 from netsim.analysis.experiment.steady_state import (
     compute_load_rps,
+    get_peak_rates,
     has_constant_load,
     has_only_users_without_think_time,
     list_non_bulk_transfer_workloads,
@@ -62,6 +63,7 @@ from netsim.analysis.experiment.steady_state import (
 from netsim.core.cause import Cause
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.metrics.causes import measure_causes
@@ -547,12 +549,17 @@ class _SummaryBuilder:
         """
         # Queues are short at these loads, so fewer requests are enough.
         length = replace(search.run_length, duration_ps=search.run_length.duration_ps / 3)
-        tester = LoadTester(self.runner, select_load_sensitive_objectives(scenario), length)
+        objectives, rates = select_load_sensitive_objectives(scenario), get_peak_rates(scenario)
+        # In so few requests, the handshakes of a pool that is still opening would raise the p50.
+        cycles_s = (scenario.load[k].connection.size / rps for k, rps in rates.items() if rps)
+        opening_ps = min(max(cycles_s, default=0) * PS_PER_S, search.run_length.duration_ps)
         for fraction in fractions:
             factor = (search.max_load_factor.value or 0.0) * fraction
             is_gap = not any(0.8 < tried / factor < 1.25 for tried in search.outcome_by_load_factor)
             # A calculated limit can lie far beyond any load that can be simulated in time.
             if is_gap and min_factor < factor <= length.max_load_factor:
+                warm = replace(length, min_warmup_ps=max(length.min_warmup_ps, opening_ps / factor))
+                tester = LoadTester(self.runner, objectives, warm)
                 search.outcome_by_load_factor[factor] = tester.evaluate(
                     to_steady_state(scenario), factor
                 )
