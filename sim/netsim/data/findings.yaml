@@ -239,8 +239,8 @@ limit:
     fix: Use smaller pools, add a connection pooler, or raise the server's limit.
   conntrack:
     title: Conntrack table fills up
-    why: Each connection through the routing mesh, a VIP or NAT takes conntrack entries, which outlive it. The kernel drops new connections when the table is full.
-    fix: Raise nf_conntrack_max, add entry nodes or use keep-alive connections.
+    why: A connection takes a conntrack entry in each container, load balancer and NAT that it passes, and the entries outlive it. The kernel drops new connections when the table of one network namespace is full.
+    fix: Raise nf_conntrack_max, add entry nodes or replicas, or use keep-alive connections.
   dns-lookups:
     title: Too many concurrent DNS lookups
     why: Docker's embedded DNS server forwards a limited number of external queries at a time for each container. The others wait and are then refused.

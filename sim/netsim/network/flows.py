@@ -32,7 +32,7 @@ from netsim.network.path_builder import TCP_IP_HEADER_BYTES
 from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.targets import get_replica_set_name
+from netsim.scenario.schema.targets import Target, get_replica_set_name
 from netsim.scenario.schema.work import CallSpec
 
 #: Header and payload sizes of a full overlay packet at an MTU of 1500.
@@ -116,23 +116,31 @@ def list_flows(model: Model) -> list[Flow]:
                 path = (*scenario.get_endpoint_path(made.caller), *made.path)
                 _, _, visits = clients.setdefault(path, (made.caller, made.call, {}))
                 visits[name] = made.expected_calls_per_request
-    flows = []
-    for path, (source, client, visits) in clients.items():
-        senders = [task.name for task in model.tasks_of(source)] or [source]
-        try:
-            reach = determine_how_target_is_reached(model, senders[0], client.to)
-        except UnreachableError:
-            continue
-        entries, backends = reach.entry_nodes, reach.candidates
-        if model.outside.load_balancer.effective_algorithm == "first":
-            entries = entries[:1]
-        if replica_set := get_replica_set_name(client.to):
-            primary = model.find_initial_replica_set_primary(replica_set)
-            backends = (primary.name,) if primary and primary.name in backends else backends
-        if backends:
-            stops = (senders, entries, backends) if entries else (senders, backends)
-            flows.append(Flow(source, path, client, visits, reach, stops))
-    return flows
+    return [
+        Flow(source, path, client, visits, *found)
+        for path, (source, client, visits) in clients.items()
+        if (found := find_stops(model, source, client.to))
+    ]
+
+
+def find_stops(
+    model: Model, source: str, target: Target
+) -> tuple[Reachability, tuple[Sequence[str], ...]] | None:
+    """Return the `reachability` and the `stops` of a flow, or None if it reaches no backend."""
+    senders = [task.name for task in model.tasks_of(source)] or [source]
+    try:
+        reach = determine_how_target_is_reached(model, senders[0], target)
+    except UnreachableError:
+        return None
+    entries, backends = reach.entry_nodes, reach.candidates
+    if model.outside.load_balancer.effective_algorithm == "first":
+        entries = entries[:1]
+    if replica_set := get_replica_set_name(target):
+        primary = model.find_initial_replica_set_primary(replica_set)
+        backends = (primary.name,) if primary and primary.name in backends else backends
+    if not backends:
+        return None
+    return reach, (senders, entries, backends) if entries else (senders, backends)
 
 
 def get_node_name(model: Model, name: str) -> str:

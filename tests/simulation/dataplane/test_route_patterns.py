@@ -9,12 +9,12 @@ import pytest
 from netsim.analysis.loading import load, loads
 from netsim.core.errors import EngineError
 from netsim.network.build import build_model
-from netsim.network.linux.conntrack.layout import MAX_NAMESPACES_PER_FLOW, namespace_at
+from netsim.network.linux.conntrack.layout import SERVER_NAMESPACE_INDEX, namespace_at
 from netsim.network.stage import PacketStage, StageExecutionContext
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
-from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS, TASK_NETNS
+from netsim.simulation.dataplane.setup.flow_tables import SANDBOX_NETNS
 from netsim.simulation.dataplane.setup.route import MAX_CONSECUTIVE_STAGES, RouteHop
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import RouteIdsByPacketKind
@@ -96,7 +96,7 @@ def read_conntrack_path(
     first = memory.run.connection_routes_table[connection_routes_id].conntrack_namespace_list_id
     ids = [
         namespace_id
-        for namespace_id in table[first : first + MAX_NAMESPACES_PER_FLOW].tolist()
+        for namespace_id in table[first : first + SERVER_NAMESPACE_INDEX].tolist()
         if namespace_id
     ]
     return [
@@ -164,7 +164,7 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
                     connection_routes_id
                 ].server_id == builder.server_ids.get(name, -1)
                 for position, (node, kind) in enumerate(conntrack_entries):
-                    owner = {SANDBOX_NETNS: reachability.network, TASK_NETNS: name}.get(kind, "")
+                    owner = reachability.network if kind == SANDBOX_NETNS else ""
                     first = (
                         memory.run.connection_routes_table[
                             connection_routes_id

@@ -13,7 +13,7 @@ from netsim.network.demand.ledger import Ledger, Resource
 from netsim.network.demand.times import ResponseTimes
 from netsim.network.devices import Nic
 from netsim.network.flows import Flow, iter_link_crossings, share_by_node
-from netsim.network.limits import connections
+from netsim.network.limits import connections, conntrack
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.network.path_builder import UDP_IP_HEADER_BYTES
@@ -23,7 +23,7 @@ from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.work import CallSpec
 
 _TABLE_RULES = (
-    ("conntrack", connections.check_conntrack_table_capacity),
+    ("conntrack", conntrack.check_conntrack_table_capacity),
     ("snat_ports", connections.check_snat_port_exhaustion),
     ("snat_ports", connections.check_masquerade_port_exhaustion),
     ("ephemeral_ports", connections.check_ephemeral_port_exhaustion),

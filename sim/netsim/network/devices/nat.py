@@ -95,10 +95,8 @@ class Nat(Conntrack):
 
     @property
     def conntrack_entries(self) -> int:
-        """The current conntrack entries that NAT and IPVS need, in all namespaces of the node.
+        """The current conntrack entries in all namespaces of the node, including its containers.
 
-        A real node has more: one in each container that a connection ends in, one for each DNS
-        lookup, and two for the VXLAN packets of each overlay connection (docs/validation.md).
         An expired entry is removed when the simulation next tracks a packet on any node.
         """
         return require_counter_source(self.source).read_conntrack_entries(self.node)

@@ -12,6 +12,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     addresses,
     blockages,
     connections,
+    conntrack,
     cpu_limits,
     device_capacity,
     dns,

@@ -1,4 +1,4 @@
-"""Limits that depend on the connection rate: conntrack entries, SNAT ports and ephemeral ports.
+"""Limits that depend on the connection rate: SNAT ports and ephemeral ports.
 
 A closed connection stays in each table for a timeout from `data/conntrack.yaml`, so by Little's law
 a table holds the rate of new connections times that timeout. When a table is full, only some
@@ -19,7 +19,6 @@ from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.linux.sysctl import (
     can_evict_closing_nat_entries,
     count_ephemeral_ports,
-    load_conntrack_entry_bytes,
     load_conntrack_timeouts_ps,
     reuses_time_wait_ports,
 )
@@ -40,9 +39,6 @@ from netsim.scenario.schema.work import CallSpec
 SNAT_PORT_COUNT = 65_536 - 1_024
 #: Port usage by fewer keep-alive connections than this is not reported.
 MIN_CONNECTIONS_TO_REPORT_PORT_USAGE = 1_000
-#: Random arrivals can fall short of their mean rate, so a table is only certain to fill up if the
-#: expected usage exceeds its size by this factor.
-USAGE_RATIO_FOR_CERTAIN_EXHAUSTION = 1.1
 
 
 class ConnectionUsageEstimate(NamedTuple):
@@ -191,74 +187,6 @@ def find_service_behind_routing_mesh(model: Model, source: str, destination: Tar
     return endpoint if is_published and endpoint in model.services else None
 
 
-def find_exhausted_connection_table(model: Model) -> Limit | None:
-    """Find a connection table that runs out during the simulated time.
-
-    Requests then fail although no queue is overloaded.
-
-    Args:
-        model: The model to check.
-
-    Returns:
-        The first conntrack or port limit that the load is certain to exceed, or else an IPVS idle
-        timeout that expires during the run. None if there is neither.
-    """
-    timeouts = load_conntrack_timeouts_ps()
-    simulated_ps = model.scenario.duration + model.scenario.warmup_ps
-    for rule, timeout_name in (
-        (check_conntrack_table_capacity, "time_wait"),
-        (check_snat_port_exhaustion, "time_wait"),
-        (check_ephemeral_port_exhaustion, "client_time_wait"),
-    ):
-        # A run that is shorter than the timeout reaches only part of the steady-state usage.
-        fraction = min(1.0, simulated_ps / timeouts[timeout_name])
-        for limit in rule(model):
-            if (
-                limit.max is not None
-                and limit.used * fraction > USAGE_RATIO_FOR_CERTAIN_EXHAUSTION * limit.max
-            ):
-                return limit
-    idle_limits = check_ipvs_idle_timeout(model) if simulated_ps > timeouts["idle"] else ()
-    return next((limit for limit in idle_limits if limit.status == "risk"), None)
-
-
-@limit_rule
-def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
-    """Check that the routing mesh's connections fit in a node's conntrack table.
-
-    The connections are counted per node that receives external traffic, and compared with
-    nf_conntrack_max.
-    """
-    nodes = nodes_receiving_external_traffic(model)
-    hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
-    entries = {
-        demand.key_path: demand.new_connections_per_s * hold_s + demand.keep_alive_connection_count
-        for demand in estimate_connection_usage(model)
-        if find_service_behind_routing_mesh(model, demand.source, demand.destination)
-    }
-    if not entries or not nodes:
-        return
-    used = sum(entries.values()) / len(nodes)
-    node = min(nodes, key=lambda name: model.nodes[name].profile.kernel["nf_conntrack_max"])
-    maximum = round(model.nodes[node].profile.kernel["nf_conntrack_max"])
-    yield make_limit(
-        "conntrack",
-        node,
-        round(used),
-        maximum,
-        max(entries, key=entries.__getitem__),
-        message(
-            "limit.conntrack",
-            node=node,
-            used=round(used),
-            max=maximum,
-            hold_s=hold_s,
-            memory_bytes=used * load_conntrack_entry_bytes(),
-        ),
-        message("limit.fix_conntrack"),
-    )
-
-
 def _closed_connections_hold_nat_ports(model: Model, node: str) -> bool:
     """Return whether closed connections can use up a node's source NAT ports (before Linux 6.5)."""
     return not can_evict_closing_nat_entries(model.get_kernel_settings(node)["version"])
@@ -315,7 +243,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
         # A client has the whole range of ports for each destination address.
         range_count = demand.client_count * (flow.address_count if flow else 1)
         keep_alive = demand.keep_alive_connection_count / range_count
-        kernel = _get_client_kernel(model, demand.source)
+        kernel = get_client_kernel(model, demand.source)
         # With docker-proxy, the limit is that of its own connection, which is not on loopback.
         kind = flow.reachability.kind if flow else ""
         is_reused = reuses_time_wait_ports(kernel, is_loopback=kind == "loopback")
@@ -355,7 +283,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
         )
 
 
-def _get_client_kernel(model: Model, source: str) -> Mapping[str, float]:
+def get_client_kernel(model: Model, source: str) -> Mapping[str, float]:
     """Return the sysctls of the sender that can keep the most sockets in TIME_WAIT."""
     names = [task.name for task in model.tasks_of(source)] or [source]
     return max(

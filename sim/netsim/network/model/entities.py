@@ -219,6 +219,15 @@ class Model:
             return kernel
         return {**kernel, **{name: value for name, value in own if value is not None}}
 
+    def tracks_connections(self, task: Task) -> bool:
+        """Return whether a task has conntrack entries in a namespace of its own.
+
+        Any NAT rule turns tracking on, such as those of the embedded DNS server or the mesh.
+        """
+        return any(self.networks[name].driver.has_dns for name in task.networks) or any(
+            port.mode == "ingress" for port in task.spec.ports if task.service
+        )
+
     def tasks_of(self, name: str) -> list[Task]:
         """Return the tasks of a service or container, or an empty list for any other name."""
         if name in self.services:

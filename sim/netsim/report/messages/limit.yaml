@@ -96,11 +96,12 @@ fix_address_pool: Set swarm.default_addr_pool_mask_length to {{ prefix_length }}
 
 # Connections
 conntrack: >-
+  {% if task %}{{ task }} on {% elif network %}The load balancer of {{ network }} on {% endif -%}
   {{ node }} needs {{ used | plural("conntrack entry", "conntrack entries") }}
   ({{ memory_bytes | bytes }}) and has room for {{ max | number }}. A closed connection keeps its
   entry for {{ hold_s | duration }}.
   {%- if used > max %} New connections are dropped when the table is full.{% endif %}
-fix_conntrack: Raise nf_conntrack_max, add entry nodes or use keep-alive connections.
+fix_conntrack: Raise nf_conntrack_max, add entry nodes or replicas, or use keep-alive connections.
 snat_ports: >-
   {{ node }} needs {{ used | plural("SNAT port") }} for each task of {{ service }} and has
   {{ max | number }}. A closed connection keeps its port for {{ hold_s | duration }}.

@@ -8,10 +8,10 @@ from dataclasses import replace
 from netsim.core.stats.intervals import Estimate
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import (
-    check_conntrack_table_capacity,
     check_ephemeral_port_exhaustion,
     check_snat_port_exhaustion,
 )
+from netsim.network.limits.conntrack import check_conntrack_table_capacity
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.results.schema.resources import Bottleneck

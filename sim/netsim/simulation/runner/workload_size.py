@@ -15,7 +15,7 @@ import numpy as np
 
 from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.connections import find_exhausted_connection_table
+from netsim.network.limits.conntrack import find_exhausted_connection_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model

@@ -10,9 +10,10 @@ nodes:
 outside: {rtt: 1ms}
 load:
   mesh: {from: outside, to: "web:8080", rate: {constant: 20/s}, connection: new}
-  mesh-pool: {from: outside, to: "web:8080", rate: {constant: 20/s}, connection: {pool: 16}}
+  mesh-pool: {from: outside, to: "web:8080", rate: {constant: 20/s}, connection: {pool: 100}}
   host-mode: {from: outside, to: "web:8081", rate: {constant: 20/s}, connection: new}
   vip: {from: client, to: web, rate: {constant: 20/s}, connection: new}
-  vip-pool: {from: client, to: web, rate: {constant: 20/s}, connection: {pool: 16}}
+  vip-pool: {from: client, to: web, rate: {constant: 20/s}, connection: {pool: 100}}
   dnsrr: {from: client, to: rr, rate: {constant: 20/s}, connection: new}
-  outbound-nat: {from: client, to: outside, rate: {constant: 20/s}, connection: new}
+  # This client connects to an IP address.
+  outbound-nat: {from: client, to: outside, rate: {constant: 20/s}, connection: new, dns: {once: true}}

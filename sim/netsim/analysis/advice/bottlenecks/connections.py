@@ -24,10 +24,10 @@ from netsim.analysis.advice.client_settings import change_connection
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import (
-    check_conntrack_table_capacity,
     check_ephemeral_port_exhaustion,
     check_snat_port_exhaustion,
 )
+from netsim.network.limits.conntrack import check_conntrack_table_capacity
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.limits.open_files import open_connections_per_task
 from netsim.network.model.entities import Task

@@ -9,6 +9,7 @@ A TCP connection goes through these steps:
    starts TIME_WAIT.
 5. `timers` and `steps.expire_entries` time entries out. `scan` and `boot` remove them early.
 
-`datagrams` does the same for UDP. `destinations` changes the lists of backends, and `names` answers
-DNS queries from them. `table` allocates the records, and changes many at once with `batches`.
+`datagrams` does the same for UDP, and `side_flows` adds the entries of DNS queries and tunnels.
+`destinations` changes the lists of backends, and `names` answers DNS queries from them. `table`
+allocates the records, and changes many at once with `batches`.
 """

@@ -21,6 +21,7 @@ from netsim.network.linux.conntrack.layout import (
     balancer_at,
     tracked_flow_at,
 )
+from netsim.network.linux.conntrack.side_flows import track_tunnel_packets
 from netsim.network.linux.conntrack.steps import (
     create_conntrack_entries_for_syn,
     expire_entries,
@@ -65,6 +66,7 @@ def look_up_and_refresh_udp_flow(tables: ConntrackState, flow_id: int, now_ps: i
         return RESULT_NO_CONNTRACK_ENTRY
     set_flow_state_and_start_timeout(tables, flow_id, STATE_UDP_ACTIVE, now_ps)
     flow.client_packet_count += 1
+    track_tunnel_packets(tables, flow)
     return RESULT_ACCEPTED
 
 

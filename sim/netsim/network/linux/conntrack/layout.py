@@ -47,6 +47,8 @@ class ConntrackState(Row, line=False):
     time_wait_reuse_delay_ps: int  # The part of it that remains with tcp_tw_reuse.
     gc_scan_interval_ps: int  # The time between garbage collector scans.
     packets_without_ipvs_entry_count: int  # Packets of open connections that had no IPVS entry.
+    empty_namespace_list_offset: int
+    last_full_node_id: int  # The node whose full table has dropped the latest packet.
 
 
 class FlowExpiryQueue(Row, line=False):
@@ -82,6 +84,7 @@ class HashIndexedRecord(RecordWithDueTime, line=False):
 class TrackedFlow(HashIndexedRecord, line=False):
     """A TCP connection or UDP flow with its conntrack entries, IPVS entry and NAT tuple."""
 
+    tunnel_refresh_ps: int  # See `side_flows.track_tunnel_packets`.
     client_packet_count: int  # The packets from the client that IPVS has counted.
     server: int  # Identifies the server. A port is unique for each client and server.
     #: Identifies the tuples among which `nat_source_port` is unique. 0 without NAT.
@@ -91,6 +94,7 @@ class TrackedFlow(HashIndexedRecord, line=False):
     # One bit for each namespace of its set in which it has an entry.
     namespaces_with_entry_bitmask: int
     namespaces: int  # The offset of the IDs of the namespaces that it passes.
+    client_namespace_id: int  # Or 0. It is not in that list, which the tasks of a node share.
     template_id: int  # Its persistence template.
     source: int  # The client's address, 32 bits in host order.
     #: The destination that still counts the entry that this flow replaced, or 0.
@@ -184,8 +188,11 @@ conntrack_node_at = make_row_accessor(ConntrackNode)
 time_wait_counter_at = make_row_accessor(TimeWaitCounter)
 balancer_at = make_row_accessor(IpvsBalancer)
 
-#: The maximum number of namespaces that one flow passes.
-MAX_NAMESPACES_PER_FLOW = 4
+#: The position of the server's namespace in a flow's list, after those of hosts and load balancers.
+#: Unused positions hold 0. A second list follows, with the namespaces of the flow's tunnel packets.
+SERVER_NAMESPACE_INDEX, NAMESPACE_LIST_LENGTH = 4, 5
+#: The maximum number of namespaces that one flow passes. The last is the client's.
+MAX_NAMESPACES_PER_FLOW = NAMESPACE_LIST_LENGTH + 1
 #: How a flow's connection was closed. With a negative value, the client's port is free at once.
 NOT_CLOSED, CLOSED_BY_CLIENT, CLOSED_BY_SERVER, CLOSED_WITHOUT_TIME_WAIT = 1, 0, -1, -2
 CLOSED_BY_CLIENT_WITH_REUSE = 2  # tcp_tw_reuse applies to its socket in TIME_WAIT.

@@ -14,6 +14,7 @@ from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
     MAX_NAMESPACES_PER_FLOW,
+    NAMESPACE_LIST_LENGTH,
     STATE_SYN_CONNTRACK_ONLY,
     STATE_SYN_RECV,
     STATE_SYN_SENT,
@@ -27,15 +28,36 @@ from netsim.network.linux.conntrack.layout import (
     tracked_flow_at,
 )
 
-#: The number of buckets that early_drop searches (NF_CT_EVICTION_RANGE).
-EARLY_DROP_BUCKETS_SEARCHED = 8
+#: early_drop searches 8 buckets (NF_CT_EVICTION_RANGE). An entry is hashed once for each direction,
+#: and a full table of the default size has as many entries as buckets.
+EARLY_DROP_ENTRIES_SEARCHED = 16
 #: The fill level at which the garbage collector evicts entries (nf_conntrack_max95).
 GC_EVICTION_FILL_PERCENT = 95
 
 
+def get_namespace_id(
+    tables: ConntrackState, namespaces: int, client_namespace_id: int, i: int
+) -> int:
+    """Return the `i`-th ID of a list of namespaces that is followed by a client's, or 0."""
+    return view_ints_at(tables, namespaces)[i] if i < NAMESPACE_LIST_LENGTH else client_namespace_id
+
+
+def has_room(tables: ConntrackState, namespaces: int, client_namespace_id: int) -> bool:
+    """Return whether a list of namespaces and a client's can each take two more entries."""
+    for i in range(MAX_NAMESPACES_PER_FLOW):
+        namespace_id = get_namespace_id(tables, namespaces, client_namespace_id, i)
+        if namespace_id:
+            namespace = namespace_at(tables, namespace_id)
+            if namespace.count + 2 > namespace.max_entries:
+                return False
+    return True
+
+
 def get_flow_namespace(tables: ConntrackState, flow: TrackedFlow, i: int) -> ConntrackNamespace:
     """Return the `i`-th of the network namespaces that a flow's packets pass through."""
-    return namespace_at(tables, view_ints_at(tables, flow.namespaces)[i])
+    return namespace_at(
+        tables, get_namespace_id(tables, flow.namespaces, flow.client_namespace_id, i)
+    )
 
 
 def is_almost_full(namespace: ConntrackNamespace) -> bool:
@@ -45,9 +67,13 @@ def is_almost_full(namespace: ConntrackNamespace) -> bool:
 
 def has_entry_in_namespace(tables: ConntrackState, flow: TrackedFlow, namespace_id: int) -> int:
     """Return whether a flow has a conntrack entry in a given network namespace."""
-    held, ids = False, view_ints_at(tables, flow.namespaces)
+    held = False
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        held |= flow.namespaces_with_entry_bitmask >> i & 1 == 1 and ids[i] == namespace_id
+        held |= (
+            flow.namespaces_with_entry_bitmask >> i & 1 == 1
+            and namespace_id
+            == get_namespace_id(tables, flow.namespaces, flow.client_namespace_id, i)
+        )
     return held
 
 
@@ -56,17 +82,17 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
 
     Only unassured entries, which have seen no reply, can be evicted, and older ones are preferred.
     The kernel searches just 8 hash buckets, so the search fails with probability (1 - unassured
-    fraction) ** 8. It then returns -1.
+    fraction) ** 16. It then returns -1.
     """
     namespace = namespace_at(tables, namespace_id)
     if namespace.unassured_entry_count <= 0:
         return NULL_ROW_INDEX
     others, none = namespace.count - namespace.unassured_entry_count, 1.0
-    for _ in range(EARLY_DROP_BUCKETS_SEARCHED):
+    for _ in range(EARLY_DROP_ENTRIES_SEARCHED):
         none *= others / namespace.count
     if draw_random(tables, namespace.count) < none * (1 << 62):
         return NULL_ROW_INDEX
-    for state in (STATE_SYN_CONNTRACK_ONLY, STATE_SYN_RECV, STATE_SYN_SENT, STATE_UDP_ACTIVE):
+    for state in (STATE_SYN_CONNTRACK_ONLY, STATE_UDP_ACTIVE, STATE_SYN_RECV, STATE_SYN_SENT):
         flow_id = flow_expiry_queue_at(tables, state).flows.head
         while flow_id != NULL_ROW_INDEX:
             flow = tracked_flow_at(tables, flow_id)
@@ -96,11 +122,10 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
     The entries start as unassured, which means that a full table may evict them.
     """
     flow.namespaces_with_entry_bitmask = 0
-    ids = view_ints_at(tables, flow.namespaces)
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        if ids[i]:
+        if get_namespace_id(tables, flow.namespaces, flow.client_namespace_id, i):
             flow.namespaces_with_entry_bitmask |= 1 << i
-            namespace = namespace_at(tables, ids[i])
+            namespace = get_flow_namespace(tables, flow, i)
             namespace.count += 1
             namespace.unassured_entry_count += 1
             node = conntrack_node_at(tables, namespace.node_id)

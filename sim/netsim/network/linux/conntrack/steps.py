@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, init_row, view_ints_at
+from netsim.core.jit.records import NULL_ROW_INDEX, init_row
+from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack.destinations import apply_due_destination_changes
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import (
@@ -21,6 +22,7 @@ from netsim.network.linux.conntrack.layout import (
     RESULT_NO_NAT_PORT,
     RESULT_SYN_DELAYED,
     RESULT_TABLE_FULL,
+    SERVER_NAMESPACE_INDEX,
     STATE_ESTABLISHED,
     STATE_ESTABLISHED_NO_TIMEOUT,
     STATE_NEW,
@@ -39,11 +41,13 @@ from netsim.network.linux.conntrack.layout import (
 from netsim.network.linux.conntrack.namespaces import (
     add_conntrack_entries,
     find_early_drop_victim,
+    get_namespace_id,
     remove_conntrack_entries,
     schedule_gc_scan,
 )
 from netsim.network.linux.conntrack.ports import find_ephemeral_port, forget_port_block
 from netsim.network.linux.conntrack.scan import drop_random_ipvs_entries, run_gc_scan
+from netsim.network.linux.conntrack.side_flows import track_tunnel_packets
 from netsim.network.linux.conntrack.templates import (
     bind_flow_to_persistence_template,
     expire_persistence_templates,
@@ -130,6 +134,7 @@ def begin_connection(
     init_row(
         flow,
         state=STATE_NEW,
+        tunnel_refresh_ps=NEVER_PS,
         closed_by=NOT_CLOSED,
         client=client,
         server=server,
@@ -287,16 +292,19 @@ def create_conntrack_entries_for_syn(
         if flow.dest_id != NULL_ROW_INDEX and flow.active == 0:
             flow.active = 1
             set_connection_active(dest_at(tables, flow.dest_id), 1)
-    can_reuse_time_wait_nat_ports, ids = 0, view_ints_at(tables, namespaces)
+    can_reuse_time_wait_nat_ports = 0
     for i in range(MAX_NAMESPACES_PER_FLOW):
-        if ids[i] == 0:
+        namespace_id = get_namespace_id(tables, namespaces, flow.client_namespace_id, i)
+        if namespace_id == 0:
             continue
-        namespace = namespace_at(tables, ids[i])
-        can_reuse_time_wait_nat_ports |= namespace.can_reuse_time_wait_nat_ports
+        namespace = namespace_at(tables, namespace_id)
+        if i < SERVER_NAMESPACE_INDEX:  # Containers apply no source NAT.
+            can_reuse_time_wait_nat_ports |= namespace.can_reuse_time_wait_nat_ports
         if namespace.count >= namespace.max_entries:
-            victim_id = find_early_drop_victim(tables, ids[i])
+            victim_id = find_early_drop_victim(tables, namespace_id)
             if victim_id == NULL_ROW_INDEX:
                 schedule_gc_scan(tables, namespace, now_ps)
+                tables.last_full_node_id = namespace.node_id
                 return RESULT_TABLE_FULL
             evict_flow(tables, victim_id)
     if nat_port_pool_id:
@@ -313,6 +321,8 @@ def create_conntrack_entries_for_syn(
     flow.namespaces = namespaces
     flow.client_packet_count = HANDSHAKE_PACKETS
     add_conntrack_entries(tables, flow)
+    flow.tunnel_refresh_ps = now_ps
+    track_tunnel_packets(tables, flow)
     set_flow_state_and_start_timeout(
         tables,
         flow_id,
@@ -346,6 +356,7 @@ def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int
     if flow.state == STATE_UNTRACKED:
         tables.packets_without_ipvs_entry_count += 1
         return False
+    track_tunnel_packets(tables, flow)
     return True
 
 

@@ -92,6 +92,7 @@ class FlowTable:
             self._allocate_zeroed_integers,
             (FirstPacket.WIDTH, RANDOM_DROP_MAX_PACKETS + 1, cursors, cache_size),
         )
+        empty_list = self.get_or_store_namespace_id_list(())
         times = load_conntrack_timeouts_ps()
         init_row(
             self.tables,
@@ -100,6 +101,7 @@ class FlowTable:
             next_gc_scan_ps=NEVER_PS,
             next_ipvs_drop_entry_scan_ps=NEVER_PS,
             packet_id=packet,
+            empty_namespace_list_offset=empty_list,
             drop_entry_counters_offset=rates,
             ephemeral_port_cursors_offset=first_cursor,
             port_cursor_index_mask=cursors - 1,
@@ -223,9 +225,9 @@ class FlowTable:
         """
         set_id = self._sets.get(key := tuple(namespaces))
         if set_id is None:
-            assert len(key) <= layout.MAX_NAMESPACES_PER_FLOW
+            assert len(key) <= layout.SERVER_NAMESPACE_INDEX
             set_id = self._sets[key] = self._allocate_zeroed_integers(
-                layout.MAX_NAMESPACES_PER_FLOW
+                2 * layout.NAMESPACE_LIST_LENGTH
             )
             self.memory[set_id : set_id + len(key)] = key
         return set_id

@@ -3,7 +3,7 @@
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.network.linux.congestion.steps import init_congestion_state
 from netsim.network.linux.conntrack import steps
-from netsim.network.linux.conntrack.layout import conntrack_state_at
+from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_backend_of_nth_dns_record
 from netsim.network.traffic import TrafficKind
 from netsim.results.records.latency_components import LatencyComponent
@@ -39,6 +39,7 @@ from netsim.simulation.dataplane.handlers.requests import (
 from netsim.simulation.dataplane.handlers.route_cache import (
     find_or_create_connection_routes,
     get_first_node,
+    get_task_namespace_id,
 )
 from netsim.simulation.dataplane.handlers.tcp_connection import close_gracefully
 from netsim.simulation.dataplane.keys import (
@@ -437,7 +438,7 @@ def allocate_source_port_and_flow(
             client.target.destination_hashes_offset + ingress_node_index
         ]
     tables = conntrack_state_at(run.conntrack_tables_address)
-    return steps.begin_connection(
+    flow_id = steps.begin_connection(
         tables,
         owner_key,
         destination_hash,
@@ -447,3 +448,7 @@ def allocate_source_port_and_flow(
         client.socket.ephemeral_port_count,
         run.now_ps,
     )
+    if flow_id >= 0:
+        namespace_id = get_task_namespace_id(run, client.server_id)
+        tracked_flow_at(tables, flow_id).client_namespace_id = namespace_id
+    return flow_id

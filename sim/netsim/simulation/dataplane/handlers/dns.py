@@ -7,6 +7,8 @@ from netsim.network.linux.conntrack.names import (
     find_backend_of_nth_dns_record,
     has_vip_record,
 )
+from netsim.network.linux.conntrack.side_flows import track_dns_query
+from netsim.network.linux.conntrack.steps import expire_entries
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers.attempt import (
     draw_uniform,
@@ -20,6 +22,7 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
 )
 from netsim.simulation.dataplane.handlers.primitives import call_unit, free_row, schedule_after
 from netsim.simulation.dataplane.handlers.registry import Event, event
+from netsim.simulation.dataplane.handlers.route_cache import get_task_namespace_id
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -72,6 +75,11 @@ def start_dns_lookup(run: RunState, attempt_id: AttemptId) -> None:
     count = count_dns_answer_addresses(run, client)
     run.attempts[attempt_id].is_resolving = 1
     run.attempts[attempt_id].dns_record_count = count
+    namespace_id = get_task_namespace_id(run, client.server_id)
+    if namespace_id:
+        tables = conntrack_state_at(run.conntrack_tables_address)
+        expire_entries(tables, run.now_ps)
+        track_dns_query(tables, namespace_id, run.attempts[attempt_id].entity_key)
     dns_cost = run.dns_costs[client.resolver.dns_cost_id]
     needs_tcp = count > dns_cost.max_udp_records
     cost_ps = add_cpu_time_to_latency(

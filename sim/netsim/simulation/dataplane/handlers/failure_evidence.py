@@ -9,7 +9,6 @@ from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ServerS
 from netsim.simulation.dataplane.handlers.skb import get_hop
 from netsim.simulation.dataplane.handlers.tcp_connection import is_waiting_for_tcp_retransmit
 from netsim.simulation.dataplane.tables import (
-    NEVER,
     AttemptKind,
     ConnectionRow,
     RequestAttempt,
@@ -22,6 +21,7 @@ from netsim.simulation.dataplane.tables.ids import (
     ConnectionRoutesId,
     CoreId,
     LinkId,
+    NodeId,
     Ps,
     ServerId,
 )
@@ -114,21 +114,13 @@ def get_recent_drop(run: RunState, conn: ConnectionRow, since_ps: Ps) -> int:
     return conn.drop_reason if is_recent or conn.retransmit_at_ps >= since_ps else Reason.NONE
 
 
-def find_fullest_conntrack_node(run: RunState, conn: ConnectionRow) -> int:
-    """Return the node on a connection's path whose conntrack table has the least room."""
-    tables = layout.conntrack_state_at(run.conntrack_tables_address)
-    route = run.routes[run.connection_routes_table[conn.connection_routes_id].syn_route_id]
-    fullest_id, least_room = NULL_ROW_INDEX, int(NEVER)
-    for index in range(-1, route.hop_count):
-        node_id = run.clients[conn.client_id].node_id
-        if index >= 0 and get_hop(run, route, index).context == StageExecutionContext.SOFTIRQ:
-            node_id = get_hop(run, route, index).link_or_node_id
-        if node_id != NULL_ROW_INDEX:
-            node = run.nodes[node_id]
-            used = layout.conntrack_node_at(tables, node.conntrack_node_id).count
-            if max(0, node.conntrack_max - used) < least_room:
-                fullest_id, least_room = node_id, max(0, node.conntrack_max - used)
-    return fullest_id
+def find_full_conntrack_node(run: RunState) -> int:
+    """Return the node whose full conntrack table has just dropped a packet."""
+    full_id = layout.conntrack_state_at(run.conntrack_tables_address).last_full_node_id
+    for node_id in NodeId.range(run.nodes.rows):
+        if run.nodes[node_id].conntrack_node_id == full_id:
+            return node_id
+    return NULL_ROW_INDEX
 
 
 def find_slowest_link(

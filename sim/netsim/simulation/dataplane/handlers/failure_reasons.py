@@ -125,7 +125,7 @@ def note_conntrack_drop(run: RunState, conn_id: ConnectionId, verdict: int) -> N
     """Remember that conntrack or IPVS dropped the first packet of a flow."""
     conn = run.connections[conn_id]
     if verdict == layout.RESULT_TABLE_FULL:
-        node_id = evidence.find_fullest_conntrack_node(run, conn)
+        node_id = evidence.find_full_conntrack_node(run)
         note_connection_drop(run, conn, Reason.CONNTRACK_FULL, node_id)
     elif verdict == layout.RESULT_NO_NAT_PORT:
         note_connection_drop(run, conn, Reason.NO_NAT_PORT)

@@ -22,7 +22,8 @@ from netsim.core.jit.records import (
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import hash_pair
 from netsim.network.linux.conntrack.layout import (
-    MAX_NAMESPACES_PER_FLOW,
+    NAMESPACE_LIST_LENGTH,
+    SERVER_NAMESPACE_INDEX,
     conntrack_state_at,
     namespace_at,
 )
@@ -60,8 +61,8 @@ CACHE_KEY_KIND_SHIFT, CACHE_KEY_CLIENT_GROUP_BIT_OFFSET = 60, 40
 CACHE_ENTRY_INVALIDATED = -2
 #: The free rows that one new route set may need in each table.
 MIN_FREE_ROUTE_TABLE_ROWS, MIN_FREE_HOP_TABLE_ROWS, MIN_FREE_CACHE_ENTRIES = 256, 256, 512
-#: The kinds of namespace that a SYN passes. Higher values are the load balancer sandboxes.
-HOST_NAMESPACE, TASK_NAMESPACE = 1, 2
+#: The first kind of namespace that a SYN passes. Higher values are the load balancer sandboxes.
+HOST_NAMESPACE = 1
 #: Where a template's hop is. `HOP_ON_NODE_LINK_FIRST_CODE + i` is the node's link field i, counted
 #: from `nic_link_id`.
 HOP_SAME_FOR_ALL_NODES, HOP_ON_NODE_CPU, HOP_ON_NODE_LINK_FIRST_CODE = range(3)
@@ -483,44 +484,60 @@ def store_syn_conntrack_namespaces(
     """
     tables = conntrack_state_at(run.conntrack_tables_address)
     set_id, template_cells = allocate_record(tables), view_as_int64_array(template)
-    ids = view_ints_at(tables, set_id)
-    for i in range(MAX_NAMESPACES_PER_FLOW):
-        kind = template_cells[ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * i]
+    ids, target_node_id = view_ints_at(tables, set_id), get_target_node(run, target)
+    for i in range(2 * NAMESPACE_LIST_LENGTH):
         ids[i] = 0
+    for i in range(SERVER_NAMESPACE_INDEX):
+        kind = template_cells[ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * i]
         if kind:
+            role = template_cells[ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * i + 1]
             node = resolve_template_node_placeholder(
-                template_cells[ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * i + 1],
-                source_node_id,
-                entry_node_id,
-                get_target_node(run, target),
+                role, source_node_id, entry_node_id, target_node_id
             )
-            ids[i] = get_or_create_conntrack_namespace_id(run, kind, node, target)
+            ids[i] = get_node_namespace_id(run, kind, node)
+    if template.enters_server_namespace:
+        ids[SERVER_NAMESPACE_INDEX] = get_task_namespace_id(run, ServerId(target))
+    sender_id = source_node_id if entry_node_id == NULL_ROW_INDEX else entry_node_id
+    for i in range(template.tunnel_direction_count):  # Each has its sender first.
+        ids[NAMESPACE_LIST_LENGTH + 3 * i] = get_node_namespace_id(run, HOST_NAMESPACE, sender_id)
+        ids[NAMESPACE_LIST_LENGTH + 1 + i] = get_node_namespace_id(
+            run, HOST_NAMESPACE, target_node_id
+        )
     return set_id
 
 
-def get_or_create_conntrack_namespace_id(
-    run: RunState, kind: int, node_id: NodeId, target: int
-) -> int:
-    """Return the ID of a network namespace's conntrack state, creating it on first use.
-
-    `kind` says whether it is the host namespace of `node_id`, one of that node's load balancer
-    sandboxes, or the namespace of the task `target`.
-    """
-    key_high = CACHE_KIND_NAMESPACE << CACHE_KEY_KIND_SHIFT | kind
-    key_low = target if kind == TASK_NAMESPACE else node_id
-    namespace_id = lookup_route_cache(run, key_high, key_low)
-    if namespace_id == NULL_ROW_INDEX:
-        tables, node = conntrack_state_at(run.conntrack_tables_address), run.nodes[node_id]
-        namespace_id = allocate_record(tables)
-        init_row(
-            namespace_at(tables, namespace_id),
-            max_entries=node.conntrack_max,
-            node_id=node.conntrack_node_id,
-            can_reuse_time_wait_nat_ports=node.can_reuse_time_wait_nat_ports,
-            has_ipvs=kind > TASK_NAMESPACE,
-        )
-        insert_into_route_cache(run, key_high, key_low, namespace_id)
+def create_namespace(run: RunState, node_id: NodeId, *, has_ipvs: bool) -> int:
+    """Create the conntrack state of a network namespace on a node, and return its ID."""
+    tables, node = conntrack_state_at(run.conntrack_tables_address), run.nodes[node_id]
+    namespace_id = allocate_record(tables)
+    init_row(
+        namespace_at(tables, namespace_id),
+        max_entries=node.conntrack_max,
+        node_id=node.conntrack_node_id,
+        can_reuse_time_wait_nat_ports=node.can_reuse_time_wait_nat_ports,
+        has_ipvs=has_ipvs,
+    )
     return namespace_id
+
+
+def get_node_namespace_id(run: RunState, kind: int, node_id: NodeId) -> int:
+    """Return the ID of a node's host namespace or of a load balancer sandbox, as `kind` says."""
+    key_high = CACHE_KIND_NAMESPACE << CACHE_KEY_KIND_SHIFT | kind
+    namespace_id = lookup_route_cache(run, key_high, node_id)
+    if namespace_id == NULL_ROW_INDEX:
+        namespace_id = create_namespace(run, node_id, has_ipvs=kind > HOST_NAMESPACE)
+        insert_into_route_cache(run, key_high, node_id, namespace_id)
+    return namespace_id
+
+
+def get_task_namespace_id(run: RunState, server_id: ServerId) -> int:
+    """Return the ID of a task's namespace, or 0 if there is no task or it tracks no connections."""
+    if server_id < 0:
+        return 0
+    server = run.servers[server_id]
+    if server.conntrack_namespace_id == NULL_ROW_INDEX:
+        server.conntrack_namespace_id = create_namespace(run, server.node_id, has_ipvs=False)
+    return server.conntrack_namespace_id
 
 
 @entry_point

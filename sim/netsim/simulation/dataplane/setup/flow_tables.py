@@ -33,7 +33,7 @@ from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 
 #: The address of the first external client, from the benchmarking range of RFC 2544.
 FIRST_EXTERNAL_ADDRESS = address_to_int("198.18.0.0")
-HOST_NETNS, SANDBOX_NETNS, TASK_NETNS = "host", "sandbox", "task"
+HOST_NETNS, SANDBOX_NETNS = "host", "sandbox"
 
 
 class BackendListKind(Enum):
@@ -71,24 +71,26 @@ class ConntrackEntryLocations(NamedTuple):
     """The places where a new connection is tracked by conntrack and has its source address changed.
 
     Attributes:
-        entries: The node and the kind of network namespace of each conntrack entry.
+        entries: The node and the kind of network namespace of each entry outside containers.
         snat_node: The node that applies source NAT, or None if there is no source NAT.
+        is_tunneled: Whether its packets cross an overlay between two nodes.
     """
 
     entries: tuple[tuple[str, str], ...]
     snat_node: str | None
+    is_tunneled: bool
 
 
 def find_conntrack_entry_locations(path: PacketPath) -> ConntrackEntryLocations:
     """Find where a packet path creates conntrack entries, and which node applies source NAT."""
-    namespace_by_next_stage = {"ipvs.new": SANDBOX_NETNS, "nat.redirect": TASK_NETNS}
     entries = tuple(
-        (stage.node, namespace_by_next_stage.get(next_name, HOST_NETNS))
+        (stage.node, SANDBOX_NETNS if next_name == "ipvs.new" else HOST_NETNS)
         for stage, next_name in zip_longest(path.stages, (each.stage for each in path.stages[1:]))
-        if stage.stage == "conntrack.new"
+        if stage.stage == "conntrack.new" and next_name != "nat.redirect"
     )
     snat_node = next((stage.node for stage in path.stages if stage.stage == "nat.snat"), None)
-    return ConntrackEntryLocations(entries, snat_node)
+    is_tunneled = any(x.counter and x.counter.device == "vxlan" for x in path.stages)
+    return ConntrackEntryLocations(entries, snat_node, is_tunneled)
 
 
 class BackendChange(NamedTuple):

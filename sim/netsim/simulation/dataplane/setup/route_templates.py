@@ -26,7 +26,6 @@ from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.flow_tables import (
     SANDBOX_NETNS,
-    TASK_NETNS,
     ConntrackEntryLocations,
 )
 from netsim.simulation.dataplane.setup.route import PacketRoute, RouteHop
@@ -196,6 +195,8 @@ class RouteTemplateBuilder:
         row = self.rows.add(
             nat_port_pool_id=self._encode_snat_port_pool(routes.conntrack_path, reach, nodes),
             are_ports_hidden_by_ipsec=self._are_ports_hidden_by_ipsec(reach),
+            enters_server_namespace=reach.kind != "loopback",
+            tunnel_direction_count=routes.conntrack_path.is_tunneled * (1 if is_udp else 2),
         )
         for field in RouteIdsByPacketKind.PLACES:
             route: PacketRoute = getattr(routes, field.removesuffix("_route_id"))
@@ -228,14 +229,14 @@ class RouteTemplateBuilder:
     def _encode_namespace_kind(self, kind: str, network: str) -> int:
         """Return the integer code that route templates use for a kind of network namespace.
 
-        The host's and a task's namespace have fixed codes. Each network's load balancer sandbox
-        gets the next free one.
+        The host's namespace has a fixed code. Each network's load balancer sandbox gets the next
+        free one.
         """
         if kind == SANDBOX_NETNS:
             return self._sandbox_kinds.setdefault(
-                network, route_cache.TASK_NAMESPACE + 1 + len(self._sandbox_kinds)
+                network, route_cache.HOST_NAMESPACE + 1 + len(self._sandbox_kinds)
             )
-        return route_cache.TASK_NAMESPACE if kind == TASK_NETNS else route_cache.HOST_NAMESPACE
+        return route_cache.HOST_NAMESPACE
 
     def _encode_node_placeholder(self, node: str, nodes: SourceIngressTargetNodes) -> int:
         return (

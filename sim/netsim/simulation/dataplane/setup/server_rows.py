@@ -29,7 +29,9 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
     template_key = endpoint, id(server.task.spec), id(profile)
     if template_key not in builder.server_templates:
         buffer_bytes, kernel = work.receive_buffer, profile.kernel
+        is_tracked = builder.topology.model.tracks_connections(server.task)
         builder.server_templates[template_key] = builder.servers.make_template(
+            conntrack_namespace_id=NULL_ROW_INDEX if is_tracked else 0,
             max_threads=work.threads or 0,
             waiting_threads=NULL_ROW_INDEX,
             cancels_on_disconnect=work.cancel_on_disconnect,

@@ -72,6 +72,7 @@ class ServerRow(Row):
     newest_worker_id: WorkerId
     is_listening: int
     is_using_startup_cpu: int
+    conntrack_namespace_id: int  # 0 if it tracks nothing, and `NULL_ROW_INDEX` until it is used.
     is_unreachable: int  # Whether packets to its address get no reply at all.
     udp_buffer_bytes: int
     udp_buffered_bytes: int

@@ -106,6 +106,8 @@ class RouteTemplate(RouteIdsByPacketKind, behind=7):
 
     are_ports_hidden_by_ipsec: int  # Whether IPsec hides the ports of connections between nodes.
     nat_port_pool_id: int
+    enters_server_namespace: int  # 0 on loopback, where the client has the only entry.
+    tunnel_direction_count: int  # 0 without a tunnel, and 1 if nothing is sent back.
     first_namespace_kind: int  # The first cell of up to four pairs of namespace kind and role.
 
 
