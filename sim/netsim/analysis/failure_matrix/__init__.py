@@ -10,7 +10,8 @@ and explained by the same code as the scenario's own events. Start with `build`,
    drain, `maintenance` plays the operator.
 5. `aftermath` to measure the state that the run ends in, on which the thresholds are judged.
 6. `rows` to turn a case into a row of `netsim.results.schema.failure_matrix`, and `reproduction`
-   to write its typical run as options. `series` keeps each case's runs and row.
+   to write its typical run as options. `series` keeps each case's runs and row, and `luck` says
+   how many it needs to count as harmless.
 7. `fixes` to try changes for the worst rows.
 
 `redundancy` uses the same steps, without a budget, for `netsim plan --n-plus`.

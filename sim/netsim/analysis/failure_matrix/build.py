@@ -24,8 +24,8 @@ from netsim.analysis.failure_matrix.cases import (
     list_drains,
     list_zone_failures,
 )
-from netsim.analysis.failure_matrix.exposure import depends_on_proxy_timer
 from netsim.analysis.failure_matrix.fixes import FixFinder
+from netsim.analysis.failure_matrix.luck import count_runs_to_rule_out_luck
 from netsim.analysis.failure_matrix.observation import (
     RECOVERY_CONFIRMATION_PERIOD_S,
     CostedFailureCaseRun,
@@ -77,9 +77,6 @@ THOROUGH_BUDGET_FACTOR = 10
 #: Node failures get this many runs before an update gets a second one, because the time to detect
 #: a failure is random, while one update already stops several tasks.
 MIN_RUNS_PER_CASE = 3
-#: An update whose failures depend on the phase of a timer gets this many runs before it counts as
-#: harmless. They find failures that occur in a third of the phases with a probability of 96%.
-RUNS_FOR_TIMER_PHASES = 8
 #: The impact of an event cannot be measured if, with all nodes up, a swarm fails this threshold or
 #: a default check of these kinds.
 BASELINE_ERROR_THRESHOLD = "*.errors < 5%"
@@ -407,7 +404,7 @@ class _FailureMatrixBuilder:
             observer.work += sum(collect_results(self._start_first_runs(batch)))
         if self._waiting and not self._is_thorough:  # The few simulated cases are expensive.
             self.further_runs_budget = MIN_EVENT_BUDGET_FOR_REPEAT_RUNS
-        self._sample_timer_phases()
+        self._repeat_lucky_cases()
         # Only a node with tasks leaves the swarm with less capacity.
         with_tasks = [
             each for each in self.series if each.case.nodes and each.case.description.services
@@ -430,19 +427,16 @@ class _FailureMatrixBuilder:
         for runs in range(2, MIN_RUNS_PER_CASE + 1):  # Swarm can choose other nodes in each run.
             self._judge_aftermaths(with_tasks, runs, self.further_runs_budget)
 
-    def _sample_timer_phases(self) -> None:
-        """Repeat the updates that may have failed no request only by luck, within the budget."""
-        observer, scenario = self.observer, self.observer.model.scenario
-        lucky = [
-            each
-            for each in self.series
-            if each.case.description.kind == "update"
-            and each.row.outcome == "unaffected"
-            and depends_on_proxy_timer(scenario, each.case.subject)
-        ]
-        for _ in range(1, RUNS_FOR_TIMER_PHASES):
-            if observer.work + sum(each.work for each in lucky) <= self.first_runs_budget:
-                observer.work += sum(observer.runner.pool.map(self._add_run, lucky))
+    def _repeat_lucky_cases(self) -> None:
+        """Repeat the cases that may have failed no request only by luck, within the budget."""
+        observer = self.observer
+        lucky = [each for each in self.series if each.row.outcome == "unaffected"]
+        for each in lucky:
+            each.require_runs(count_runs_to_rule_out_luck(observer.model, each.case))
+        while lucky := [each for each in lucky if each.attempt_count < each.required_runs]:
+            if observer.work + sum(each.work for each in lucky) > self.first_runs_budget:
+                break
+            observer.work += sum(observer.runner.pool.map(self._add_run, lucky))
 
     def _judge_aftermaths(self, cases: list[CaseSeries], runs: int, budget: float) -> None:
         """Judge the state after `runs` runs of each case, as far as a budget in events allows."""

@@ -15,11 +15,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, list_flows
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.time_scales import estimate_handling_ps
 
 #: An outage that does not end is observed, and counted, for this long.
@@ -39,21 +36,6 @@ class Exposure(NamedTuple):
         return Exposure(
             self.requests + share * other.requests, max(self.duration_s, other.duration_s)
         )
-
-
-def depends_on_proxy_timer(scenario: Scenario, service: str) -> bool:
-    """Return whether the phase of a caller's timer can decide if a service's update fails requests.
-
-    A caller that polls rarely can miss a stop, and a probe can hit a task that is still starting.
-    """
-    notice_ps = load_swarm_constants().binding_drain_ps
-    return any(
-        resolve_target_to_endpoint(scenario, target) == service
-        for spec in scenario.endpoints.values()
-        for _, call in iter_calls(spec)
-        if (call.discovery or 0) > notice_ps or call.active_check
-        for target in list_targets(call.to)
-    )
 
 
 def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:

@@ -32,21 +32,29 @@ from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 
 ERROR_RATE_TIMELINE_STEP_COUNT = 40
+#: Many clean runs do not make up for one that fails more requests than this.
+MAX_NEGLIGIBLE_FAILURES = 5
 #: With too few runs for a t interval, one run is assumed to be within this factor of the mean.
 #: "Failure matrix" in docs/validation.md says how often that holds.
 SINGLE_RUN_ERROR_FACTOR = 3.0
 
 
-def build_failure_matrix_row(case: Case, runs: Sequence[FailureCaseRun]) -> FailureImpact:
-    """Summarize the runs of one node failure or update as a row of the failure matrix."""
+def build_failure_matrix_row(
+    case: Case, runs: Sequence[FailureCaseRun], required_runs: int = 1
+) -> FailureImpact:
+    """Summarize the runs of one node failure or update as a row of the failure matrix.
+
+    It is not `unaffected` with fewer than `required_runs`, or if any run lost several requests.
+    """
     records = [run.record for run in runs]
     event = compute_failover_metrics(records)[0]
     failed, fraction = [run.impact.failed_requests for run in runs], runs[0].simulated_fraction
     outcome: MatrixOutcome = event.outcome or "degraded"
     explained = {name: getattr(event, name) for name in EventCauses.model_fields}
-    if outcome == "recovered" and fmean(failed) < 0.5:
+    if outcome == "recovered" and fmean(failed) < 0.5 and max(failed) <= MAX_NEGLIGIBLE_FAILURES:
         explained = dict(EventCauses.without_failures(next(iter(event.other_causes), None), None))
-        outcome = "recovered" if event.jobs or event.sessions else "unaffected"
+        is_in_doubt = event.jobs or event.sessions or len(runs) < required_runs
+        outcome = "recovered" if is_in_doubt else "unaffected"
     outages_s = [each or 0.0 for each in event.outage_s.samples]
     problems = [run.impact.problem for run in runs]
     # One failure makes a whole window an outage.

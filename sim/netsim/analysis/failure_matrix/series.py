@@ -32,6 +32,7 @@ class CaseSeries:
     work: float = 0.0  # Of the last run in events, or the estimate for the first.
     simulation_count: int = 0  # Includes those without load.
     attempt_count: int = 0  # Includes the runs that were interrupted or over budget.
+    required_runs: int = 1  # With fewer, the row cannot be `unaffected`.
     row: FailureImpact = field(init=False)  # It has no `checks`.
     aftermaths: list[RunRecord] = field(default_factory=list)  # They follow the first runs.
     checks: list[ThresholdResult] = field(default_factory=list)  # The verdict on `aftermaths`.
@@ -44,5 +45,14 @@ class CaseSeries:
         """Add a run that cost `work` events, and update the row."""
         self.runs.append(run)
         self.case, self.work = run.case, work
-        row = build_failure_matrix_row(self.case, self.runs)
+        self._update_row()
+
+    def require_runs(self, count: int) -> None:
+        """Keep the row from being `unaffected` until it has this many runs."""
+        if count > self.required_runs:
+            self.required_runs = count
+            self._update_row()
+
+    def _update_row(self) -> None:
+        row = build_failure_matrix_row(self.case, self.runs, self.required_runs)
         self.row = row.model_copy(update={"screening": self.prediction.screening})

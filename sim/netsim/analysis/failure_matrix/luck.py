@@ -1,0 +1,57 @@
+"""How many runs without a failed request show that a case is harmless, and not just lucky."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from netsim.analysis.failure_matrix.cases import Case
+from netsim.analysis.failure_matrix.exposure import get_startup_ps
+from netsim.network.flows import list_flows, share_by_node
+from netsim.network.model.entities import Model
+from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import list_targets
+
+#: The probability with which all runs may miss a failure.
+MISS_PROBABILITY = 0.05
+#: The share of a timer's phases in which a failure must occur to be found. A probe has to hit the
+#: short time in which a new task is listed but does not listen.
+TIMER_PHASE_SHARE, EARLY_PROBE_SHARE = 1 / 3, 0.1
+
+
+def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
+    """Return how many runs of a case must fail no request before it counts as harmless."""
+    if case.description.kind == "update":
+        chances = _iter_timer_chances(model.scenario, case.subject)
+    else:
+        chances = _iter_connection_chances(model, case)
+    chance = min(chances, default=1.0)
+    return math.ceil(math.log(MISS_PROBABILITY, 1 - chance)) if chance < 1 else 1
+
+
+def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
+    """Yield a chance of failure for each caller whose polls or probes can come at a bad time."""
+    spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
+    is_listed_early = get_startup_ps(spec) > 0 and not spec.enabled_healthcheck
+    for _, _, call in iter_endpoint_calls(scenario):
+        callees = (resolve_target_to_endpoint(scenario, each) for each in list_targets(call.to))
+        if (call.active_check or (call.discovery or 0) > notice_ps) and service in callees:
+            yield EARLY_PROBE_SHARE if call.active_check and is_listed_early else TIMER_PHASE_SHARE
+
+
+def _iter_connection_chances(model: Model, case: Case) -> Iterator[float]:
+    """Yield, for each caller that sticks to a few tasks, the chance that a crash hits one."""
+    for flow in list_flows(model):
+        policy, is_workload = flow.client.connection, flow.key_path[0] == "load"
+        if policy.is_channel and policy.balance != "round_robin":
+            count = policy.size if is_workload else policy.size * len(flow.stops[0])
+        elif flow.address_count == 1 and not flow.reachability.balancer:
+            count = len(flow.stops[0])
+        else:
+            continue
+        for names in flow.stops[1:]:
+            shares = share_by_node(model, names)
+            if share := sum(shares.get(node, 0.0) for node in case.nodes):
+                yield 1 - (1 - share) ** count
