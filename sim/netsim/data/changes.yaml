@@ -82,6 +82,7 @@ change.retry_until_restarted:
   causes: [restart]
   side_effects: [change.must_be_idempotent]
   manual: application
+change.connect_timeout: {cost: free, manual: application}
 change.call_tasks: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
 change.round_robin: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
 change.reuse_connections: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}

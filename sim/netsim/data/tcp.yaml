@@ -8,6 +8,10 @@ tlp_least_s: {value: 0.008, unit: s, source: "TCP_TIMEOUT_MIN in include/net/tcp
 rto_max_s: {value: 120, unit: s, source: "TCP_RTO_MAX in include/net/tcp.h", confidence: high}
 syn_timeout_s: {value: 1, unit: s, source: "TCP_TIMEOUT_INIT, RFC 6298: the wait for the first SYN-ACK; it doubles after `tcp_syn_linear_timeouts` retries", confidence: high}
 syn_retries: {value: 6, unit: count, source: "net.ipv4.tcp_syn_retries", confidence: high}
+icmp_interval_s: {value: 1, unit: s, source: "net.ipv4.icmp_ratelimit: the time between two ICMP errors to one address", confidence: high}
+icmp_burst: {value: 6, unit: count, source: "XRLIM_BURST_FACTOR in net/ipv4/inetpeer.c", confidence: high}
+neighbor_loss_s: {value: 8, unit: s, source: "delay_first_probe_time and ucast_solicit in arp(7): how long a stale neighbor entry is still used. Measured once for a removed VIP; a recently confirmed entry can last up to 45 s longer", confidence: medium}
+arp_timeout_s: {value: 3, unit: s, source: "mcast_solicit times retrans_time in arp(7), after which the waiting connects fail", confidence: high}
 port_probe_s: {value: 0.000000142, unit: s, source: "measured on Linux 7.3: connect() takes about 2 ms when it finds all 14,116 even ports in use; a second series on a busy machine gave 4.5 ms", confidence: low}
 retries2: {value: 15, unit: count, source: "net.ipv4.tcp_retries2", confidence: high}
 path_mtu_expiry_s: {value: 600, unit: s, source: "net.ipv4.route.mtu_expires", confidence: high}

@@ -31,6 +31,11 @@ image.drops_queued_requests:
 callers.connection:
   formula: "'new' if worker_class | lower == 'sync' and threads == 1 else none"
   source: "documented: a synchronous worker closes each connection after its response"
+calls.connect_timeout:
+  formula: "timeout ~ 's' if timeout and worker_class | lower == 'sync' and threads == 1 else none"
+  source: >-
+    measured: a synchronous worker that hangs in connect() is replaced after --timeout. The same
+    limit on the rest of a request is not simulated
 work.backlog: {value: 2048, source: measured}
 options:
   workers:
@@ -59,6 +64,13 @@ options:
     directive: keepalive
     pattern: '(\d{1,6})'
     default: 2
+    source: >-
+      gunicorn/config.py in gunicorn 27.0.1
+  timeout:
+    flags: [-t, --timeout]
+    directive: timeout
+    pattern: '(\d{1,6})'
+    default: 30
     source: >-
       gunicorn/config.py in gunicorn 27.0.1
   preload:

@@ -20,6 +20,10 @@ class TcpConstants:
     rto_max_ps: int
     syn_timeout_ps: int
     syn_retries: int
+    icmp_interval_ps: int
+    icmp_burst: int
+    neighbor_loss_ps: int
+    arp_timeout_ps: int
     port_probe_ps: int
     retries2: int
     path_mtu_expiry_ps: int

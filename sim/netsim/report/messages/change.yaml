@@ -74,6 +74,7 @@ serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }
 graceful_shutdown: >-
   let {{ service }} handle SIGTERM by closing its idle connections, finishing its requests and exiting within {{ period_s | duration }}
 retry_until_restarted: let {{ callers | listed }} retry requests to {{ service }} until it has restarted
+connect_timeout: give {{ callers | listed }} a timeout of {{ timeout_s | duration }} for connecting to {{ service }}
 resolve_again: >-
   resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
   and a variable in proxy_pass)

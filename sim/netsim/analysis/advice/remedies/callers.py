@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import reduce
 
 from netsim.analysis.advice.change import (
     ScenarioChange,
@@ -30,17 +31,48 @@ RETRIES_DURING_RESTART = {"max": 30, "backoff": "500ms", "exponential": False}
 
 
 def propose_retries_until_restarted(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose that callers wait out the restart of a service that cannot have a second task."""
-    if where in scenario.services and not can_scale(scenario, where):
-        callers = [path for path, each in list_callers_of(scenario, where) if not each.retries.max]
-        if callers:
-            names = list(dict.fromkeys(path[1] for path in callers))
-            yield ScenarioChange.from_keys_and_value(
-                [(*path, "retries") for path in callers],
+    """Propose that callers wait out the restart of a service that cannot have a second task.
+
+    They also need a short connect timeout, because a connect to a VIP without tasks can hang.
+    """
+    if where not in scenario.services or can_scale(scenario, where):
+        return
+    callers, changes = list_callers_of(scenario, where), []
+    if paths := [(*path, "retries") for path, each in callers if not each.retries.max]:
+        names = list(dict.fromkeys(path[1] for path in paths))
+        changes.append(
+            ScenarioChange.from_keys_and_value(
+                paths,
                 RetrySpec.model_validate(RETRIES_DURING_RESTART),
                 message("change.retry_until_restarted", service=where, callers=names),
                 to_yaml_text(RETRIES_DURING_RESTART),
             )
+        )
+    if changes := [*changes, *_propose_connect_timeouts(scenario, where)]:
+        yield reduce(ScenarioChange.combine, changes)
+
+
+def _propose_connect_timeouts(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+    timeout_ps = PROPOSED_CALL_TIMEOUT_S * PS_PER_S
+    paths = [
+        (*path, "connect_timeout")
+        for path, each in list_callers_of(scenario, service)
+        if path[0] != "load" and not each.to.is_tasks
+        if all(
+            limit is None or limit > timeout_ps for limit in (each.connect_timeout, each.timeout)
+        )
+    ]
+    if paths and scenario.services[service].endpoint_mode == "vip":
+        names = list(dict.fromkeys(path[1] for path in paths))
+        step = message(
+            "change.connect_timeout",
+            service=service,
+            callers=names,
+            timeout_s=PROPOSED_CALL_TIMEOUT_S,
+        )
+        yield ScenarioChange.from_keys_and_value(
+            paths, timeout_ps, step, f"{PROPOSED_CALL_TIMEOUT_S}s"
+        )
 
 
 def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:

@@ -42,6 +42,7 @@ from netsim.simulation.dataplane.handlers.route_cache import (
     get_task_namespace_id,
 )
 from netsim.simulation.dataplane.handlers.tcp_connection import close_gracefully
+from netsim.simulation.dataplane.handlers.vip_outage import note_reply_through_vip
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -206,6 +207,7 @@ def try_forward_on_open_connection(run: RunState, attempt_id: AttemptId) -> bool
     if steps.send_request_on_connection(
         conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
     ):
+        note_reply_through_vip(run, conn)
         return True
     note_connection_drop(run, conn, Reason.IPVS_EXPIRED)
     schedule_event(

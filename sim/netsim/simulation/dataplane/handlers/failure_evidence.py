@@ -87,6 +87,8 @@ def find_connection_error(
         return Reason.BLOCKED, NULL_ROW_INDEX
     if flags & (DisconnectFlag.PACKET_BLOCKING_MASK | DisconnectFlag.PUBLISHED_PORT):
         return Reason.DISCONNECTED, 0
+    if attempt.is_connecting and conn.last_conntrack_verdict == layout.RESULT_NO_DESTINATION:
+        return Reason.NO_BACKEND, 0
     drop = get_recent_drop(run, conn, since_ps)
     is_datagram = attempt.kind == AttemptKind.DATAGRAM
     if attempt.serving_phase in (ServingPhase.NOT_ARRIVED, ServingPhase.RESPONDED) and (

@@ -57,12 +57,17 @@ from netsim.simulation.dataplane.handlers.tcp_connection import (
     get_connection_routes,
     record_handshake_rtt,
 )
+from netsim.simulation.dataplane.handlers.vip_outage import (
+    get_connect_error_delay_ps,
+    note_reply_through_vip,
+)
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
 )
 from netsim.simulation.dataplane.tables import (
+    NEVER,
     NO_FLOATING_VIP,
     TCP,
     ConnectionRow,
@@ -89,6 +94,8 @@ def pass_syn_through_ipvs_and_conntrack(run: RunState, conn_id: ConnectionId) ->
     """Pass a SYN through IPVS and conntrack. Return `RESULT_ACCEPTED` or a drop reason."""
     if run.connections[conn_id].is_closed:
         return RESULT_ACCEPTED
+    if run.connections[conn_id].bypasses_nat_until_ps:
+        return RESULT_NO_DESTINATION
     verdict = select_backend(run, conn_id)
     if verdict != RESULT_ACCEPTED:
         return verdict
@@ -115,6 +122,7 @@ def select_backend(run: RunState, conn_id: ConnectionId) -> int:
         if backend_index < 0:
             conn.last_conntrack_verdict = backend_index
             return backend_index
+        client.socket.vip_neighbor_expiry_ps = Ps(0)
         if flow.dest_id != previous_dest_id and is_in_measured_period(run):
             node = conntrack_node_at(tables, balancer_at(tables, flow.balancer_id).node_id)
             node.scheduled_connection_count += 1
@@ -185,7 +193,7 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: AttemptId, retry_count: i
         if verdict == VERDICT_ROUTES_NOT_CACHED:
             return
         if verdict == RESULT_NO_DESTINATION:
-            push_operation(run, Event.handle_attempt_end(attempt_id, RequestOutcome.NO_BACKEND))
+            handle_syn_without_backend(run, attempt_id, retry_count)
             return
         if verdict < 0:
             call_unit(run, Event.note_conntrack_drop(conn_id, verdict))
@@ -205,6 +213,31 @@ def start_syn_send_cpu_work(run: RunState, attempt_id: AttemptId, retry_count: i
             + run.stages[stage_id].cold_start_ps
         )
     start_cpu_work(run, thread_id, cost_ps, Event.send_syn(attempt_id, retry_count, Ps(0)))
+
+
+def handle_syn_without_backend(run: RunState, attempt_id: AttemptId, retry_count: int) -> None:
+    """Fail an attempt whose SYN reaches no backend, or retransmit the SYN if no error arrives."""
+    conn = run.connections[run.attempts[attempt_id].connection_id]
+    delay_ps = get_connect_error_delay_ps(run, conn)
+    failure = Event.handle_attempt_end(attempt_id, RequestOutcome.NO_BACKEND)
+    if delay_ps == 0:
+        push_operation(run, failure)
+    elif delay_ps == NEVER:
+        schedule_syn_retry(run, attempt_id, retry_count)
+    else:
+        due_ps = min(run.now_ps + delay_ps, get_connect_deadline_ps(run, attempt_id))
+        key = derive_key(run.attempts[attempt_id].entity_key, RandomKeyPurpose.RETRY, retry_count)
+        schedule_event(
+            run, max(run.now_ps + 1, due_ps), SimultaneousEventPriority.TIMEOUT, key, failure
+        )
+
+
+def get_connect_deadline_ps(run: RunState, attempt_id: AttemptId) -> Ps:
+    """Return when the connect timeout of an attempt expires, or `NEVER`."""
+    timeout_ps = get_sending_client(run, attempt_id).socket.connect_timeout_ps
+    # Before the handshake, `last_used_ps` is when the connect began.
+    start_ps = run.connections[run.attempts[attempt_id].connection_id].last_used_ps
+    return start_ps + timeout_ps if timeout_ps >= 0 else NEVER
 
 
 @event()
@@ -251,12 +284,8 @@ def schedule_syn_retry(run: RunState, attempt_id: AttemptId, retry_count: int) -
     backoff_count = max(0, retry_count - client.socket.syn_linear_timeouts)
     time_ps = attempt.syn_sent_at_ps + (TCP.syn_timeout_ps << backoff_count)
     gives_up = backoff_count >= TCP.syn_retries
-    # Before the handshake, `last_used_ps` is when the connect began.
-    if (
-        client.socket.connect_timeout_ps >= 0
-        and time_ps >= conn.last_used_ps + client.socket.connect_timeout_ps
-    ):
-        time_ps, gives_up = conn.last_used_ps + client.socket.connect_timeout_ps, True
+    if time_ps >= get_connect_deadline_ps(run, attempt_id):
+        time_ps, gives_up = get_connect_deadline_ps(run, attempt_id), True
     time_ps = max(run.now_ps + 1, time_ps)
     operation = (
         Event.handle_attempt_end(attempt_id, get_connect_failure_outcome(conn))
@@ -379,6 +408,7 @@ def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: S
             run.task_limits[server.connection_and_dns_limits_id].open_connections += 1
         conn.server_process_epoch = server.process_epoch
     conn.server_id = server_id
+    note_reply_through_vip(run, conn)
     conn.server_socket_state = ServerSocketState.ALIVE
     timers.establish_connection(
         conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps

@@ -72,6 +72,10 @@ class ServerRow(Row):
     newest_worker_id: WorkerId
     is_listening: int
     is_using_startup_cpu: int
+    icmp_credit_ps: Ps  # See `handlers.vip_outage`, also for the next three fields.
+    icmp_checked_at_ps: Ps
+    vip_replied_at_ps: Ps
+    vip_reply_routes_group_id: int  # Identifies the network of that reply.
     conntrack_namespace_id: int  # 0 if it tracks nothing, and `NULL_ROW_INDEX` until it is used.
     is_unreachable: int  # Whether packets to its address get no reply at all.
     udp_buffer_bytes: int

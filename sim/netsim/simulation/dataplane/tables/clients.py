@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.tables.ids import (
 DNS_MODE_NONE, DNS_MODE_VIP, DNS_MODE_ROUND_ROBIN, DNS_MODE_API_DISCOVERY = range(4)
 # The value of `ClientTarget.ipvs_mode` for a port of the routing mesh. Its NAT rules exist only
 # while the service has tasks.
-IPVS_MODE_ROUTING_MESH = 2
+IPVS_MODE_VIP, IPVS_MODE_ROUTING_MESH = 1, 2
 # The values of `ClientPool.connection_pool_mode`. A pool either uses all its connections in turn,
 # like many separate machines, or opens one only if none is idle, like a single process.
 POOL_ROUND_ROBIN, POOL_ON_DEMAND = 1, 2
@@ -111,7 +111,7 @@ class ClientResolver(Row, line=False):
 class ClientTarget(Row, line=False):
     """The ingress nodes and backends through which a client reaches its target on one network."""
 
-    ipvs_mode: int  # 0 without IPVS, 1 for a VIP, or `IPVS_MODE_ROUTING_MESH`.
+    ipvs_mode: int  # 0 without IPVS, `IPVS_MODE_VIP` or `IPVS_MODE_ROUTING_MESH`.
     is_backend_chosen_by_sender: int  # Whether the backend is known when the SYN leaves.
     ingress_node_count: int  # Nodes that the external load balancer can choose from.
     backend_count: int  # Backends that may serve a connection.
@@ -153,6 +153,7 @@ class ClientSocket(Row, line=False):
     connect_timeout_ps: Ps  # Or `UNSET`, to wait for all SYN retries.
     user_timeout_ps: Ps  # `TCP_USER_TIMEOUT`, or `UNSET`.
     dead_peer_timeout_ps: Ps  # When a proxy's TCP keepalive closes a dead connection, or `NEVER`.
+    vip_neighbor_expiry_ps: Ps  # When it forgets the MAC address of a removed VIP. Otherwise 0.
     delayed: DelayedConnectionCounts
 
 

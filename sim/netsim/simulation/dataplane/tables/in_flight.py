@@ -203,7 +203,7 @@ class ConnectionRow(Row):
     exceeded_mtu: int
     backend_index: int
     port_search_cpu_ps: Ps  # What connect() spends on the search for a source port.
-    bypasses_nat_until_ps: Ps  # For UDP: how long a conntrack entry without NAT diverts the flow.
+    bypasses_nat_until_ps: Ps  # How long a conntrack entry without NAT diverts the flow.
     client_congestion_state: CongestionState
     server_congestion_state: CongestionState
     is_in_accept_queue: int

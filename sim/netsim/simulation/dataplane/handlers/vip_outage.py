@@ -1,0 +1,57 @@
+"""What happens to a task's SYN when the VIP that it calls has no backend.
+
+While the last task stops, IPVS answers with ICMP "port unreachable", but only within a rate limit.
+Then Docker removes the VIP from the load balancer sandbox, which forwards the SYN and thereby gives
+it a conntrack entry without source NAT. Its retransmissions keep that entry, so the connection
+never opens, even when the service is back. See "A VIP without backends" in docs/validation.md.
+"""
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
+from netsim.network.linux.conntrack.names import has_vip_record
+from netsim.simulation.dataplane.tables import NEVER, TCP, ClientRow, ConnectionRow, RunState
+from netsim.simulation.dataplane.tables.clients import IPVS_MODE_VIP
+from netsim.simulation.dataplane.tables.ids import Ps
+
+
+def get_connect_error_delay_ps(run: RunState, conn: ConnectionRow) -> Ps:
+    """Return how soon a SYN that reaches no backend fails, or `NEVER` if it is silently lost."""
+    client, tables = run.clients[conn.client_id], conntrack_state_at(run.conntrack_tables_address)
+    if client.target.ipvs_mode != IPVS_MODE_VIP or client.server_id == NULL_ROW_INDEX:
+        return Ps(0)
+    if has_vip_record(tables, tracked_flow_at(tables, conn.flow_id).balancer_id, run.now_ps):
+        return Ps(0) if not conn.bypasses_nat_until_ps and take_icmp_token(run, client) else NEVER
+    conn.bypasses_nat_until_ps = NEVER
+    if not client.socket.vip_neighbor_expiry_ps:
+        client.socket.vip_neighbor_expiry_ps = run.now_ps + TCP.neighbor_loss_ps
+    unresolved_ps = run.now_ps - client.socket.vip_neighbor_expiry_ps
+    return NEVER if unresolved_ps < 0 else TCP.arp_timeout_ps - unresolved_ps % TCP.arp_timeout_ps
+
+
+def take_icmp_token(run: RunState, client: ClientRow) -> bool:
+    """Return whether the sandbox may send a task another ICMP error (`inet_peer_xrlim_allow`)."""
+    task = run.servers[client.server_id]
+    since_ps = task.icmp_checked_at_ps
+    if task.vip_reply_routes_group_id == client.target.shared_routes_group_id:
+        since_ps = max(since_ps, task.vip_replied_at_ps)
+    credit_ps = min(
+        task.icmp_credit_ps + run.now_ps - since_ps, TCP.icmp_burst * TCP.icmp_interval_ps
+    )
+    is_allowed = credit_ps >= TCP.icmp_interval_ps
+    task.icmp_credit_ps = credit_ps - is_allowed * TCP.icmp_interval_ps
+    task.icmp_checked_at_ps = run.now_ps
+    return is_allowed
+
+
+def note_reply_through_vip(run: RunState, conn: ConnectionRow) -> None:
+    """Keep a task from earning ICMP tokens if it answers through the sandbox of its own node.
+
+    The reply leaves the sandbox on the interface on which it came. That calls for a redirect, and
+    `ip_rt_send_redirect` resets the time from which the task's tokens are counted.
+    """
+    client = run.clients[conn.client_id]
+    if client.target.ipvs_mode == IPVS_MODE_VIP and conn.server_id != NULL_ROW_INDEX:
+        task = run.servers[conn.server_id]
+        if task.node_id == client.node_id:
+            task.vip_replied_at_ps = run.now_ps
+            task.vip_reply_routes_group_id = client.target.shared_routes_group_id
