@@ -11,6 +11,7 @@ from netsim.network.flows import list_flows, share_by_node
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
 
@@ -19,6 +20,8 @@ MISS_PROBABILITY = 0.05
 #: The share of a timer's phases in which a failure must occur to be found. A probe has to hit the
 #: short time in which a new task is listed but does not listen.
 TIMER_PHASE_SHARE, EARLY_PROBE_SHARE = 1 / 3, 0.1
+#: Likewise the share of runs in which a request reaches a task during a short startup.
+EARLY_REQUEST_SHARE = 2 / 3
 
 
 def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
@@ -32,9 +35,11 @@ def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
 
 
 def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
-    """Yield a chance of failure for each caller whose polls or probes can come at a bad time."""
+    """Yield a chance of failure for each kind of request, poll or probe that can come at a bad time."""
     spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
     is_listed_early = get_startup_ps(spec) > 0 and not spec.enabled_healthcheck
+    if is_listed_early and service not in list_unreached_services(scenario):
+        yield EARLY_REQUEST_SHARE
     for _, _, call in iter_endpoint_calls(scenario):
         callees = (resolve_target_to_endpoint(scenario, each) for each in list_targets(call.to))
         if (call.active_check or (call.discovery or 0) > notice_ps) and service in callees:
