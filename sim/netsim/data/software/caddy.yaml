@@ -1,5 +1,6 @@
 description: Caddy as a reverse proxy
 extends: [proxy, go]
+polls_dns: true
 images: [caddy]
 measured_on: caddy 2.6.2 on Debian 12
 image.startup_time: {value: 200ms, source: measured}

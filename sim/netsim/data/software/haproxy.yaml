@@ -1,6 +1,7 @@
 description: HAProxy with typical timeouts (5 s to connect, 50 s for a response)
 extends: [proxy]
 open_files: 524288  # It raises its own limit to fit maxconn.
+polls_dns: true
 images: [haproxy]
 measured_on: haproxy 2.6.12 on Debian 12
 stop_signals: {usual: [SIGUSR1], cuts: [SIGTERM, SIGINT], source: documented}

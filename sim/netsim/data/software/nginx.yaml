@@ -1,6 +1,7 @@
 description: nginx as a reverse proxy
 extends: [proxy]
 commands: [nginx]
+polls_dns: true
 images: [nginx, nginx-unprivileged, openresty]
 measured_on: nginx 1.22.1 on Debian 12
 stop_signals: {usual: [SIGQUIT], cuts: [SIGTERM, SIGINT], source: documented}

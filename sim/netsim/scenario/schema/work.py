@@ -139,8 +139,9 @@ class CallSpec(ClientSpec):
     discovery: DiscoveryIntervalPs | None = Field(
         default=None,
         description="Keep a list of the target's tasks and balance over them round-robin. A "
-        "duration is the interval for polling a manager, as Traefik does. `once` resolves the "
-        "tasks at startup, as nginx does. Requires `to: tasks.NAME` or several services.",
+        "duration is the interval for polling a manager, as Traefik does, or DNS, as HAProxy, "
+        "nginx and Caddy do. `once` resolves the tasks at startup, which is the default of nginx. "
+        "Requires `to: tasks.NAME` or several services.",
     )
     active_check: ActiveCheck | None = Field(
         default=None,

@@ -81,7 +81,7 @@ def propose_faster_polling(scenario: Scenario, where: str) -> Iterator[ScenarioC
     }
     if targets:
         step = message("change.poll_faster", caller=caller)
-        uses_dns = identify_endpoint(scenario, caller).name in ("nginx", "caddy", "haproxy")
+        uses_dns = identify_endpoint(scenario, caller).facts.get("polls_dns")
         note = message("change.dns_refresh") if uses_dns else message("change.traefik_refresh")
         yield _change_discovery(targets, 1, step, note)
 

@@ -242,6 +242,8 @@ class Failure:
         if not client.get_reachability(client.networks[0]).balancer or client.discovery_interval_ps:
             interval_ps, dns = client.discovery_interval_ps, client.spec.dns
             is_unlisted = server is None or not life.lost_node or life.unlisted_ps <= self.time_ps
+            if interval_ps and self.topology.flow_tables.polls_dns(client.source):
+                is_unlisted |= is_removed
             if interval_ps and is_unlisted and self.task:
                 text = message(
                     "impact.stale_task_list",

@@ -23,6 +23,7 @@ from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
 from netsim.network.path.reachability import Reachability
 from netsim.network.stage import PacketPath
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
@@ -42,6 +43,7 @@ class BackendListKind(Enum):
     NODE = auto()  # IPVS or the embedded DNS server.
     HOST_PORT = auto()  # The external load balancer.
     DISCOVERY = auto()  # A caller that polls the Swarm API.
+    DNS_POLL = auto()  # A caller that polls the list of its node.
 
 
 BACKEND_CHANGE_BY_COMMAND_KIND = {
@@ -120,8 +122,8 @@ class ReplicatedBackendList:
         scheduler: The IPVS scheduler, or None for lists whose records are allocated on first use.
         list_ids: The ID of each copy in the `FlowTable`.
         backend_list_id_by_node: The ID of each node's copy, by node index.
-        poll_interval_and_start_ps: For each copy that a caller polls from the Swarm API, the
-            polling interval and the time of the first poll.
+        polls: For each copy that a caller polls, by ID: its node's index, the polling interval and
+            the time of the first poll.
         backend_addresses_and_weights: The backends' addresses and initial weights, or None until
             they are first needed.
         initial_count: How many of those backends were in the list at the start.
@@ -136,7 +138,7 @@ class ReplicatedBackendList:
     scheduler: str | None
     list_ids: list[int] = field(default_factory=list)
     backend_list_id_by_node: dict[int, int] = field(default_factory=dict)
-    poll_interval_and_start_ps: list[tuple[int, int]] = field(default_factory=list)
+    polls: dict[int, tuple[int, int, int]] = field(default_factory=dict)
     backend_addresses_and_weights: Int64Array | None = None
     initial_count: int = 0
     initial_records_by_node_group: dict[str, Int64Array] = field(default_factory=dict)
@@ -145,7 +147,7 @@ class ReplicatedBackendList:
 
 
 def _compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -> Int64Array:
-    """Return when each caller next polls the Swarm API for its backends, at or after `at_ps`.
+    """Return when each caller next polls for its backends, at or after `at_ps`.
 
     Each schedule is a polling interval and the time of a first poll, in picoseconds.
     """
@@ -342,13 +344,19 @@ class ConntrackAndIpvsRegistry:
         The caller polls at `first_ps` and then every `every_ps`. If `every_ps` is
         `DISCOVERY_ONLY_AT_STARTUP`, it reads the list only when it starts.
         """
-        kind = BackendListKind.DISCOVERY
+        kind = BackendListKind.DNS_POLL if self.polls_dns(source) else BackendListKind.DISCOVERY
         row = self._get_or_create_address_list_id(kind, source, backends, reach)
         copies = self._get_or_create_replicated_list(kind, backends, reach, "rr")
         # A caller's calls to one target share a list, which follows the schedule of the last call.
-        index = copies.list_ids.index(row)
-        copies.poll_interval_and_start_ps[index : index + 1] = [(every_ps, first_ps)]
+        copies.polls[row] = self.model.tasks[source].node.index, every_ps, first_ps
         return row
+
+    def polls_dns(self, task: str) -> bool:
+        """Return whether a task's program refreshes its backends from DNS, not from a manager."""
+        return (
+            "polls_dns"
+            in identify_endpoint(self.model.scenario, self.model.tasks[task].endpoint).facts
+        )
 
     def _get_or_create_address_list_id(
         self, kind: BackendListKind, owner: str, backends: BackendSet, reach: Reachability
@@ -451,7 +459,7 @@ class ConntrackAndIpvsRegistry:
     def apply_backend_command(self, command: DataPlaneCommand) -> None:
         """Add, remove or reweight a task in the lists of backends on the command's nodes.
 
-        A caller with API discovery sees the change at its next poll.
+        A caller with `discovery` sees the change at its next poll.
         """
         kind, operation = BACKEND_CHANGE_BY_COMMAND_KIND[command.kind]
         change = BackendChange(kind, operation, command.subject, command.value, command.network)
@@ -462,14 +470,18 @@ class ConntrackAndIpvsRegistry:
             if not self._does_change_apply_to_list(copies, change):
                 continue
             number, ids = copies.backends.numbers[change.task], copies.list_ids
-            if kind == BackendListKind.NODE:
+            if copies.kind == BackendListKind.DNS_POLL:
+                ids = [row for row, (node, _, _) in copies.polls.items() if node in nodes]
+            elif kind == BackendListKind.NODE:
                 ids = [*filter(None, map(copies.backend_list_id_by_node.get, nodes))]
             if not ids:
                 continue
             list_ids = np.array(ids, np.int64)
             # The initial state needs no poll.
-            if copies.poll_interval_and_start_ps and command.at_ps > -self.model.scenario.warmup_ps:
-                due_ps = _compute_next_poll_times(copies.poll_interval_and_start_ps, command.at_ps)
+            if copies.polls and command.at_ps > -self.model.scenario.warmup_ps:
+                due_ps = _compute_next_poll_times(
+                    [copies.polls[row][1:] for row in ids], command.at_ps
+                )
                 self.table.schedule_backend_change(
                     list_ids, number, operation, change.weight, due_ps
                 )
@@ -486,9 +498,10 @@ class ConntrackAndIpvsRegistry:
     def _does_change_apply_to_list(
         self, copies: ReplicatedBackendList, change: BackendChange
     ) -> bool:
+        source = BackendListKind.NODE if copies.kind == BackendListKind.DNS_POLL else copies.kind
         return (
             change.task in copies.backends.numbers
-            and change.list_kind == copies.kind
+            and change.list_kind == source
             and change.network in ("", copies.reach.network)
             and self.can_task_be_backend(change.task, copies.reach)
         )
