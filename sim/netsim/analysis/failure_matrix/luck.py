@@ -35,7 +35,7 @@ def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
 
 
 def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
-    """Yield a chance of failure for each kind of request, poll or probe that can come at a bad time."""
+    """Yield a chance of failure for each request, poll or probe that can come at a bad time."""
     spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
     is_listed_early = get_startup_ps(spec) > 0 and not spec.enabled_healthcheck
     if is_listed_early and service not in list_unreached_services(scenario):

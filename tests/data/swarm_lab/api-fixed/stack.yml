@@ -15,6 +15,10 @@ services:
     image: node:20
     command: [node, /srv/server.js]
     configs: [{source: server, target: /srv/server.js}]
+    healthcheck:
+      test: [CMD, wget, -qO-, "http://127.0.0.1:3000/health"]
+      interval: 5s
+      start_period: 5s
     deploy:
       replicas: 2
       endpoint_mode: dnsrr

@@ -1,4 +1,4 @@
-"""The application with the retries that `netsim fix` recommends."""
+"""The application with the retries and the connect timeout that `netsim fix` recommends."""
 
 import functools
 import os
@@ -10,7 +10,7 @@ import psycopg2
 @functools.cache
 def connect():
     """Return the worker's connection."""
-    connection = psycopg2.connect(os.environ["DATABASE_URL"], sslmode="disable")
+    connection = psycopg2.connect(os.environ["DATABASE_URL"], sslmode="disable", connect_timeout=1)
     connection.autocommit = True
     return connection
 

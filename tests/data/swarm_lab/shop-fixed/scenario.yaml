@@ -26,6 +26,7 @@ services:
         client: psycopg
         connection: {pool: 2, detect_close: on_use}
         retries: {max: 30, backoff: 500ms, exponential: false}
+        connect_timeout: 1s
         request_size: 50B
         response_size: 100B
   db:
