@@ -15,10 +15,12 @@ from tools.swarm_lab.recordings import compare, predict
 DEVICES = tables.DATA_DIR / "devices"
 #: The idle traffic of a node varies by about 15 kB between two recordings.
 MIN_COMPARED_BYTES = 100_000
+#: The swarm's own conntrack entries on a node vary by about 7.
+MIN_COMPARED_ENTRIES = 70
 
 
 @pytest.mark.parametrize("workload", read_counters(DEVICES))
-def test_bytes_and_ipvs_connections_of_each_node_match_linux(workload: str) -> None:
+def test_bytes_and_connection_entries_of_each_node_match_linux(workload: str) -> None:
     def select(nodes: dict[str, dict[str, int]]) -> dict[tuple[str, str], int]:
         return {
             (node, name): value
@@ -26,6 +28,7 @@ def test_bytes_and_ipvs_connections_of_each_node_match_linux(workload: str) -> N
             for name, value in counters.items()
             if (name.endswith("bytes") and value > MIN_COMPARED_BYTES)
             or (name.startswith("ipvs") and value)
+            or (name == "conntrack" and value > MIN_COMPARED_ENTRIES)
         }
 
     measured = select(read_counters(DEVICES)[workload])
@@ -62,6 +65,7 @@ def test_published_tables_show_every_recorded_trial() -> None:
     page = tables.PAGE.read_text()
 
     assert tables.format_matrix(tables.STACKS) in page
+    assert tables.format_matrix(tables.LATER_STACKS) in page
     assert tables.format_fixes(tables.STACKS) in page
 
 
@@ -76,4 +80,20 @@ def test_failure_matrices_agree_with_the_real_swarm() -> None:
     assert len(pairs) == sum(len(compare(folder)) for folder in tables.STACKS)
     assert fmean(pair.is_close for pair in pairs.values()) >= 0.85
     wrong = {name for name, pair in pairs.items() if pair.row.outcome != pair.outcome}
-    assert wrong <= {"api: update api"}  # docs/validation.md explains this miss.
+    assert not wrong
+
+
+def test_haproxy_learns_of_a_crash_from_dns() -> None:
+    """The managers take 9 s or more to notice. Without probes, HAProxy has only DNS to go by."""
+    changes = {
+        "services.lb.calls": "[{to: tasks.api, discovery: 1s, timeout: 1s, retries: 0}]",
+        "services.lb.calls[0].active_check": "{interval: 1h}",
+        "outside.load_balancer.nodes": "[worker-3]",
+        "faults": [{"at": "1s", "crash": "worker-1"}],
+    }
+    scenario = netsim.load(tables.DATA_DIR / "api" / "scenario.yaml", changes)
+
+    (event,) = netsim.run(scenario, runs=3, advice="none").failovers
+
+    # Real nodes removed the records after 5.3 to 7.3 s. Half of 20 req/s go to that task.
+    assert 10 * 5 < event.failed_requests < 10 * 9

@@ -14,6 +14,8 @@ from tools.swarm_lab.recordings import Comparison, Row, compare
 ROOT = Path(__file__).resolve().parents[2]
 DATA_DIR, PAGE = ROOT / "tests" / "data" / "swarm_lab", ROOT / "docs" / "validation.md"
 STACKS = [DATA_DIR / name for name in ("shop", "counter", "api")]
+#: Predicted after the model had been corrected for the misses in `STACKS`.
+LATER_STACKS = [DATA_DIR / "api-slow"]
 #: The tables mark figures beyond these limits as misses.
 MAX_COUNTER_ERROR, MIN_REMOVED_SHARE = 0.1, 0.9
 COUNTER_TITLES = {
@@ -105,6 +107,7 @@ def publish() -> None:
     """Replace the tables in docs/validation.md."""
     tables = {
         "matrix": format_matrix(STACKS),
+        "later": format_matrix(LATER_STACKS),
         "fixes": format_fixes(STACKS),
         "counters": format_counters(DATA_DIR / "devices"),
     }

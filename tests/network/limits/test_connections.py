@@ -56,10 +56,17 @@ def test_connection_rates_follow_the_call_graph() -> None:
 
 
 def test_conntrack_holds_open_connections_and_those_closed_within_two_minutes() -> None:
-    limit = find_limit(SCENARIO, "conntrack")
+    limit = find_limit(SCENARIO.replace("count: 2, connection: new", "count: 2"), "conntrack")
 
     assert usage(limit) == ((400 * 120 + 60 + 16) / 2, 262_144, "ok")
     assert limit.key_path == ("load", "users")
+
+
+def test_task_behind_several_entry_nodes_has_the_fullest_conntrack_table() -> None:
+    """Its calls add one entry for each of its ports, because a reused port replaces the entry."""
+    limit = find_limit(SCENARIO.replace("replicas: 4", "replicas: 1"), "conntrack")
+
+    assert limit.used == 400 * 120 + 60 + 16 + 28_232
 
 
 def test_snat_ports_are_divided_among_entry_nodes_and_tasks() -> None:

@@ -1,0 +1,41 @@
+"""A row reads "no impact" only after enough runs to rule out luck."""
+
+from __future__ import annotations
+
+import pytest
+
+import netsim
+from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.failure_matrix.cases import list_cases
+from netsim.analysis.failure_matrix.luck import count_runs_to_rule_out_luck
+from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
+from netsim.network.build import build_model
+from tests.analysis.failure_matrix.test_steady_state import POLLED_DB, observe
+from tools.swarm_lab.tables import DATA_DIR
+
+ONE_CHANNEL = {"load.new": {"from": "lb", "to": "api", "rate": "10/s", "client": "grpc"}}
+
+
+@pytest.mark.parametrize(
+    ("changes", "subject", "chance"), [({}, "api", 0.1), (ONE_CHANNEL, "worker-1", 1 / 2)]
+)
+def test_runs_miss_a_failure_in_at_most_5_percent(
+    changes: dict[str, object], subject: str, chance: float
+) -> None:
+    scenario = netsim.load(DATA_DIR / "api" / "scenario.yaml", changes)
+    model = build_model(scenario)
+    with TrialRunner("fast", 1, 1, lambda: False) as runner:
+        baseline = runner.simulate(scenario, "fast", 0)
+    case = next(each for each in list_cases(model, baseline) if each.subject == subject)
+
+    runs = count_runs_to_rule_out_luck(model, case)
+
+    assert (1 - chance) ** runs <= 0.05 < (1 - chance) ** (runs - 1)
+
+
+def test_clean_row_with_too_few_runs_is_not_unaffected() -> None:
+    run = observe("db", POLLED_DB | {"services.db.stop_grace_period": "30s"})
+
+    outcomes = [build_failure_matrix_row(run.case, [run], runs).outcome for runs in (1, 2)]
+
+    assert outcomes == ["unaffected", "recovered"]

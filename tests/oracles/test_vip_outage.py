@@ -1,0 +1,58 @@
+"""Connects to a VIP without backends, against "A VIP without backends" in docs/validation.md."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from tools.swarm_lab.recordings import read_trials
+from tools.swarm_lab.tables import DATA_DIR
+
+#: db has weight 0 from about 1 s on, and ignores its stop signal for longer than the run.
+STOPPING_DB = """netsim: 1
+duration: 20s
+warmup: 5s
+nodes: {node: {role: manager, cores: 4, kernel: "6.12"}}
+networks: {net: {}}
+services:
+  web: {networks: [net]}
+  app: {networks: [net]}
+  db: {networks: [net], stop_grace_period: 60s}
+load:
+  probe: {from: app, to: db, rate: {constant: 10/s}, connection: new, timeout: 900ms}
+operations: [{at: 0s, scale: {db: 0}}]
+"""
+
+
+def count_errors(tmp_path: Path, overrides: dict[str, object]) -> dict[str, float]:
+    (path := tmp_path / "scenario.yaml").write_text(STOPPING_DB)
+    result = netsim.run(netsim.load(path, overrides), runs=1, advice="none")
+    return dict(result.workload_metrics["probe"].errors)
+
+
+def test_six_connects_are_refused_and_then_one_per_second(tmp_path: Path) -> None:
+    errors = count_errors(tmp_path, {})
+
+    assert errors["no_backend"] == pytest.approx(6 + 19, abs=1)
+    assert errors["timeout"] > 150
+
+
+def test_task_that_serves_its_own_node_is_rarely_refused(tmp_path: Path) -> None:
+    """Only the 10 ms or less since its last reply count, for each of 190 connects."""
+    calls = {"from": "web", "to": "app", "rate": {"constant": "100/s"}}
+
+    assert count_errors(tmp_path, {"load.calls": calls}).get("no_backend", 0) <= 2
+
+
+@pytest.mark.parametrize("stack", ["shop", "shop-fixed"])
+def test_workers_hang_in_a_database_update_unless_connects_time_out(stack: str) -> None:
+    """The model has all four workers hang, as the worst trial did. 20% covers Poisson arrivals."""
+    update = {"duration": "55s", "operations": [{"at": "1s", "update": {"db": {"force": True}}}]}
+    scenario = netsim.load(DATA_DIR / stack / "scenario.yaml", update)
+    worst = max(x["failed"] for x in read_trials(DATA_DIR / stack) if x["row"] == "update db")
+
+    (event,) = netsim.run(scenario, runs=1, advice="none").failovers
+
+    assert event.failed_requests == pytest.approx(worst, rel=0.2, abs=5)
