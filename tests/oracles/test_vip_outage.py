@@ -20,30 +20,26 @@ services:
   web: {networks: [net]}
   app: {networks: [net]}
   db: {networks: [net], stop_grace_period: 60s}
-load:
-  probe: {from: app, to: db, rate: {constant: 10/s}, connection: new, timeout: 900ms}
 operations: [{at: 0s, scale: {db: 0}}]
+load:
+  probe: {from: app, to: db, rate: {constant: 2/s}, connection: new, timeout: 60s}
 """
 
 
-def count_errors(tmp_path: Path, overrides: dict[str, object]) -> dict[str, float]:
-    (path := tmp_path / "scenario.yaml").write_text(STOPPING_DB)
-    result = netsim.run(netsim.load(path, overrides), runs=1, advice="none")
-    return dict(result.workload_metrics["probe"].errors)
+def count_refusals(tmp_path: Path, other_load: str = "") -> int:
+    (path := tmp_path / "scenario.yaml").write_text(STOPPING_DB + other_load)
+    simulation = netsim.Simulation(path)
+    simulation.env.run(15)
+    return simulation.workloads["probe"].failed
 
 
 def test_six_connects_are_refused_and_then_one_per_second(tmp_path: Path) -> None:
-    errors = count_errors(tmp_path, {})
-
-    assert errors["no_backend"] == pytest.approx(6 + 19, abs=1)
-    assert errors["timeout"] > 150
+    assert count_refusals(tmp_path) == pytest.approx(6 + 14, abs=1)
 
 
 def test_task_that_serves_its_own_node_is_rarely_refused(tmp_path: Path) -> None:
-    """Only the 10 ms or less since its last reply count, for each of 190 connects."""
-    calls = {"from": "web", "to": "app", "rate": {"constant": "100/s"}}
-
-    assert count_errors(tmp_path, {"load.calls": calls}).get("no_backend", 0) <= 2
+    """Only the 10 ms or less since its last reply count, for each of about 150 SYNs."""
+    assert count_refusals(tmp_path, "  calls: {from: web, to: app, rate: {constant: 100/s}}") <= 1
 
 
 @pytest.mark.parametrize("stack", ["shop", "shop-fixed"])

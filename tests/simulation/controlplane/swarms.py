@@ -79,23 +79,19 @@ class LabMachine:
     """The state of the lab host during one series of measurements.
 
     Attributes:
-        background_threads: Mean number of unrelated busy threads; None keeps the default.
+        background_threads: Mean number of unrelated busy threads. The default was fitted to the
+            first series.
         start_cpu_factor: CPU time of a container start, relative to the default.
         first_run: Index of the first run, so that separate series use separate random streams.
     """
 
-    background_threads: float | None = None
+    background_threads: float = 2.8
     start_cpu_factor: float = 1.0
     first_run: int = 0
 
     def build_swarm_table(self) -> SwarmConstants:
         """Return the Swarm constants with this host's background load."""
-        table = load_swarm_constants()
-        return (
-            table
-            if self.background_threads is None
-            else replace(table, background_threads=self.background_threads)
-        )
+        return replace(load_swarm_constants(), background_threads=self.background_threads)
 
     def build_dockerd_behavior(self, release: str) -> DockerdBehavior:
         """Return the behavior of a Docker release with this host's container start cost."""

@@ -41,7 +41,7 @@ SCALE_UP_YAML = scenario_yaml(
 
 #: Mean number of background threads on the lab host, fitted to each series' killed-task trials
 #: alone. None is the default, which comes from the first series.
-BACKGROUND_THREADS_BY_SERIES = {"five-nodes-1": None, "five-nodes-2": 2.2, "five-nodes-3": 0.1}
+BACKGROUND_THREADS_BY_SERIES = {"five-nodes-1": 2.8, "five-nodes-2": 2.2, "five-nodes-3": 0.1}
 
 
 @pytest.mark.slow
