@@ -175,7 +175,9 @@ class MissingTaskCauseTracker(SwarmComponent):
                     return self._explain_no_address(task)
             for task in self.scheduler.pending_tasks:
                 if task.service == name and task.desired_state <= TaskState.RUNNING:
-                    return self._explain_unschedulable(task)
+                    if cause := self._explain_unschedulable(task):
+                        return cause
+                    break  # It only waits for the scheduler, perhaps between two failures.
         failure = self.last_failures.get(name)
         if (
             failure is not None
