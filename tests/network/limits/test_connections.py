@@ -56,7 +56,7 @@ def test_connection_rates_follow_the_call_graph() -> None:
 
 
 def test_conntrack_holds_open_connections_and_those_closed_within_two_minutes() -> None:
-    limit = find_limit(SCENARIO.replace("count: 2, connection: new", "count: 2"), "conntrack")
+    limit = find_limit(SCENARIO, "conntrack")
 
     assert usage(limit) == ((400 * 120 + 60 + 16) / 2, 262_144, "ok")
     assert limit.key_path == ("load", "users")
@@ -64,7 +64,9 @@ def test_conntrack_holds_open_connections_and_those_closed_within_two_minutes() 
 
 def test_task_behind_several_entry_nodes_has_the_fullest_conntrack_table() -> None:
     """Its calls add one entry for each of its ports, because a reused port replaces the entry."""
-    limit = find_limit(SCENARIO.replace("replicas: 4", "replicas: 1"), "conntrack")
+    text = SCENARIO.replace("replicas: 4", "replicas: 1").replace("m-2]", "m-2, m-3, w-1, w-2]")
+
+    limit = find_limit(text, "conntrack")
 
     assert limit.used == 400 * 120 + 60 + 16 + 28_232
 

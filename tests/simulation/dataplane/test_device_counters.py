@@ -98,7 +98,8 @@ def test_routing_mesh_passes_nat_gwbridge_and_ipvs_on_the_entry_node(tmp_path: P
     assert entry.nic.tx_bytes == COUNT * (REQUEST_IP_BYTES + 88 + RESPONSE_IP_BYTES + 4 * 38)
     assert server.nat.translated_packets == server.bridges["net"].packets == 0
     # The entry node tracks the connection in its own namespace and in the ingress sandbox.
-    assert (entry.nat.conntrack_entries, server.nat.conntrack_entries) == (2, 1)
+    # Both nodes also track the two directions of the tunnel.
+    assert (entry.nat.conntrack_entries, server.nat.conntrack_entries) == (2 + 2, 1 + 2)
 
 
 def test_connections_to_external_hosts_are_masqueraded(tmp_path: Path) -> None:

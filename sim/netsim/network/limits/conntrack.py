@@ -7,8 +7,9 @@ small, because a full table evicts the entries of DNS queries and VXLAN packets.
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from netsim.core.messages import message
@@ -52,10 +53,9 @@ class _Namespace(NamedTuple):
 def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
     """Check that the connections fit in the conntrack table of the fullest namespace."""
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
-    tables = _estimate_entries(model, hold_s)
-    if not tables:
-        return
     sizes = {name: x.profile.kernel["nf_conntrack_max"] for name, x in model.nodes.items()}
+    if not (tables := _estimate_entries(model, hold_s, sizes)):
+        return
     # Rounding lets the first of several equally full tables win.
     fullest = max(tables, key=lambda each: round(sum(tables[each].values())) / sizes[each.node])
     entries, maximum = tables[fullest], round(sizes[fullest.node])
@@ -87,57 +87,70 @@ def _uses_mesh(model: Model) -> bool:
     return any(find_service_behind_routing_mesh(model, x.source, x.destination) for x in demands)
 
 
-def _estimate_entries(model: Model, hold_s: float) -> dict[_Namespace, dict[PathTuple, float]]:
-    """Return the entries of each namespace, by workload or call, if closed ones stay `hold_s`."""
+def _estimate_entries(
+    model: Model, hold_s: float, sizes: Mapping[str, float]
+) -> dict[_Namespace, dict[PathTuple, float]]:
+    """Return the entries of each namespace, by workload or call, if closed ones stay `hold_s`.
+
+    A connection that reuses a port replaces the old entry, so too few ports cannot fill a table of
+    its node's size at any load. Such a table is left out, because callers extrapolate the usage.
+    """
     flows = {flow.key_path: flow for flow in list_flows(model)}
     tables: dict[_Namespace, dict[PathTuple, float]] = defaultdict(lambda: defaultdict(float))
+    ceilings = defaultdict[_Namespace, float](float)
     for demand in estimate_connection_usage(model):
         # A pool that grows on demand has about as many connections as requests in progress.
         kept = 0 if demand.on_demand else demand.keep_alive_connection_count
-        closed, flow = demand.new_connections_per_s * hold_s, flows.get(demand.key_path)
-        if closed and flow:  # A connection that reuses a port replaces the old entry.
+        if not (count := kept + demand.new_connections_per_s * hold_s):
+            continue
+        if flow := flows.get(demand.key_path):
             ports = count_ephemeral_ports(get_client_kernel(model, demand.source))
-            closed = min(closed, ports * demand.client_count * flow.address_count)
-        found = flow and (flow.reachability, flow.stops)
-        if kept + closed and (
-            found := found or find_stops(model, demand.source, demand.destination)
-        ):
-            for namespace, count in _spread_entries(model, *found, kept + closed):
-                tables[namespace][demand.key_path] += count
-    return tables
+            ports *= demand.client_count * flow.address_count
+            shares = _iter_shares(model, flow.reachability, flow.stops, ports)
+        elif found := find_stops(model, demand.source, demand.destination):
+            shares = _iter_shares(model, *found, math.inf)
+        else:
+            continue
+        for namespace, share, most in shares:
+            # Open connections do not multiply with the load, but are worth showing at an entry.
+            is_entry = namespace == _Namespace(namespace.node)
+            ceilings[namespace] += share * (most if is_entry or count > kept else kept)
+            can_fill = share * most >= sizes[namespace.node]
+            tables[namespace][demand.key_path] += share * (count if can_fill else min(count, most))
+    return {key: each for key, each in tables.items() if ceilings[key] >= sizes[key.node]}
 
 
-def _spread_entries(
-    model: Model, reach: Reachability, stops: Sequence[Sequence[str]], count: float
-) -> Iterator[tuple[_Namespace, float]]:
-    """Yield the entries that `count` evenly balanced connections have in each namespace."""
+def _iter_shares(
+    model: Model, reach: Reachability, stops: Sequence[Sequence[str]], ports: float
+) -> Iterator[tuple[_Namespace, float, float]]:
+    """Yield each namespace on a path, its share of the connections, and the ports of them all."""
     senders, balancers, backends = stops[0], stops[-2], stops[-1]
     if reach.kind in ("nat", "routed") or reach.egress_network != HOST_NETWORK_NAME:
-        yield from _spread_over_nodes(model, senders, count)
+        yield from _share_among_nodes(model, senders, ports)
     if reach.kind in ("ingress", "host", "own") and reach.network != HOST_NETWORK_NAME:
-        yield from _spread_over_nodes(model, stops[1], count)
-    yield from _spread_over_tasks(model, senders, count)
+        yield from _share_among_nodes(model, stops[1], ports)
+    yield from _share_among_tasks(model, senders, ports)
     if reach.balancer:
-        count = min(count, SNAT_PORT_COUNT * len(share_by_node(model, balancers)) * len(backends))
-        yield from _spread_over_nodes(model, balancers, count, reach.network)
+        ports = min(ports, SNAT_PORT_COUNT * len(share_by_node(model, balancers)) * len(backends))
+        yield from _share_among_nodes(model, balancers, ports, reach.network)
     if reach.kind != "loopback":
-        yield from _spread_over_tasks(model, backends, count)
+        yield from _share_among_tasks(model, backends, ports)
 
 
-def _spread_over_nodes(
-    model: Model, names: Sequence[str], count: float, network: str = ""
-) -> Iterator[tuple[_Namespace, float]]:
+def _share_among_nodes(
+    model: Model, names: Sequence[str], ports: float, network: str = ""
+) -> Iterator[tuple[_Namespace, float, float]]:
     for node, share in share_by_node(model, names).items():
         if node in model.nodes:
-            yield _Namespace(node, network=network), count * share
+            yield _Namespace(node, network=network), share, ports
 
 
-def _spread_over_tasks(
-    model: Model, names: Sequence[str], count: float
-) -> Iterator[tuple[_Namespace, float]]:
+def _share_among_tasks(
+    model: Model, names: Sequence[str], ports: float
+) -> Iterator[tuple[_Namespace, float, float]]:
     if names[0] in model.tasks and model.tracks_connections(model.tasks[names[0]]):
         for name in names:
-            yield _Namespace(model.tasks[name].node.name, name), count / len(names)
+            yield _Namespace(model.tasks[name].node.name, name), 1 / len(names), ports
 
 
 def find_exhausted_connection_table(model: Model) -> Limit | None:
