@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.advice.remedies.callers import propose_retries_until_restarted
 from tools.swarm_lab.recordings import read_trials
 from tools.swarm_lab.tables import DATA_DIR
 
@@ -52,3 +53,15 @@ def test_workers_hang_in_a_database_update_unless_connects_time_out(stack: str) 
     (event,) = netsim.run(scenario, runs=1, advice="none").failovers
 
     assert event.failed_requests == pytest.approx(worst, rel=0.2, abs=5)
+
+
+def test_remedy_for_the_restart_is_what_was_deployed() -> None:
+    old, new = (netsim.load(DATA_DIR / name / "scenario.yaml") for name in ("shop", "shop-fixed"))
+    (call,) = new.services["app"].calls
+
+    values = next(propose_retries_until_restarted(old, "db")).values_by_key_path
+
+    assert {path[-1]: value for path, value in values.items()} == {
+        "retries": call.retries,
+        "connect_timeout": call.connect_timeout,
+    }

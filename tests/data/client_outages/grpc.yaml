@@ -78,7 +78,8 @@ situations:
     spare: [api.2]
     script:
       - {after: 0s, do: kill, task: "api.1"}
-      - {after: 1500ms, do: withdraw, task: "api.1"}
+      # The VIP of this lab was a DNAT rule, not an address that goes with the last task.
+      - {after: 1500ms, do: withdraw_without_reset, task: "api.1"}
       - {after: 5s, do: announce, task: "api.2"}
   scaled:
     description: Three backends become six. `fault_at` is the median age of the measured channels

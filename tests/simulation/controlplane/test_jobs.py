@@ -201,7 +201,7 @@ def test_service_task_that_exits_with_0_restarts_only_with_condition_any() -> No
             f"restart_policy: {{delay: 5s, "
             f"condition: {condition}}}}}}}\n"
         )
-        cluster = run_cluster(scenario_yaml(spec, duration="110s"))
+        cluster = run_cluster(scenario_yaml(spec, duration="120s"), until_s=110)
         assert len(event_times_s(cluster, "running")) == rounds
         assert len(event_times_s(cluster, "complete")) == max(1, rounds)
 

@@ -25,7 +25,9 @@ def get_connect_error_delay_ps(run: RunState, conn: ConnectionRow) -> Ps:
     if not client.socket.vip_neighbor_expiry_ps:
         client.socket.vip_neighbor_expiry_ps = run.now_ps + TCP.neighbor_loss_ps
     unresolved_ps = run.now_ps - client.socket.vip_neighbor_expiry_ps
-    return NEVER if unresolved_ps < 0 else TCP.arp_timeout_ps - unresolved_ps % TCP.arp_timeout_ps
+    return (
+        NEVER if unresolved_ps < 0 else Ps(TCP.arp_timeout_ps - unresolved_ps % TCP.arp_timeout_ps)
+    )
 
 
 def take_icmp_token(run: RunState, client: ClientRow) -> bool:
@@ -38,7 +40,7 @@ def take_icmp_token(run: RunState, client: ClientRow) -> bool:
         task.icmp_credit_ps + run.now_ps - since_ps, TCP.icmp_burst * TCP.icmp_interval_ps
     )
     is_allowed = credit_ps >= TCP.icmp_interval_ps
-    task.icmp_credit_ps = credit_ps - is_allowed * TCP.icmp_interval_ps
+    task.icmp_credit_ps = Ps(credit_ps - is_allowed * TCP.icmp_interval_ps)
     task.icmp_checked_at_ps = run.now_ps
     return is_allowed
 
