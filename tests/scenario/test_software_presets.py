@@ -8,6 +8,7 @@ from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario import Scenario
 from netsim.scenario.programs import identify_program, merge_program_files
+from netsim.scenario.schema.events import apply_service_update
 from netsim.scenario.schema.software import list_presets
 from netsim.scenario.software_presets import compute_preset_values
 from tests.scenario.helpers import (
@@ -143,3 +144,16 @@ def test_unknown_preset_suggests_closest() -> None:
     (problem,) = collect_problems(TEXT.replace("PROXY", "software: ngnix").replace(", WEB", ""))
 
     assert "nginx" in str(problem.help)
+
+
+@pytest.mark.parametrize("software", ["unknown", "gunicorn"])
+def test_update_to_a_new_tag_keeps_the_size_and_times_of_the_image(software: str) -> None:
+    old = "{name: one, size: 5MB, startup_time: 6s, shutdown_time: 2s, fails_after: 1s}"
+    text = TEXT.replace("PROXY, ", "").replace("WEB", f"software: {software}, image: {old}")
+    scenario = loads(text + "operations: [{at: 1s, update: {web: {image: two}}}]")
+
+    update = scenario.operations[0].update or {}
+    image = apply_service_update(scenario.services["web"], update["web"]).image
+
+    assert (image.name, image.size, image.fails_after) == ("two", 5_000_000, None)
+    assert (image.startup_time, image.shutdown_time) == (6 * PS_PER_S, 2 * PS_PER_S)

@@ -163,6 +163,8 @@ def _apply_to_operation(scenario: Scenario, operation: OperationSpec) -> Operati
     for name, changes in updates.items():
         if "image" not in changes or name not in scenario.services:
             continue
+        if isinstance(changes["image"], str):  # It inherits from the image that it replaces.
+            continue
         values = _fit_startup_cpu(
             compute_preset_values(scenario, name),
             identify_endpoint(scenario, name).facts,
@@ -174,8 +176,7 @@ def _apply_to_operation(scenario: Scenario, operation: OperationSpec) -> Operati
             time_ps = old.shutdown_time
             image["shutdown_time"] = "never" if time_ps is None else format_exact_duration(time_ps)
         if defaults := {key: value for key, value in image.items() if value != "never"}:
-            written = Image.expand_short_form(changes["image"])
-            updates[name] = changes | {"image": defaults | written}
+            updates[name] = changes | {"image": defaults | changes["image"]}
     return operation.model_copy(update={"update": updates}) if updates else operation
 
 

@@ -104,7 +104,8 @@ class OperationSpec(ScheduledEvent):
         default=None,
         description="Service keys to change in a rolling update, by service. `force: true` "
         "replaces the tasks even if nothing changes. `work`, `memory` and `resources` keep the "
-        "keys that are not given; any other section is replaced.",
+        "keys that are not given; any other section is replaced. An `image` that is only a name "
+        "keeps the size and behavior of the current image, except for `fails_after`.",
     )
     rollback: NonEmptyText | None = Field(
         default=None, description="Service to roll back to its previous specification."
@@ -160,6 +161,8 @@ def apply_service_update(spec: ServiceSpec, update: Mapping[str, Any]) -> Servic
     changes = {key: getattr(parsed, key) for key in parsed.model_fields_set}
     for key in changes.keys() & {"work", "memory", "resources"}:
         changes[key] = _merge_sections(getattr(spec, key), changes[key])
+    if isinstance(name := update.get("image"), str):
+        changes["image"] = spec.image.model_copy(update={"name": name, "fails_after": None})
     return spec.model_copy(update=changes)
 
 
