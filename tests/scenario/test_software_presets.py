@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.loading import load, loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario import Scenario
 from netsim.scenario.programs import identify_program, merge_program_files
@@ -157,3 +159,31 @@ def test_update_to_a_new_tag_keeps_the_size_and_times_of_the_image(software: str
 
     assert (image.name, image.size, image.fails_after) == ("two", 5_000_000, None)
     assert (image.startup_time, image.shutdown_time) == (6 * PS_PER_S, 2 * PS_PER_S)
+
+
+@pytest.mark.parametrize(
+    ("threads", "overrides", "is_reused"),
+    [(1, {}, False), (4, {}, True), (1, {"services.edge.calls[0].connection": "{pool: 5}"}, True)],
+)
+def test_proxy_keepalive_cannot_keep_connections_that_the_server_closes(
+    tmp_path: Path, threads: int, overrides: dict[str, str], *, is_reused: bool
+) -> None:
+    (tmp_path / "site.conf").write_text("""
+upstream app { server app:8000; keepalive 16; }
+server { location / {
+  proxy_pass http://app; proxy_http_version 1.1; proxy_set_header Connection "";
+} }
+""")
+    (tmp_path / "stack.yml").write_text(f"""
+services:
+  edge:
+    image: nginx:1.27
+    ports: ["80:80"]
+    configs: [{{source: site, target: /etc/nginx/conf.d/default.conf}}]
+  app: {{image: shop, command: "gunicorn --threads {threads} -b :8000 shop.wsgi"}}
+configs: {{site: {{file: ./site.conf}}}}
+""")
+
+    (call,) = load(tmp_path / "stack.yml", overrides).services["edge"].calls
+
+    assert (call.connection.kind != "new") == is_reused

@@ -287,12 +287,14 @@ def _apply_to_call(
         for key, value in entries.items()
         if has_many_addresses or not _is_multi_backend_call_setting(key, value)
     }
-    written = scenario.get_input_at((*scenario.get_endpoint_path(caller), *path))
-    given = CallSpec.expand_short_form(written)
+    path = (*scenario.get_endpoint_path(caller), *path)
+    given = CallSpec.expand_short_form(scenario.get_input_at(path))
     if entries.get("discovery") == "once" and not has_many_addresses and "discovery" not in given:
         values["dns"] = {"once": True}  # The single address is not looked up again either.
-    is_closed = "connection" in values.keys() - given.keys() and _closes_first(scenario, callee)
+    is_inferred = "connection" not in given or scenario.is_set_by_proxy_config(path, "connection")
+    is_closed = "connection" in values and is_inferred and _closes_first(scenario, callee)
     if is_closed:
+        given = {key: value for key, value in given.items() if key != "connection"}
         values |= {"connection": "new", "closes_first": 0}
     if "connection" in values:  # Only the keys that apply are shown.
         values["connection"] = drop_pool_for_channel(values["connection"], given.get("connection"))
@@ -303,7 +305,7 @@ def _apply_to_call(
     update = _parse_values(CallSpec, changed, to=callee)
     needs_pool = "connection" in changed and "connection" not in update and not call.client
     if needs_pool and values["connection"] == "new" and call.connection.is_pool_assumed:
-        at = (*scenario.get_endpoint_path(caller), *path, "connection")
+        at = (*path, "connection")
         text = f'these keys require a connection pool, which the software of "{caller}" lacks'
         help = 'add the size of the pool, such as "pool: 100"'
         position = (scenario.source or "<text>", *scenario.get_position(at))

@@ -467,6 +467,13 @@ class Scenario(SchemaModel):
                     return file, line
         return self._source or "", 0
 
+    def is_set_by_proxy_config(self, call: PathTuple, key: str) -> bool:
+        """Return whether a key of the call at a key path was read from a proxy's configuration."""
+        if self._tree is None:
+            return False
+        file = self._tree.get_position((*call, key))[0]
+        return file != self._tree.get_position(call)[0] and os.path.isfile(file)
+
     def get_position(self, path: PathTuple) -> tuple[int, int]:
         """Return the line and column in the scenario file of the value at a key path.
 
