@@ -145,7 +145,8 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
         return StatTile(label, "no errors", worst.other_effects or worst.result, worst.tone)
     is_bad = worst.tone == "bad"
     value = worst.result if is_bad else f"{worst.errors_for} of errors"
-    detail = f"{worst.failed_requests} failed request{'' if worst.failed_requests == '1' else 's'}"
+    is_plural = worst.failed_requests not in ("1", "under 1")
+    detail = f"{worst.failed_requests} failed request{'s' * is_plural}"
     return StatTile(label, value, detail, "bad" if is_bad else "warning")
 
 

@@ -132,6 +132,11 @@ def _count_jobs(mean_count: float) -> str:
     return f"{count} background job was" if count == "1" else f"{count} background jobs were"
 
 
+def format_mean_count(count: float) -> str:
+    """Format a mean over runs as a whole number, without rounding a rare loss down to none."""
+    return "under 1" if count and not round(count) else f"{count:,.0f}"
+
+
 def _format_outage(errors_for_s: float | None, observed_s: float) -> str:
     is_ongoing = errors_for_s and errors_for_s >= observed_s - ONGOING_ERRORS_END_OF_RUN_MARGIN_S
     return ("at least " if is_ongoing else "") + format_seconds(errors_for_s)
@@ -184,7 +189,7 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         format_event(event, in_sentence=False),
         text,
         _format_outage(event.outage_s.value, result.setup.duration_s - event.at_s),
-        f"{event.failed_requests:,.0f}" if result.workload_metrics else MISSING_VALUE_TEXT,
+        format_mean_count(event.failed_requests) if result.workload_metrics else MISSING_VALUE_TEXT,
         add_longest_phase(
             f"After {refer_to_event(result, event)}, {describe_causes(event)}.",
             None if event.outcome == "not_recovered" else event.longest_phase,
