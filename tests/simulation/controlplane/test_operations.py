@@ -66,6 +66,16 @@ def test_slow_disks_on_quorum_delay_raft_commits(
     assert min_s < (cluster.env.now_ps - start_ps) / 50 / PS_PER_S < max_s
 
 
+def test_rollback_during_an_update_completes_without_the_tasks_that_it_spares() -> None:
+    operations = "operations: [{at: 5s, update: {web: {force: true}}}, {at: 25s, rollback: web}]"
+    overrides = {"services.web.update_config": "{parallelism: 1, delay: 60s}"}
+
+    result = netsim.run(loads(SCENARIO_YAML % operations, overrides=overrides), runs=1)
+
+    assert [each.outcome for each in result.failovers] == ["recovered", "recovered"]
+    assert result.status == "pass"
+
+
 FORCED_UPDATE_YAML = """
 netsim: 1
 duration: 30s

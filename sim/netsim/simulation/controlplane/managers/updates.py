@@ -65,7 +65,15 @@ class ServiceUpdater(SwarmComponent):
             self.jobs.rerun_job(service, service.previous_spec)
         else:
             service.spec, service.previous_spec = service.previous_spec, None
+            self._spare_unchanged_tasks(service)
             yield from self._roll_out(service, is_rollback=True)
+
+    def _spare_unchanged_tasks(self, service: StoredService) -> None:
+        """Stop expecting the exit of the tasks that an update did not reach before its rollback."""
+        kept = {task for task in service.tasks if task.is_runnable and task.spec is service.spec}
+        for record in self.failovers.records:
+            if record.verb in ("update", "rollback"):
+                record.ended_tasks = tuple(task for task in record.ended_tasks if task not in kept)
 
     def _roll_out(
         self, service: StoredService, *, is_rollback: bool, only: Sequence[str] = ()
@@ -146,10 +154,7 @@ class ServiceUpdater(SwarmComponent):
         return self.tasks.create_task(service, old_tasks[0].slot, predecessor=old_tasks[0])
 
     def _record_rollback(self, service: StoredService) -> None:
-        """Record in the failover record why a service update failed and was rolled back.
-
-        Tasks that the update never replaced are no longer expected to exit.
-        """
+        """Record in the failover record why a service update failed and was rolled back."""
         failure = self.blockers.last_failures.get(service.name)
         for record in reversed(self.failovers.records):
             if (record.verb, record.target) == ("update", service.name):
@@ -159,9 +164,6 @@ class ServiceUpdater(SwarmComponent):
                     prepend_consequence_to_cause_message(failure.cause, consequence)
                     if failure
                     else None
-                )
-                record.ended_tasks = tuple(
-                    task for task in record.ended_tasks if task.spec is not service.previous_spec
                 )
                 return
 
