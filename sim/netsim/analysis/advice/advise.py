@@ -145,7 +145,7 @@ def build_capacity_and_advice_summary(
         stop: Returns True to interrupt the trials. The summary is then unreliable.
         on_trial: Called after each trial with the number of trials so far.
         on_capacity: Receives a summary without recommendations as soon as the maximum load and the
-            bottleneck are final. It is not called if the search finds no maximum.
+            bottleneck are final. It is not called if only some workloads fail at any load.
 
     Returns:
         The `summary` section of the result.
@@ -391,7 +391,8 @@ class _SummaryBuilder:
         )
         # The trials so far are part of the answer, so they must not crowd out the recommendations.
         self.runner.event_budget += self.runner.events
-        if search.max_load_factor.value and scenario is self.run.scenario:
+        failing = self._list_workloads_that_hide_capacity(scenario, search)
+        if not failing and scenario is self.run.scenario:
             self.on_capacity(self._summarize_steady_state(findings))
         if findings.load_status != "ok" or self.level == "full":
             first_run = partial(self._simulate_first_run, scenario)
@@ -406,31 +407,32 @@ class _SummaryBuilder:
             max_count = self.effort.max_recommended_changes + (current_cause is not None)
             helpful = islice(experiment.iter_changes_that_raise_capacity(causes), max_count)
             findings.helpful_changes_with_load_rps = [(change, load_rps) for change in helpful]
-        if not search.max_load_factor.value:
-            if search.max_load_factor.value == 0:
-                outcome = search.outcome_by_load_factor[min(search.outcome_by_load_factor)]
-                failing = list_failing_workloads(outcome)
-                return self._analyze_without_failing_workloads(findings, failing)
-            return findings
-        if self._can_afford_extra_chart_points(search):
+        if failing:
+            return self._analyze_without_failing_workloads(findings, failing)
+        if search.max_load_factor.value and self._can_afford_extra_chart_points(search):
             self._fill_load_curve_gaps(
                 scenario, search, LOAD_CURVE_CAPACITY_FRACTIONS, min(search.outcome_by_load_factor)
             )
         return findings
 
+    def _list_workloads_that_hide_capacity(
+        self, scenario: Scenario, search: CapacitySearchResult
+    ) -> list[str]:
+        """Return the workloads that fail at any load, if the others have a maximum load to find."""
+        if search.max_load_factor.value != 0:
+            return []
+        outcomes = search.outcome_by_load_factor
+        failing = list_failing_workloads(outcomes[min(outcomes)])
+        # The capacity for internal traffic alone would be mistaken for that for the users.
+        counted = set(list_workloads_counted_in_total_rps(scenario)) - set(failing)
+        others = remove_workloads(scenario, failing)
+        return failing if counted and _choose_main_workload(others, self.run.records[0]) else []
+
     def _analyze_without_failing_workloads(
         self, findings: _SteadyStateFindings, failing: Sequence[str]
     ) -> _SteadyStateFindings:
-        """Repeat the capacity analysis without the workloads that fail at any load.
-
-        Such workloads make every trial fail, which hides the maximum load of the other workloads.
-        """
-        scenario = remove_workloads(findings.scenario, failing)
-        # The capacity for internal traffic alone would be mistaken for that for the users.
-        counted = set(list_workloads_counted_in_total_rps(findings.scenario)) - set(failing)
-        if not (failing and counted and _choose_main_workload(scenario, self.run.records[0])):
-            return findings
-        others = self._analyze_steady_state(scenario)
+        """Repeat the capacity analysis without the workloads that fail at any load."""
+        others = self._analyze_steady_state(remove_workloads(findings.scenario, failing))
         return replace(
             others,
             load_status=findings.load_status,
