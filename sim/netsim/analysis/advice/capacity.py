@@ -27,6 +27,7 @@ from netsim.analysis.experiment.run_length import (
     PORT_SEARCH_PERIOD_PS,
     RunLength,
     find_feedback_period_ps,
+    may_fail_in_bursts,
 )
 from netsim.analysis.experiment.steady_state import (
     compute_load_rps,
@@ -60,6 +61,7 @@ COLLAPSE_SAFETY_FACTOR = 0.9
 COARSE_SEARCH_UTILIZATIONS = (0.82, 1.1)
 # It judges a load after every this many runs, which are enough to show an overload.
 COARSE_BATCH_RUNS = 2
+ERROR_CHECKS = (".errors", ".failed", "healthy")
 
 
 @dataclass(slots=True)
@@ -367,12 +369,22 @@ class _LoadSearch:
         is_rare = 1 + (low - 1) * self.share < min(1.0, self.bound) / MAX_RUN_STRETCH**2
         return is_rare and check is not None and check.metric.endswith((".errors", ".failed"))
 
+    def _may_collapse(self, low: float, high: float) -> bool:
+        """Return whether a burst of errors, which few runs have, could fail the load `low`.
+
+        Errors just above it also reveal the timers of jobs and calls that no request waits for.
+        """
+        trial = self.outcomes[low].trial
+        above = (c for x, each in self.outcomes.items() if low < x <= high for c in each.checks)
+        return any(c.status != "pass" and c.metric.endswith(ERROR_CHECKS) for c in above) or any(
+            may_fail_in_bursts(self.scenario, each) for each in (trial.records if trial else ())
+        )
+
     def _estimate(self, bracket: SearchResult, guess: float) -> Estimate:
         low, high = bracket.passing_bound, bracket.failing_bound
         if high and self.outcomes[high].status != "fail":  # It only saturates a resource.
             high = min(self.bound, high / SATURATED_UTILIZATION)
-        trial = self.outcomes[low].trial if low and high else None
-        if low and trial and any(find_feedback_period_ps(self.scenario, r) for r in trial.records):
+        if low and bracket.failing_bound and self._may_collapse(low, bracket.failing_bound):
             low *= COLLAPSE_SAFETY_FACTOR
         if low and high and self._lacks_requests(low, bracket.failing_bound or high):
             return Estimate(bracket.crossing or min(max(guess, low), high), 0.0, high)

@@ -8,6 +8,8 @@ from functools import cached_property
 
 from netsim.analysis.advice.bottlenecks import find_bottleneck_candidates
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
+from netsim.analysis.experiment.run_length import find_feedback_period_ps
+from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
 
 
 @dataclass
@@ -40,6 +42,19 @@ class Trial(TrialMeasurements):
             services[each.owner_name].resources.limits.cpus
             for each in self.bottleneck_candidates
             if each.cause_code == "ports" and each.utilization > 0.5 and each.owner_name in services
+        )
+
+    @property
+    def may_differ_in_other_runs(self) -> bool:
+        """Whether runs that agree closely still say little about the next one.
+
+        A collapse may be rare. Callers that each keep to one task may, by chance, choose the same.
+        """
+        tasks = self.model.services
+        return any(find_feedback_period_ps(self.scenario, each) for each in self.records) or any(
+            (call.dns.cache or call.dns.once or call.connection.is_channel)
+            and len(tasks.get(resolve_target_to_endpoint(self.scenario, call.to), ())) > 1
+            for _, _, call in iter_endpoint_calls(self.scenario)
         )
 
     def find_bottlenecks_with_fixes_for_overload(

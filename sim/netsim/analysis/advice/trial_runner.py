@@ -10,7 +10,6 @@ from dataclasses import replace
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.outcome import TrialOutcome, judge_trial
 from netsim.analysis.advice.trial import Trial
-from netsim.analysis.experiment.run_length import find_feedback_period_ps
 from netsim.core.messages import message
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, t_quantile
 from netsim.network.build import build_model, reuse_model
@@ -50,9 +49,8 @@ def _is_settled(outcome: TrialOutcome, max_runs: int) -> bool:
         return True
     if outcome.runs < MIN_RUNS_FOR_VERDICT and outcome.status != "fail":
         return False
-    # Runs without a collapse agree closely, but say little about how rare a collapse is.
-    periods_ps = (find_feedback_period_ps(trial.scenario, each) for each in trial.records)
-    if outcome.status == "pass" and outcome.runs == MIN_RUNS_FOR_VERDICT and any(periods_ps):
+    is_first_pass = outcome.status == "pass" and outcome.runs == MIN_RUNS_FOR_VERDICT
+    if is_first_pass and trial.may_differ_in_other_runs:
         return False
     wide, narrow = (
         t_quantile((1 + level) / 2, outcome.runs - 1)

@@ -52,15 +52,27 @@ def estimate_settling_ps(scenario: Scenario) -> int:
     return round(max(times_ps, default=0))
 
 
+def _measure_timer_reach_ps(record: RunRecord) -> int:
+    """Return the longest timeout that a run came close to: some request took half of it."""
+    slices = (each.latency_sum_and_max_by_start_slice for each in record.workloads.values())
+    return 2 * max((int(each[:, 2].max()) for each in slices), default=0)
+
+
+def may_fail_in_bursts(scenario: Scenario, record: RunRecord) -> bool:
+    """Return whether a run came close to a timeout, or to starting a feedback loop."""
+    reach_ps = _measure_timer_reach_ps(record)
+    timeouts_ps = (client.timeout for _, client in iter_callers(scenario) if client.timeout)
+    return any(x <= reach_ps for x in timeouts_ps) or find_feedback_period_ps(scenario, record) > 0
+
+
 def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
     """Return the period of the slowest feedback loop that a run came close to starting, or 0.
 
     Retries, health checks and out-of-memory kills turn a rare burst into a lasting overload, which
     a run without such a burst does not show (Bronson et al., Metastable Failures in Distributed
-    Systems, HotOS 2021). A timer is in reach if some request took half of its timeout.
+    Systems, HotOS 2021).
     """
-    slices = (each.latency_sum_and_max_by_start_slice for each in record.workloads.values())
-    reach_ps = 2 * max((int(each[:, 2].max()) for each in slices), default=0)
+    reach_ps = _measure_timer_reach_ps(record)
     periods_ps = [
         client.timeout * (1 + client.retries.max)
         for _, client in iter_callers(scenario)
