@@ -7,7 +7,13 @@ SATURATED_UTILIZATION = 0.98
 CONGESTED_UTILIZATION = 0.95
 #: From this utilization on, a resource is worth naming as what slows its users down.
 BUSY_UTILIZATION = 0.9
+#: A CPU limit delays requests noticeably if it throttles a task in this fraction of its periods.
+MIN_THROTTLED_FRACTION = 0.01
 #: The fraction of requests, calls, jobs or sessions that may fail, unless a threshold sets another.
 MAX_ERROR_RATE = 0.01
 #: The fraction of the arriving work by which a backlog may grow.
 MAX_BACKLOG_GROWTH_FRACTION = 0.01
+#: A count differs significantly from its expected value by this many standard deviations.
+MIN_SIGNIFICANT_Z_SCORE = 3.0
+#: Fewer runs show too little of their spread for a useful t interval.
+MIN_RUNS_FOR_T_INTERVAL = 3

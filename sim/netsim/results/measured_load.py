@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 
+from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
@@ -15,8 +16,6 @@ from netsim.scenario.schema.root import Scenario
 MEASURED_RATE_TOLERANCE_FACTOR = 1.1
 #: A median latency that is off by more than this factor contradicts the measurement.
 MAX_LATENCY_ERROR_FACTOR = 2.0
-#: Above this utilization, a service may not sustain its load.
-MAX_SAFE_UTILIZATION = 0.9
 #: TCP's initial congestion window: ten segments (RFC 6928).
 TCP_INITIAL_WINDOW_BYTES = 10 * 1448
 
@@ -81,7 +80,7 @@ def explain_possible_overload(metrics: RunMetrics) -> Message | None:
     This applies to services whose CPU time per request was estimated, in scenarios that give the
     real system's request rate (`measured.rate`). If the simulated rate is clearly higher than that,
     the highest plausible CPU time is assumed, and otherwise the estimate. Returns None if no such
-    service would exceed `MAX_SAFE_UTILIZATION`.
+    service would exceed `BUSY_UTILIZATION`.
     """
     scenario, records = metrics.model.scenario, metrics.records
     ratio = max(compute_peak_to_measured_rate_ratios(scenario).values(), default=0.0)
@@ -99,7 +98,7 @@ def explain_possible_overload(metrics: RunMetrics) -> Message | None:
         limits = (spec.resources.limits.cpus, spec.work.threads, spec.work.workers)
         cpus = sum(min(task.node.cores, *filter(None, limits)) for task in tasks)
         utilization = used_ps / (len(runs) * records[0].duration_ps * cpus)
-        if utilization > MAX_SAFE_UTILIZATION:
+        if utilization > BUSY_UTILIZATION:
             return message(
                 "implicit.may_be_saturated",
                 service=name,

@@ -13,6 +13,7 @@ from netsim.analysis.advice.assumption_ranges import (
     estimate_capacity_range,
     list_assumed_inputs,
 )
+from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
 from netsim.analysis.advice.capacity import (
     CapacitySearchResult,
     LoadSearchOptions,
@@ -111,9 +112,6 @@ _LIMITS_BY_ADVICE_LEVEL = {
 }
 # For the budget, smaller simulations count as this many events, which take a few seconds.
 MIN_BASE_EVENT_COUNT_FOR_TRIAL_BUDGET = 3e6
-# The load is near capacity above 70% of the maximum. Below that, queues stay short and there is
-# headroom for a peak hour.
-MIN_CAPACITY_TO_LOAD_RATIO = 1 / 0.7
 # The load curve gets a point near each of these fractions of the maximum load.
 LOAD_CURVE_CAPACITY_FRACTIONS = (0.5, 0.8)
 LOW_LOAD_CURVE_CAPACITY_FRACTIONS = (0.25, 0.5)
@@ -617,4 +615,4 @@ def _classify_load_status(search: CapacitySearchResult, bottleneck: RootCause | 
         return "failing" if search.outcome_by_load_factor[1.0].status == "fail" else "ok"
     if factor < 1:
         return "overloaded" if factor and bottleneck is not None else "failing"
-    return "ok" if factor >= MIN_CAPACITY_TO_LOAD_RATIO else "near_capacity"
+    return "ok" if factor >= 1 / TARGET_UTILIZATION else "near_capacity"

@@ -104,7 +104,6 @@ class CapacitySearchResult:
     def compute_capacity_rps(self, load_rps: float) -> Estimate:
         """Return the maximum load in req/s, given the current load in req/s."""
         factor, trial = self.get_highest_passing_trial()
-        value, low, high = (getattr(self.max_load_factor, end) for end in ("value", "low", "high"))
         bound_rps = math.inf
         if trial and any(load.users is not None for load in trial.scenario.load.values()):
             # Closed-loop users slow down under load, so the rate is not proportional to them.
@@ -112,8 +111,7 @@ class CapacitySearchResult:
             demand = compute_demand(trial.model)
             names = list_workloads_counted_in_total_rps(trial.scenario)
             bound_rps = demand.max_load_factor * sum(demand.rps_by_workload[name] for name in names)
-        value, low, high = (x and min(x * load_rps, bound_rps) for x in (value, low, high))
-        return Estimate(value, low, high)
+        return self.max_load_factor.map_increasing(lambda x: min(x * load_rps, bound_rps))
 
     def get_highest_passing_trial(self) -> tuple[float, Trial | None]:
         """Return the highest load factor that is known to pass and its trial, or (1.0, None)."""

@@ -8,13 +8,14 @@ from collections.abc import Iterator
 from statistics import fmean
 
 from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
+from netsim.core.criteria import MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.results.metrics.node_groups import explain_busiest_nodes
 
 # A delay of this fraction of the requests shows in the p99 latency.
 MIN_DELAYED_FRACTION = 0.01
-MIN_THROTTLED_FRACTION = 0.05
+HEAVY_THROTTLING_FRACTION = 0.05
 # The busiest task must get this many times its fair share, plus three standard deviations.
 MIN_IMBALANCE_RATIO = 1.4
 # The routing mesh matters if it adds this share to a link that is busy or the busiest resource.
@@ -83,7 +84,7 @@ def _measure_excessive_task_share(trial: TrialMeasurements, service: str) -> flo
         return None
     busiest = fmean(max(task.requests for task in run.tasks.values()) for run in runs)
     fair = fmean(run.sum_over_tasks("requests") for run in runs) / count
-    is_excessive = busiest > MIN_IMBALANCE_RATIO * fair + 3 * math.sqrt(fair)
+    is_excessive = busiest > MIN_IMBALANCE_RATIO * fair + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(fair)
     return busiest / fair / count if is_excessive else None
 
 
@@ -92,7 +93,7 @@ def _explain_throttling(trial: TrialMeasurements) -> Iterator[Message]:
     throttled = {
         name: share
         for name, runs in runs_by_name.items()
-        if (share := fmean(run.throttled_fraction for run in runs)) >= MIN_THROTTLED_FRACTION
+        if (share := fmean(run.throttled_fraction for run in runs)) >= HEAVY_THROTTLING_FRACTION
         and runs[0].sum_over_tasks("requests")
     }
     if names := sorted(throttled, key=throttled.__getitem__, reverse=True):

@@ -18,6 +18,7 @@ from netsim.results.docker_releases import list_failures_during_upgrade
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.summary import Summary
+from netsim.results.thresholds.failure_matrix import get_estimate
 from netsim.scenario.findings import Finding, find_new_findings
 
 MAX_LOAD_METRIC_NAME = "capacity.rps"
@@ -125,9 +126,7 @@ def _group_rows_by_case(summary: Summary) -> dict[str, list[FailureImpact]]:
 
 
 def _get_worst_impact(rows: Sequence[FailureImpact], metric: str) -> Estimate:
-    estimates = [
-        row.errors_for_s if metric == "errors_for" else row.failed_requests for row in rows
-    ]
+    estimates = (get_estimate(row, metric) for row in rows)
     return max(estimates, key=lambda estimate: estimate.value or 0.0)
 
 
@@ -136,11 +135,7 @@ def _convert_impact_to_outage_seconds(impact: Estimate, per_s: float) -> Estimat
 
     `per_s` is the request rate if `impact` counts failed requests, and 1 if it is a duration.
     """
-    value, low, high = (
-        None if end is None else max(end / per_s, MIN_COMPARED_OUTAGE_S)
-        for end in (impact.value, impact.low, impact.high)
-    )
-    return Estimate(value, low, high)
+    return impact.map_increasing(lambda x: max(x / per_s, MIN_COMPARED_OUTAGE_S))
 
 
 def _judge_metric_change(

@@ -10,12 +10,12 @@ from itertools import combinations_with_replacement, count, zip_longest
 
 from netsim.analysis.advice.objectives import remove_workloads
 from netsim.analysis.failure_matrix.maintenance import Step, build_operation
+from netsim.core.criteria import MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import group_nodes_by_zone
 from netsim.network.model.ranking import matches_constraint
-from netsim.results.metrics.outage import MIN_SIGNIFICANT_Z_SCORE
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import ALL_NODES_TARGET, LEADER_TARGET, FailureCase

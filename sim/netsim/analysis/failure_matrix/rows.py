@@ -14,6 +14,7 @@ from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
 from netsim.analysis.failure_matrix.screening import Prediction
 from netsim.core.cause import Cause, CauseCode
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.messages import message
 from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
@@ -23,7 +24,6 @@ from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import EventCauses
 from netsim.results.schema.failure_matrix import (
-    MIN_RUNS_FOR_T_INTERVAL,
     FailureImpact,
     MatrixOutcome,
 )

@@ -103,6 +103,11 @@ def _collect_metrics(model: Model, result: ResultData) -> MetricValues:
     return metrics
 
 
+def _flatten_estimate(name: str, estimate: Estimate) -> MetricValues:
+    ends = {name: estimate.value, f"{name}.low": estimate.low, f"{name}.high": estimate.high}
+    return {key: round_for_output(value) for key, value in ends.items()}
+
+
 def _flatten_range(name: str, spread: ValueRange, scale: float = 1.0) -> MetricValues:
     return {f"{name}.range_{end}": round_for_output(scale * value) for end, value in spread}
 
@@ -110,14 +115,7 @@ def _flatten_range(name: str, spread: ValueRange, scale: float = 1.0) -> MetricV
 def _flatten_capacity(model: Model, result: ResultData) -> MetricValues:
     if (capacity := result.summary.capacity) is None:
         return {}
-    metrics: MetricValues = {
-        f"{MAX_LOAD_METRIC}{suffix}": round_for_output(value)
-        for suffix, value in (
-            ("", capacity.rps.value),
-            (".low", capacity.rps.low),
-            (".high", capacity.rps.high),
-        )
-    }
+    metrics = _flatten_estimate(MAX_LOAD_METRIC, capacity.rps)
     if capacity.cause and capacity.rps.value:
         metrics[f"{MAX_LOAD_METRIC}.cause"] = capacity.cause.code.value
         cpu = estimate_network_cpu(model, result.workload_metrics[result.summary.workload or ""])
@@ -165,11 +163,7 @@ def flatten_estimates(
     for path, estimate in fields.items():
         if isinstance(estimate, Estimate):
             name = f"{prefix}.{_METRIC_NAME_BY_RESULT_PATH.get(path, path.removesuffix('_s'))}"
-            metrics[name] = round_for_output(estimate.value)
-            metrics |= {
-                f"{name}.low": round_for_output(estimate.low),
-                f"{name}.high": round_for_output(estimate.high),
-            }
+            metrics |= _flatten_estimate(name, estimate)
             if with_reached and isinstance(estimate, SampledEstimate) and estimate.samples:
                 reached = sum(sample is not None for sample in estimate.samples)
                 metrics[f"{name}.reached"] = reached / len(estimate.samples)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from typing import Literal, NamedTuple
 
+from netsim.analysis.experiment.run_length import WARMUP_FRACTION
 from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.failure_matrix.reproduction import build_event_overrides
 from netsim.analysis.loading import InputFiles, load
@@ -20,7 +21,6 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 #: A preview simulates about this many events, which takes less than a tenth of a second.
 SIM_EVENTS_PER_PREVIEW = 40_000
 MIN_PREVIEW_DURATION_PS = PS_PER_S // 2
-PREVIEW_WARMUP_FRACTION = 0.25
 #: The time of an action, and how long the run goes on after the swarm has settled.
 WHAT_IF_FAULT_START_S, OBSERVATION_AFTER_SETTLING_S = 5, 20
 MAX_WHAT_IF_FAULT_RUN_S = 600
@@ -39,7 +39,7 @@ def simulate_preview(scenario: Scenario) -> ResultData:
     events = estimate_workload_size(build_model(steady))["event"]
     span_ps = (scenario.duration + scenario.warmup_ps) * SIM_EVENTS_PER_PREVIEW / max(1.0, events)
     duration_ps = min(scenario.duration, max(MIN_PREVIEW_DURATION_PS, round(span_ps)))
-    length = {"duration": duration_ps, "warmup": round(PREVIEW_WARMUP_FRACTION * duration_ps)}
+    length = {"duration": duration_ps, "warmup": round(WARMUP_FRACTION * duration_ps)}
     return run(steady.model_copy(update=length), runs=1, advice="none")
 
 

@@ -72,16 +72,20 @@ class Estimate:
 
         return Estimate(self.value, cut(self.low), cut(self.high), self.reason)
 
+    def map_increasing(self, function: Callable[[float], float]) -> Estimate:
+        """Apply a function that never decreases to the value and to both bounds."""
+        value, low, high = (
+            None if x is None else function(x) for x in (self.value, self.low, self.high)
+        )
+        return Estimate(value, low, high, self.reason)
+
     def map_decreasing(self, function: Callable[[float], float]) -> Estimate:
         """Return the estimate that results from applying a strictly decreasing function.
 
         The function is applied to the value and to both bounds. Because it is decreasing, the old
         upper bound gives the new lower bound, and vice versa.
         """
-        value, low, high = (
-            None if x is None else function(x) for x in (self.value, self.high, self.low)
-        )
-        return Estimate(value, low, high, self.reason)
+        return Estimate(self.value, self.high, self.low, self.reason).map_increasing(function)
 
 
 def compute_mean_and_variance(values: Sequence[float]) -> tuple[float, float]:

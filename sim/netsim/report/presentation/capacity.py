@@ -6,6 +6,7 @@ import math
 import re
 from collections.abc import Iterator, Sequence
 
+from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.formatting import (
     format_bit_rate,
     format_duration,
@@ -30,8 +31,6 @@ from netsim.results.schema.summary import AssumedInput, Capacity, Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 
-# Throttling is reported if it occurs in at least this fraction of the quota periods.
-MIN_THROTTLED_FRACTION_SHOWN = 0.01
 # A range from uncertain network costs is shown if its ends differ by more than this factor.
 MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE = 1.25
 MIN_PLACEMENT_RATIO_TO_SHOW_RANGE = 1.1
@@ -126,10 +125,7 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         if name.code == "bottleneck.cpu_limit" and (utilization or 0) <= 1:
             # Bursts are throttled long before the average usage reaches the limit.
             service = result.services.get(str(name.params["service"]))
-            if (
-                service
-                and (throttled := service.throttled.value or 0) >= MIN_THROTTLED_FRACTION_SHOWN
-            ):
+            if service and (throttled := service.throttled.value or 0) >= MIN_THROTTLED_FRACTION:
                 detail = f"throttled in {format_percent(throttled, 2)} of CFS periods at {load}"
         return KeyFigure("Bottleneck", render(name), detail)
     always_fails = summary.capacity is not None and summary.capacity.factor.value == 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container
 
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.formatting import (
     format_count,
     format_number,
@@ -27,7 +28,6 @@ from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
-    MIN_RUNS_FOR_T_INTERVAL,
     FailureCase,
     FailureImpact,
     Imbalance,

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
+from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_bit_rate,
@@ -19,7 +20,6 @@ from netsim.core.formatting import (
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message
 from netsim.report.messages import render
-from netsim.report.presentation.capacity import MIN_THROTTLED_FRACTION_SHOWN
 from netsim.report.presentation.events import format_event, name_all_events
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.phrases import format_seconds
@@ -304,7 +304,7 @@ def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[Secti
     shown: set[object] = {
         name
         for name, service in result.services.items()
-        if verbose or (service.throttled.value or 0) >= MIN_THROTTLED_FRACTION_SHOWN
+        if verbose or (service.throttled.value or 0) >= MIN_THROTTLED_FRACTION
     }
     if shown and (capacity := result.summary.capacity) and capacity.cause:
         limits = capacity.cause.message.params.get("limits")

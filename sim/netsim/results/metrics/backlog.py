@@ -8,12 +8,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.criteria import MAX_BACKLOG_GROWTH_FRACTION
+from netsim.core.criteria import MAX_BACKLOG_GROWTH_FRACTION, MIN_SIGNIFICANT_Z_SCORE
 from netsim.results.metrics.periods import Period
 from netsim.results.records.accounts import Account
 
-#: Growth by this many standard deviations of the drift of a fully loaded queue proves overload.
-OVERLOAD_Z_SCORE = 3.0
 #: The examined time is divided into this many steps.
 STEP_COUNT = 8
 
@@ -61,5 +59,7 @@ def measure_backlog_growth(
     drift = math.sqrt(2 * variance) / count
     is_draining = total[-1] < total.max() - math.sqrt(2 * count)
     fraction = 0.0 if is_draining else max(0.0, float(total[-1] - total[0])) / count
-    is_certain = fraction > OVERLOAD_Z_SCORE * drift and all(backlogs[:, -1] > backlogs[:, 0])
+    is_certain = fraction > MIN_SIGNIFICANT_Z_SCORE * drift and all(
+        backlogs[:, -1] > backlogs[:, 0]
+    )
     return BacklogGrowth(fraction, max(drift, MAX_BACKLOG_GROWTH_FRACTION), is_certain)

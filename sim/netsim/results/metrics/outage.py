@@ -12,6 +12,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Float64Array
+from netsim.core.criteria import MAX_ERROR_RATE, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.run_record import (
     STALLED_REQUEST_AGE_PS,
@@ -21,11 +22,8 @@ from netsim.results.records.run_record import (
 
 #: An error rate is only computed for a window with at least this many requests.
 MIN_REQUESTS_PER_ERROR_RATE_WINDOW = 20
-OUTAGE_ERROR_THRESHOLD_PERCENT = 1
 #: A request is slow rather than stalled unless it waits this many times the usual latency.
 MIN_STALL_TO_LATENCY_RATIO = 10
-#: A count differs significantly from its expected value by this many standard deviations.
-MIN_SIGNIFICANT_Z_SCORE = 3.0
 
 
 class ServedRequestHistory(NamedTuple):
@@ -91,7 +89,7 @@ class ServedRequestHistory(NamedTuple):
         excess = (
             unserved - usual - MIN_SIGNIFICANT_Z_SCORE * np.sqrt(usual * (1 - usual_error_rate))
         )
-        is_outage = excess * 100 > OUTAGE_ERROR_THRESHOLD_PERCENT * demand
+        is_outage = excess > MAX_ERROR_RATE * demand
         changes = edges[np.flatnonzero(np.diff(is_outage, prepend=False, append=False))]
         periods_ps = np.clip(changes * self.bucket_ps, since_ps, until_ps).reshape(-1, 2).tolist()
         return [(start_ps, end_ps) for start_ps, end_ps in periods_ps if start_ps < end_ps]

@@ -15,15 +15,13 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.cause import Cause, CauseCode
-from netsim.core.criteria import MAX_ERROR_RATE
+from netsim.core.criteria import MAX_ERROR_RATE, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.causes import Loss, list_losses, rank_causes
 from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.outage import (
-    MIN_SIGNIFICANT_Z_SCORE,
     MIN_STALL_TO_LATENCY_RATIO,
-    OUTAGE_ERROR_THRESHOLD_PERCENT,
     ServedRequestHistory,
 )
 from netsim.results.metrics.queues import explain_job_interruptions
@@ -335,7 +333,7 @@ class WorkloadRecovery:
         Differences within `z_score` standard deviations of a Poisson count are ignored.
         """
         name, usual = self.workload.name, self.usual
-        allowed = period.demand * (usual.error_rate + OUTAGE_ERROR_THRESHOLD_PERCENT / 100)
+        allowed = period.demand * (usual.error_rate + MAX_ERROR_RATE)
         if period.unserved > allowed + z_score * math.sqrt(allowed):
             text = message("recovery.unserved", success_rate=1 - period.error_rate)
             return ClientProblem(CauseCode.UNSERVED, text, period.error_rate)

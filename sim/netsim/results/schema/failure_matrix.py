@@ -26,8 +26,6 @@ ALL_NODES_TARGET = "all"
 #: A screened row passes a threshold only if riskier rows stay this many times below the limit.
 SCREENING_MARGIN = 2
 ScreeningDoubt = Literal["outage", "utilization", "clients", "replacement"]
-#: Fewer runs show too little of their spread for a confidence interval.
-MIN_RUNS_FOR_T_INTERVAL = 3
 #: In a comparison, a smaller impact counts as this many seconds of errors, or as the requests of
 #: that time.
 MIN_COMPARED_OUTAGE_S = 0.25

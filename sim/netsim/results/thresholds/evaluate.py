@@ -190,8 +190,7 @@ def _scale_count(threshold: Threshold, estimate: Estimate, metrics: RunMetrics) 
     if not metrics.count_period_ps or threshold.metric not in _COUNT_METRICS:
         return estimate
     factor = metrics.count_period_ps / metrics.records[0].duration_ps
-    value, low, high = (x and x * factor for x in (estimate.value, estimate.low, estimate.high))
-    return Estimate(value, low, high, estimate.reason)
+    return estimate.map_increasing(lambda count: count * factor)
 
 
 def _get_estimate(threshold: Threshold, name: str, metrics: RunMetrics) -> Estimate:

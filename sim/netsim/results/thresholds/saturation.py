@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from statistics import fmean
 
-from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL, SATURATED_UTILIZATION
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.build import replace_services
@@ -26,9 +26,6 @@ from netsim.results.thresholds.verdict import (
 )
 from netsim.scenario.open_load import keep_lasting_load, split_endpoints_by_load
 from netsim.scenario.schema.root import Scenario
-
-#: With fewer runs, the t interval of a utilization would reach 100% from almost any value.
-MIN_RUNS_FOR_INTERVAL = 3
 
 
 def judge_capacity(metrics: RunMetrics) -> list[ThresholdResult]:
@@ -165,6 +162,6 @@ def judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
 
 
 def _estimate_utilization(samples: Sequence[float]) -> Estimate:
-    if len(samples) < MIN_RUNS_FOR_INTERVAL:
+    if len(samples) < MIN_RUNS_FOR_T_INTERVAL:
         return Estimate(fmean(samples), min(samples), max(samples))
     return estimate_mean(samples)

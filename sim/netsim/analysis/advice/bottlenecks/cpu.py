@@ -22,6 +22,7 @@ from netsim.analysis.advice.change import (
     keep_managers_odd,
     propose_cpu_limits,
 )
+from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.cpu_limits import find_smallest_node
@@ -36,8 +37,6 @@ MAX_RECOMMENDED_CORES = 64
 MAX_NODE_CORES = 1024
 MAX_HYPERVISOR_CORES = 4096
 CPU_LIMIT_STEP_CORES = 0.01
-# Throttling in this fraction of the quota periods can show in the p99 latency.
-MIN_THROTTLED_FRACTION = 0.01
 
 
 def find_node_cpu_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
