@@ -43,6 +43,15 @@ def render_pieces(scenario: Scenario, *, failure_matrix: bool = False) -> list[s
     return pieces
 
 
+def test_max_load_of_zero_comes_before_the_recommendations() -> None:
+    overrides = {"services.web.work.io_wait": "50ms", "load.users.timeout": "40ms"}
+
+    *_, after_search, rest = render_pieces(loads(SMALL, overrides=overrides))
+
+    assert "CAPACITY" in after_search
+    assert "RECOMMENDATIONS" in rest
+
+
 def test_thresholds_come_before_capacity_and_capacity_before_the_verdict() -> None:
     after_runs, after_search, rest = render_pieces(loads(SMALL))
 

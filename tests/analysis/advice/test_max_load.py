@@ -50,6 +50,19 @@ def test_long_run_passes_at_the_lower_end_and_fails_well_above(name: str) -> Non
     assert run_long(name, 1.25 * factor.high).status == "fail"
 
 
+def test_max_load_allows_for_callers_that_choose_the_same_task() -> None:
+    """One api task serves 100 req/s."""
+    assert 75 < search("cached-address").rps.low < 100
+
+
+def test_plan_follows_littles_law_for_slow_requests() -> None:
+    options = netsim.SearchOptions(tolerance=0.05, max_runs=9)
+
+    summary = netsim.plan(CASES / "slow-requests.yaml", max_load="users", search=options).summary
+
+    assert 0.9 * 800 / 10 < summary.low < 800 / 10
+
+
 def test_memory_limits_the_load_at_the_peak_of_concurrent_requests() -> None:
     """At 70 req/s, a 21st concurrent request comes every 8 minutes and costs about 5 s, or 1%."""
     capacity = search("memory")

@@ -7,7 +7,7 @@ import pytest
 from netsim.analysis.advice.objectives import ServiceLevelObjectives
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.experiment.run_length import find_feedback_period_ps
+from netsim.analysis.experiment.run_length import find_feedback_period_ps, may_fail_in_bursts
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 
@@ -22,10 +22,10 @@ load: {users: {from: outside, to: "web:80", rate: 20/s}}
 """
 
 
-def simulate(overrides: dict[str, str]) -> Trial:
+def simulate(overrides: dict[str, str], max_runs: int = 1) -> Trial:
     with TrialRunner("fast", 1, 1, lambda: False) as runner:
         scenario = loads(SCENARIO, overrides=overrides)
-        return runner.evaluate(scenario, ServiceLevelObjectives(())).trial
+        return runner.evaluate(scenario, ServiceLevelObjectives(()), max_runs).trial
 
 
 @pytest.mark.parametrize(("timeout", "period_s"), [("1s", 3 * (10 + 1)), ("30s", 0)])
@@ -33,6 +33,22 @@ def test_health_check_counts_only_if_requests_approach_its_timeout(timeout, peri
     trial = simulate({"services.web.healthcheck": f"{{interval: 10s, timeout: {timeout}}}"})
 
     assert find_feedback_period_ps(trial.scenario, trial.records[0]) == period_s * PS_PER_S
+
+
+@pytest.mark.parametrize(("timeout", "is_near"), [("1s", True), ("30s", False)])
+def test_timeout_without_retries_can_fail_requests_in_bursts(timeout, is_near) -> None:
+    trial = simulate({"load.users.timeout": timeout})
+
+    assert may_fail_in_bursts(trial.scenario, trial.records[0]) == is_near
+    assert not find_feedback_period_ps(trial.scenario, trial.records[0])
+
+
+@pytest.mark.parametrize(("replicas", "runs"), [("1", 4), ("2", 8)])
+def test_all_runs_are_used_if_chance_pins_a_caller_to_a_task(replicas: str, runs: int) -> None:
+    db = f"{{replicas: {replicas}, endpoint_mode: dnsrr}}"
+    overrides = {"services.db": db, "services.web.calls": "[{to: db, dns: {once: true}}]"}
+
+    assert len(simulate(overrides, max_runs=8).records) == runs
 
 
 @pytest.mark.parametrize("rps", [200, 300])
