@@ -14,13 +14,16 @@ from typing import Any, NamedTuple
 
 import netsim
 from netsim.analysis.failure_matrix.maintenance import merge_drains
+from netsim.analysis.failure_matrix.rows import is_missed
 from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.build import build_model
 from netsim.network.model.fabric import group_nodes_by_zone
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.recovery import measure_client_impact
+from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.schema.failure_matrix import MATRIX_OUTCOMES_WORST_FIRST, FailureImpact
+from netsim.results.thresholds.judge import judge
 from netsim.simulation.controlplane.simulate import build_control_plane
 from netsim.simulation.environment import PicosecondEnvironment
 from netsim.simulation.run import simulate
@@ -85,12 +88,15 @@ def simulate_explicit(
 
     indexes = islice(filter(has_role, count()), EXPLICIT_RUNS)
     records = [simulate(scenario, model, EXPLICIT_SEED, index) for index in indexes]
+    checks = [each for each in judge(compute_run_metrics(model, records)) if each.implicit]
     records = [merge_drains(each) if kind == "drain" else each for each in records]
     impacts = [measure_client_impact(record, 0) for record in records]
     failed = [impact.failed_requests for impact in impacts]
     reported = compute_failover_metrics(records)[0]
     is_harmless = fmean(failed) < 0.5 and not (reported.jobs or reported.sessions)
     outcome = reported.outcome or "degraded"
+    if outcome == "recovered" and any(map(is_missed, checks)):  # For example, jobs now pile up.
+        outcome = "degraded"
     return ExplicitResult(
         "unaffected" if outcome == "recovered" and is_harmless else outcome,
         any(impact.problem and impact.problem.code == "unserved" for impact in impacts),
@@ -113,7 +119,7 @@ def check_failure_matrix(case: Case) -> Iterator[Observation]:
     is_constant = scenario.load == case.steady.load and not scenario.has_planned_events
     if not is_constant or netsim.run(scenario, advice="none").status != "pass":
         return
-    rows = netsim.run(scenario).summary.failure_matrix
+    rows = netsim.run(scenario, advice="none", failure_matrix=True).summary.failure_matrix
     managers = document["nodes"]["manager"]["count"]
     crashes = {
         (f"{group}-{k}", as_leader): simulate_explicit(
