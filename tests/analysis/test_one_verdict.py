@@ -33,6 +33,20 @@ def test_load_that_has_only_just_risen_above_the_capacity_does_not_pass() -> Non
     assert [each.metric for each in result.thresholds if each.status != "pass"] == ["peak"]
 
 
+def test_retry_storm_that_only_longer_runs_show_does_not_pass() -> None:
+    """One retry turns 70% utilization into 140%, so a burst of timeouts never ends."""
+    overrides = {
+        "services__api": "{work: {io_wait: 70ms, workers: 1}}",
+        "services__web__work": "{}",
+        "services__web__calls": "[{to: api, wait: false, timeout: 800ms, retries: 1}]",
+        "duration": "10s",
+    }
+    result = run(**overrides)
+
+    assert [each.metric for each in result.thresholds if each.status != "pass"] == ["peak"]
+    assert result.summary.capacity.factor.low < 1
+
+
 def test_burst_that_a_queue_absorbs_passes() -> None:
     result = run(load__users__rate="{poisson: [[0s, 5/s], [5s, 5/s], [6s, 30/s], [7s, 5/s]]}")
 

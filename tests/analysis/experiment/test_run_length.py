@@ -51,6 +51,12 @@ def test_all_runs_are_used_if_chance_pins_a_caller_to_a_task(replicas: str, runs
     assert len(simulate(overrides, max_runs=8).records) == runs
 
 
+def test_retries_of_a_call_that_nobody_waits_for_are_a_feedback_loop() -> None:
+    trial = simulate({"services.web.calls": "[{to: db, wait: false, timeout: 1s, retries: 2}]"})
+
+    assert find_feedback_period_ps(trial.scenario, trial.records[0]) == 3 * PS_PER_S
+
+
 @pytest.mark.parametrize("rps", [200, 300])
 def test_port_search_counts_once_time_wait_holds_half_of_the_ports(rps: int) -> None:
     trial = simulate({"load.users.rate": f"{rps}/s"})

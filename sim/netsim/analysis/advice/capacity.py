@@ -260,7 +260,12 @@ class _LoadSearch:
         if self.length.is_expensive(guess) and not self.options.workload:
             runs = min(runs, 3)
         known = [1.0] if self._is_reliable(1.0) else []
-        return self._bisect(space, [*known, *start], runs), guess
+        bracket = self._bisect(space, [*known, *start], runs)
+        if not known and self.outcomes[1.0].status == "pass" and (bracket.passing_bound or 0) < 1:
+            # Only short runs say that the current load passes, and the verdict depends on that.
+            ends = [x for x in (bracket.passing_bound, bracket.failing_bound) if x]
+            bracket = self._bisect(space, [1.0, *ends], runs)
+        return bracket, guess
 
     def _search_coarsely(self, space: SearchSpace, guess: float) -> tuple[SearchResult, float]:
         """Return a wider bracket, and the demand model's guess that replaces the single runs.
@@ -368,10 +373,7 @@ class _LoadSearch:
         return is_rare and check is not None and check.metric.endswith((".errors", ".failed"))
 
     def _may_collapse(self, low: float, high: float) -> bool:
-        """Return whether a burst of errors, which few runs have, could fail the load `low`.
-
-        Errors just above it also reveal the timers of jobs and calls that no request waits for.
-        """
+        """Return whether a burst of errors, which few runs have, could fail the load `low`."""
         trial = self.outcomes[low].trial
         above = (c for x, each in self.outcomes.items() if low < x <= high for c in each.checks)
         return any(c.status != "pass" and c.metric.endswith(ERROR_CHECKS) for c in above) or any(

@@ -11,6 +11,7 @@ from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.records.histogram import get_bucket_start
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls
 from netsim.scenario.schema.root import Scenario
@@ -53,9 +54,15 @@ def estimate_settling_ps(scenario: Scenario) -> int:
 
 
 def _measure_timer_reach_ps(record: RunRecord) -> int:
-    """Return the longest timeout that a run came close to: some request took half of it."""
+    """Return the longest timeout that a run came close to: some request took half of it.
+
+    Service latencies count too, because no workload waits for jobs and asynchronous calls.
+    """
     slices = (each.latency_sum_and_max_by_start_slice for each in record.workloads.values())
-    return 2 * max((int(each[:, 2].max()) for each in slices), default=0)
+    bucket = max(
+        (x for each in record.endpoints.values() for x in each.latency_histogram), default=0
+    )
+    return 2 * max([get_bucket_start(bucket), *(int(each[:, 2].max()) for each in slices)])
 
 
 def may_fail_in_bursts(scenario: Scenario, record: RunRecord) -> bool:
