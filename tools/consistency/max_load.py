@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.analysis.advice.objectives import remove_workloads
 from netsim.scenario.load_factor import scale_scenario_load
 from tools.consistency.case import Case
 from tools.consistency.claims import Figure, Observation, claim
@@ -36,7 +37,9 @@ def check_max_load(case: Case) -> Iterator[Observation]:
         bound, rps = case.demand.max_load_factor * external_rps, capacity.rps
         is_within = served * (rps.value or rps.low or 0) <= bound * (1 + ROUNDING)
         yield WITHIN_BOUND.observe(is_within, f"{rps.value} req/s, bound {bound:.5g}")
-    scenario = scale_scenario_load(case.steady, low, list(load))
+    # The max load is reported as "without" the workloads that fail at any load.
+    scenario = remove_workloads(case.steady, case.result.summary.failing_workloads)
+    scenario = scale_scenario_load(scenario, low, list(scenario.load))
     for runs in (LONG_RUNS, 4 * LONG_RUNS, 16 * LONG_RUNS):
         long = run_longer(scenario, low * sum(rates.values()), runs)
         # A minimum throughput does not limit the load from above.
