@@ -47,6 +47,18 @@ def test_retry_storm_that_only_longer_runs_show_does_not_pass() -> None:
     assert result.summary.capacity.factor.low < 1
 
 
+def test_no_load_is_sustained_while_a_proxy_keeps_closing_sessions() -> None:
+    """The pings of Socket.IO are 25 s apart, which is more than the proxy's timeout."""
+    result = run(
+        duration="20s",
+        services__api="{}",
+        services__web="{ports: ['80:80'], software: traefik, calls: [{to: api, timeout: 5s}]}",
+        load__browsers="{from: outside, to: 'web:80', sessions: 30, client: socket-io}",
+    )
+
+    assert (result.status, result.summary.capacity.factor.value) == ("fail", 0)
+
+
 def test_burst_that_a_queue_absorbs_passes() -> None:
     result = run(load__users__rate="{poisson: [[0s, 5/s], [5s, 5/s], [6s, 30/s], [7s, 5/s]]}")
 

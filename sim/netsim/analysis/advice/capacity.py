@@ -129,7 +129,7 @@ class LoadTester:
 
     def evaluate(self, scenario: Scenario, factor: float) -> TrialOutcome:
         """Simulate one run at `factor` times the load, and return whether it sustains that."""
-        scaled = self.objectives.apply_to(scale_scenario_load(scenario, factor))
+        scaled = self.objectives.apply_to(scale_scenario_load(scenario, factor, [*scenario.load]))
         variant = self.run_length.apply_to(scaled, factor)
         return limit_users(self.runner.evaluate(variant, self.objectives), self.objectives)
 

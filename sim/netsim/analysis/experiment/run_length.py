@@ -11,6 +11,7 @@ from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.metrics.sessions import measure_session_disconnections
 from netsim.results.records.histogram import get_bucket_start
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls
@@ -103,12 +104,14 @@ class RunLength:
         min_duration_ps: The time that the scenario's time scales need at any load.
         min_warmup_ps: The same for the warm-up.
         events_per_ps: The cost of simulating the current load.
+        loses_sessions: Whether sessions do not stay connected, so that no run may leave them out.
     """
 
     duration_ps: float
     min_duration_ps: float
     min_warmup_ps: float
     events_per_ps: float
+    loses_sessions: bool = False
 
     @classmethod
     def from_record(cls, scenario: Scenario, record: RunRecord) -> RunLength:
@@ -125,7 +128,11 @@ class RunLength:
         # With a growing backlog, latency grows with the run and is no time scale of the system.
         useful_ps = min(MIN_DURATION_TO_LATENCY_RATIO * latency_ps, record.duration_ps)
         settling_ps = max(MIN_DURATION_PS, estimate_settling_ps(scenario))
-        return cls(events / events_per_ps, max(useful_ps, settling_ps), settling_ps, events_per_ps)
+        loses = any(
+            measure_session_disconnections(record, x).is_unresolved for x in record.sessions
+        )
+        min_ps = max(record.duration_ps if loses else useful_ps, settling_ps)
+        return cls(events / events_per_ps, min_ps, settling_ps, events_per_ps, loses)
 
     @property
     def max_load_factor(self) -> float:
@@ -181,7 +188,9 @@ class RunLength:
             duration_ps = max(self.min_duration_ps, min(scenario.duration, affordable_ps))
         warmup_ps = max(self.min_warmup_ps, WARMUP_FRACTION * duration_ps)
         # Sessions use no CPU time, but need the scenario's own warm-up to connect.
-        if any(each.kind == "session" for each in parse_thresholds(scenario)):
+        if self.loses_sessions or any(
+            each.kind == "session" for each in parse_thresholds(scenario)
+        ):
             warmup_ps = max(warmup_ps, scenario.warmup_ps)
         else:
             scenario = scenario.with_workloads(scenario.load)
