@@ -35,13 +35,9 @@ def test_load_that_has_only_just_risen_above_the_capacity_does_not_pass() -> Non
 
 def test_retry_storm_that_only_longer_runs_show_does_not_pass() -> None:
     """One retry turns 70% utilization into 140%, so a burst of timeouts never ends."""
-    overrides = {
-        "services__api": "{work: {io_wait: 70ms, workers: 1}}",
-        "services__web__work": "{}",
-        "services__web__calls": "[{to: api, wait: false, timeout: 800ms, retries: 1}]",
-        "duration": "10s",
-    }
-    result = run(**overrides)
+    web = "{ports: ['80:80'], calls: [{to: api, wait: false, timeout: 800ms, retries: 1}]}"
+    api = "{work: {io_wait: 70ms, workers: 1}}"
+    result = run(duration="10s", services=f"{{web: {web}, api: {api}}}")
 
     assert [each.metric for each in result.thresholds if each.status != "pass"] == ["peak"]
     assert result.summary.capacity.factor.low < 1
@@ -49,12 +45,13 @@ def test_retry_storm_that_only_longer_runs_show_does_not_pass() -> None:
 
 def test_no_load_is_sustained_while_a_proxy_keeps_closing_sessions() -> None:
     """The pings of Socket.IO are 25 s apart, which is more than the proxy's timeout."""
-    result = run(
-        duration="20s",
-        services__api="{}",
-        services__web="{ports: ['80:80'], software: traefik, calls: [{to: api, timeout: 5s}]}",
-        load__browsers="{from: outside, to: 'web:80', sessions: 30, client: socket-io}",
-    )
+    web = "{ports: ['80:80'], software: traefik, calls: [{to: api, timeout: 5s}]}"
+    client = {"from": "outside", "to": "web:80"}
+    load = {
+        "users": client | {"rate": "100/s"},
+        "browsers": client | {"sessions": 30, "client": "socket-io"},
+    }
+    result = run(duration="20s", services=f"{{web: {web}, api: {{}}}}", load=load)
 
     assert (result.status, result.summary.capacity.factor.value) == ("fail", 0)
 
