@@ -113,7 +113,7 @@ stack:
     fix: Run at least two replicas of a stateless service. Use the software's own replication for a data store.
   update-downtime:
     title: Update causes downtime
-    why: With the default order, stop-first, Swarm stops the only replica before it starts the new one.
+    why: With the default order, stop-first, Swarm stops the only replica before it starts the new one. The same holds for several replicas if update_config.parallelism covers them all.
     fix: For a stateless service, set update_config.order to start-first and add a health check, or run more replicas.
   missing-healthcheck:
     title: Start-first update without a health check

@@ -186,7 +186,7 @@ networks: {inside: {}, out: {external: true, name: traefik-net}}
     [
         ("local-data", {"service": "db", "source": "data", "is_volume": True, "label": None}),
         ("shared-local-volume", {"services": ("web", "worker"), "volume": "system"}),
-        ("update-downtime", {"services": ("web", "db")}),
+        ("update-downtime", {"services": ("web", "db"), "batched": ()}),
         ("missing-healthcheck", {"services": ("worker",)}),
         ("missing-start-period", {"service": "web", "command": "db:migrate"}),
         ("traefik-network", {"service": "web", "network_count": 2}),
@@ -225,3 +225,31 @@ def test_check_marks_rejected_stack_as_invalid(tmp_path: Path) -> None:
     assert not actual.to_dict()["valid"]
     assert not actual.problems
     assert actual.to_dict()["limits"]
+
+
+@pytest.mark.parametrize(("parallelism", "count"), [(0, 1), (1, 0), (2, 0), (3, 1), (4, 1)])
+def test_update_of_all_replicas_at_once_is_downtime(parallelism: int, count: int) -> None:
+    deploy = f"{{replicas: 3, update_config: {{parallelism: {parallelism}}}}}"
+    text = f"services: {{web: {{image: example/web, ports: ['80:80'], deploy: {deploy}}}}}"
+
+    assert len(find_by_code(text, "update-downtime")) == count
+
+
+def test_existing_health_check_is_not_asked_for() -> None:
+    text = """services:
+  a: {image: example/a, ports: ["80:80"], healthcheck: {test: "true"}}
+  b: {image: example/b, ports: ["81:80"]}
+"""
+    (finding,) = find_by_code(text, "update-downtime")
+
+    assert finding.remedy is not None
+    assert finding.remedy.params["unchecked"] == ("b",)
+
+
+def test_finding_names_the_file_that_has_the_setting() -> None:
+    override = "services: {postgres: {deploy: {replicas: 1}}}"
+    stack = parse_stack([("/nowhere/base.yml", BLOG_STACK), ("/nowhere/prod.yml", override)], {})
+
+    finding = next(each for each in lint_stack(stack, []) if each.code == "local-data")
+
+    assert (finding.subjects, finding.file, finding.line) == (("postgres",), "/nowhere/base.yml", 6)

@@ -50,7 +50,6 @@ from netsim.importers.stack.routing_labels import (
 from netsim.importers.stack.service import (
     StackService,
     find_pinning_constraint,
-    make_service_finding,
     parse_constraints,
 )
 from netsim.importers.stack.storage import (
@@ -60,6 +59,7 @@ from netsim.importers.stack.translate import is_node_local_network
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
 from netsim.scenario.safety import NODE_BOUND_STORAGE
+from netsim.scenario.yaml_tree import YamlNode
 
 _FINDINGS_SOLVED_BY_REPLICATION = (
     "single-replica",
@@ -180,18 +180,16 @@ def _find_self_referencing_health_checks(stack: Stack) -> Iterator[Finding]:
             if names.get(host.lower().removeprefix("tasks.")) == name and host.lower() != own:
                 detail = message("stack.health_check_own_name", service=name, host=host)
                 fix = message("stack_fix.check_localhost")
-                yield make_service_finding(
-                    "healthcheck-own-name", service, test[-1].line, detail, fix
-                )
+                yield make_finding("healthcheck-own-name", test[-1], detail, fix)
                 break
 
 
 def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
     """Find constraints that no node can meet, and node labels that must be added."""
-    labels: dict[tuple[str, str], list[tuple[StackService, int]]] = {}
+    labels: dict[tuple[str, str], list[tuple[StackService, YamlNode]]] = {}
     for name, service in stack.services.items():
         expected: dict[str, str] = {}
-        for key, operator, value, line in parse_constraints(service):
+        for key, operator, value, node in parse_constraints(service):
             if operator != "==":
                 continue
             other = expected.setdefault(key, value)
@@ -203,26 +201,25 @@ def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
                     first=other,
                     second=value,
                 )
-                yield make_service_finding(
+                yield make_finding(
                     "impossible-constraint",
-                    service,
-                    line,
+                    node,
                     detail,
                     message("stack_fix.remove_constraint"),
                 )
             elif key == "node.platform.arch" and value == "amd64":
                 detail = message("stack.amd64_constraint", service=name)
-                yield make_service_finding(
-                    "impossible-constraint", service, line, detail, message("stack_fix.use_x86_64")
+                yield make_finding(
+                    "impossible-constraint", node, detail, message("stack_fix.use_x86_64")
                 )
             elif key.startswith(("node.labels.", "engine.labels.")):
-                labels.setdefault((key, value), []).append((service, line))
+                labels.setdefault((key, value), []).append((service, node))
     for (key, value), services in labels.items():
         names = [service.name for service, _ in services]
         detail = message("stack.needs_label", services=names, key=key, value=value)
         fix = message("stack_fix.add_label", label=key.partition("labels.")[2], value=value)
-        yield make_service_finding(
-            "missing-node-label", *services[0], detail, fix if key.startswith("node.") else None
+        yield make_finding(
+            "missing-node-label", services[0][1], detail, fix if key.startswith("node.") else None
         )
 
 
@@ -235,6 +232,14 @@ def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Itera
             networks = list(stack.services[call.source].networks)
             fix = message("stack_fix.attach_network", service=call.to, networks=networks)
             yield make_finding("no-common-network", (call.file, call.line), detail, fix)
+
+
+def _is_updated_at_once(service: StackService) -> bool:
+    """Return whether one batch of an update has all tasks. A parallelism of 0 has no limit."""
+    batch = service.get_text_at_path("deploy", "update_config", "parallelism") or "1"
+    return service.task_count == 1 or (
+        batch.isdecimal() and not 0 < int(batch) < service.task_count
+    )
 
 
 def _get_update_order(service: StackService) -> str | None:
@@ -282,9 +287,7 @@ def _find_unseen_traefik_labels(stack: Stack) -> Iterator[Finding]:
     for name, service in stack.services.items():
         if has_only_docker_provider(stack, service):
             detail = message("stack.traefik_local_tasks", service=name)
-            yield make_service_finding(
-                "traefik-local-tasks", service, service.entry.line, detail, None
-            )
+            yield make_finding("traefik-local-tasks", service.location, detail, None)
         labels, seen = service.get_mapping_at_path("labels"), get_routing_labels(stack, service)
         unseen = [node for k, node in labels.items() if k.startswith("traefik.") and k not in seen]
         if unseen:
@@ -299,7 +302,7 @@ def _find_rolling_update_downtime(stack: Stack, reached: Container[str]) -> Iter
     with_downtime = [
         service
         for service in stack.list_services_to_check("update-downtime")
-        if _get_update_order(service) == "stop-first" and service.task_count == 1
+        if _get_update_order(service) == "stop-first" and _is_updated_at_once(service)
     ]
     without_health_check = [
         service
@@ -309,25 +312,29 @@ def _find_rolling_update_downtime(stack: Stack, reached: Container[str]) -> Iter
         and not service.has_healthcheck
     ]
     if with_downtime:
-        detail = message("stack.update_downtime", services=[item.name for item in with_downtime])
-        groups = _group_names_by_obstacle(stack, with_downtime, reached)
+        batched = [item.name for item in with_downtime if item.task_count > 1]
+        detail = message(
+            "stack.update_downtime", services=[item.name for item in with_downtime], batched=batched
+        )
+        groups = _group_names_by_obstacle(
+            stack, [item for item in with_downtime if item.task_count == 1], reached
+        )
         fix = message(
             "stack_fix.start_first",
+            batched=batched,
+            unchecked=[n for n in groups["stateless"] if not stack.services[n].has_healthcheck],
             stateless=groups["stateless"],
             stateful=groups["stateful"],
             one_per_node=groups["one_per_node"],
             unknown=groups["unknown"],
             certificates=groups["certificates"],
         )
-        yield make_service_finding(
-            "update-downtime", with_downtime[0], with_downtime[0].entry.line, detail, fix
-        )
+        yield make_finding("update-downtime", with_downtime[0].location, detail, fix)
     if without_health_check:
         detail = message("stack.not_ready", services=[item.name for item in without_health_check])
-        yield make_service_finding(
+        yield make_finding(
             "missing-healthcheck",
-            without_health_check[0],
-            without_health_check[0].entry.line,
+            without_health_check[0].location,
             detail,
             message("stack_fix.add_health_check"),
         )
@@ -349,10 +356,9 @@ def _find_slow_starts_without_start_period(stack: Stack) -> Iterator[Finding]:
             and not (service.healthcheck or check).get_value("start_period")
         ):
             detail = message("stack.slow_start", service=name, command=work[0])
-            yield make_service_finding(
+            yield make_finding(
                 "missing-start-period",
-                service,
-                check.line,
+                check,
                 detail,
                 message("stack_fix.add_start_period"),
             )
@@ -376,7 +382,7 @@ def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
                 "stack.traefik_network", service=name, network_count=len(service.networks)
             )
             fix = message("stack_fix.traefik_label", network=network)
-            yield make_service_finding("traefik-network", service, routed.line, detail, fix)
+            yield make_finding("traefik-network", routed, detail, fix)
 
 
 def _find_single_replica_services(stack: Stack, reached: Container[str]) -> Iterator[Finding]:
@@ -407,9 +413,7 @@ def _find_single_replica_services(stack: Stack, reached: Container[str]) -> Iter
         one_per_node=groups["one_per_node"],
         unknown=groups["unknown"],
     )
-    yield make_service_finding(
-        "single-replica", single_replica[0], single_replica[0].entry.line, detail, fix
-    )
+    yield make_finding("single-replica", single_replica[0].location, detail, fix)
 
 
 def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
@@ -425,7 +429,7 @@ def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
                 "stack.open_port", service=name, ports=[port.published for port in ports], role=role
             )
             fix = message("stack_fix.unpublish_port", service=name, port=ports[0].target)
-            yield make_service_finding("exposed-port", service, ports[0].node.line, detail, fix)
+            yield make_finding("exposed-port", ports[0].node, detail, fix)
 
 
 def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
@@ -450,10 +454,9 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
         )
         if not on_managers and not find_pinning_constraint(service):
             detail = message("stack.socket_on_worker", service=name)
-            yield make_service_finding(
+            yield make_finding(
                 "swarm-api-on-worker",
-                service,
-                socket.node.line,
+                socket.node,
                 detail,
                 message("stack_fix.manager_constraint"),
             )

@@ -21,7 +21,6 @@ from netsim.importers.stack.programs import (
 from netsim.importers.stack.service import (
     StackService,
     find_pinning_constraint,
-    make_service_finding,
     parse_constraints,
 )
 from netsim.importers.stack.storage import (
@@ -71,7 +70,7 @@ def find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
                 label=label,
             )
         fix = _suggest_fix_for_certificates(stack, service) or fix
-        yield make_service_finding(code, service, mount.node.line, detail, fix)
+        yield make_finding(code, mount.node, detail, fix)
 
 
 def _suggest_fix_for_certificates(stack: Stack, service: StackService) -> Message | None:
@@ -95,7 +94,7 @@ def find_databases_without_volumes(stack: Stack) -> Iterator[Finding]:
             and not (any(map(is_data_mount, service.mounts)) or is_one_shot(service))
         ):
             detail = message("stack.no_data_volume", service=name)
-            yield make_service_finding("no-data-volume", service, service.entry.line, detail, None)
+            yield make_finding("no-data-volume", service.location, detail, None)
 
 
 def find_overlapping_updates(stack: Stack) -> Iterator[Finding]:
@@ -127,9 +126,7 @@ def find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:
         if len(names) > 1 and (None in places or len(places) > 1):
             detail = message("stack.shared_volume", services=names, volume=volume)
             fix = message("stack_fix.pin_or_share", services=names)
-            yield make_service_finding(
-                "shared-local-volume", mounts[0][0], mounts[0][1].node.line, detail, fix
-            )
+            yield make_finding("shared-local-volume", mounts[0][1].node, detail, fix)
 
 
 def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
@@ -148,7 +145,7 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
             stack, service
         ):
             continue
-        line = service.entry.line if mount is None else mount.node.line
+        node = service.location if mount is None else mount.node
         fix = message("stack_fix.one_replica", service=name) if store else None
         if mount is not None and find_pinning_constraint(service):
             detail = message(
@@ -169,7 +166,7 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
             )
             fix = message("stack_fix.share_or_one_replica", service=name)
         fix = _suggest_fix_for_certificates(stack, service) or fix
-        yield make_service_finding("unreplicated-data", service, line, detail, fix)
+        yield make_finding("unreplicated-data", node, detail, fix)
 
 
 def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
@@ -215,10 +212,9 @@ def find_relative_bind_mounts(stack: Stack) -> Iterator[Finding]:
     if mounts:
         names = list(dict.fromkeys(service.name for service, _ in mounts))
         detail = message("stack.relative_bind_mount", services=names, source=mounts[0][1].source)
-        yield make_service_finding(
+        yield make_finding(
             "relative-bind-mount",
-            mounts[0][0],
-            mounts[0][1].node.line,
+            mounts[0][1].node,
             detail,
             message("stack_fix.use_configs"),
         )

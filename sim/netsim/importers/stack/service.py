@@ -6,7 +6,6 @@ import re
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from netsim.core.messages import Message
 from netsim.core.units import UnitError, parse_duration
 from netsim.importers.repository.builds import Build
 from netsim.importers.repository.container_files import ContainerFiles
@@ -14,7 +13,6 @@ from netsim.importers.repository.dockerfile import BuiltImage, Setting
 from netsim.importers.repository.processes import Process
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.importers.stack.scalars import format_scalar
-from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.programs import Program
 from netsim.scenario.schema.services import parse_constraint
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
@@ -239,8 +237,8 @@ def find_pinning_constraint(service: StackService) -> str | None:
     return None
 
 
-def parse_constraints(service: StackService) -> list[tuple[str, str, str, int]]:
-    """Return the key, operator, value and line of each valid placement constraint.
+def parse_constraints(service: StackService) -> list[tuple[str, str, str, YamlNode]]:
+    """Return the key, operator, value and YAML node of each valid placement constraint.
 
     Simulated nodes have neither Docker's IDs nor the real addresses, so a constraint that requires
     one becomes a constraint on a hostname.
@@ -253,12 +251,5 @@ def parse_constraints(service: StackService) -> list[tuple[str, str, str, int]]:
             continue
         if key in ("node.id", "node.ip") and operator == "==":
             key, value = "node.hostname", NODE_ID_HOSTNAME_PREFIX + re.sub(r"[\W_]", "-", value)
-        rules.append((key, operator, value, node.line))
+        rules.append((key, operator, value, node))
     return rules
-
-
-def make_service_finding(
-    code: str, service: StackService, line: int, detail: Message, fix: Message | None
-) -> Finding:
-    """Create a finding at a line of the stack file that defines `service`."""
-    return make_finding(code, (service.location[0], line), detail, fix)

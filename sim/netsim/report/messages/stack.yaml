@@ -75,8 +75,9 @@ shared_volume: >-
   {{ services | listed(limit=3) }} share the local volume "{{ volume }}", but each node has a separate
   copy of it.
 update_downtime: >-
-  Updating {{ services | listed("or", limit=6) }} causes downtime, because the only replica stops
-  before the new one starts.
+  Updating {{ services | listed("or", limit=6) }} causes downtime, because
+  {% if batched %}all replicas stop before a new one starts.
+  {%- else %}the only replica stops before the new one starts.{% endif %}
 not_ready: >-
   During an update, {{ services | listed(limit=6) }} can receive requests too early: the update
   order is start-first, and there is no health check.

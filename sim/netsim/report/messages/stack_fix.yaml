@@ -76,8 +76,10 @@ pin_data: >-
   {%- else %}pin {{ service }} to the node that has it (constraints: [node.hostname == NODE]).{% endif %}
 start_first: >-
   {% filter trim %}
-  {%- if stateless %}Set update_config.order to start-first and add a health check for
-  {{ stateless | listed(limit=6) }}.{% endif %}
+  {%- if stateless %}Set update_config.order to start-first
+  {{ "and add a health check " if unchecked == stateless }}for {{ stateless | listed(limit=6) }}.{% endif %}
+  {%- if unchecked and unchecked != stateless %} Add a health check for {{ unchecked | listed(limit=6) }}.{% endif %}
+  {%- if batched %} Set update_config.parallelism to 1 for {{ batched | listed(limit=6) }}.{% endif %}
   {%- if stateful or certificates or one_per_node %} Plan a maintenance window to update
   {{ (stateful + certificates + one_per_node) | listed("or", limit=6) }}.{% endif %}
   {%- if unknown %} Keep stop-first for {{ unknown | listed(limit=6) }}, unless two copies can run at
