@@ -41,5 +41,6 @@ piles_up: >-
 excess_demand: the load needs at least {{ demand | percent }} of the {{ resource | resource }}
 saturated: >-
   the {{ resource | resource }} is {{ utilization | percent }} utilized, and these runs cannot rule out an overload
+  {%- if is_noisy %}; use more runs{% endif %}
 near_cpu_baseline: >-
   {{ node }} uses {{ ratio | number(2) }} times its CPU baseline, which is too close to decide; use more runs

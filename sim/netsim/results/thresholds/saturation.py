@@ -107,7 +107,12 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                     min(1.0, fmean(samples)),
                 )
                 high = _estimate_utilization(samples).high if is_whole else mean
-                reason = message("implicit.saturated", resource=name, utilization=mean)
+                reason = message(
+                    "implicit.saturated",
+                    resource=name,
+                    utilization=mean,
+                    is_noisy=mean < SATURATED_UTILIZATION,
+                )
                 yield build_condition_verdict(
                     "capacity",
                     message("implicit.capacity"),
