@@ -244,6 +244,9 @@ def change_node_count(scenario: Scenario, group: str, new: int) -> ScenarioChang
     """Return the change that grows a node group to `new` nodes."""
     spec = scenario.nodes[group]
     step = message("change.nodes", group=group, old=spec.count, new=new)
+    if spec.role == "manager":
+        old = sum(each.count for each in scenario.nodes.values() if each.role == "manager")
+        step = message("change.managers", old=old, new=old + new - spec.count)
     values: dict[PathTuple, Any] = {("nodes", group, "count"): new}
     for key, labels in list_labels_of_grown_group(scenario, group, new).items():
         if labels != tuple(spec.label(key, index) for index in range(new)):

@@ -28,7 +28,10 @@ MIN_CAPACITY_GAIN_FACTOR = 1.1
 SEARCH_AFTER_CHANGE = LoadSearchOptions(tolerance=0.2, max_runs=4, may_be_coarse=True)
 # If a change is not enough for the current load, up to this many others are added to it.
 MAX_FURTHER_STEPS = 3
-MAX_TRIES_PER_STEP = 6
+# Hardware comes last, after two sizes of each busy service's limits.
+MAX_TRIES_PER_STEP = 10
+# Half a remedy for an overload is of little use, so completing one may exceed the budget.
+OVERLOAD_BUDGET_FACTOR = 2
 
 
 class SimulatedChange(NamedTuple):
@@ -80,10 +83,11 @@ class CapacityExperiment:
         if not (bottlenecks and (start := search.assess(goal))):
             return
         search.remember(goal, (), replace(start, suspects=bottlenecks))
-        seen = []
+        budget = runner.event_budget * (OVERLOAD_BUDGET_FACTOR if load == 1 else 1)
+        finisher, seen = replace(search, stop=lambda: runner.events > budget), []
         for changes in search.iter_steps(goal):
-            changes = search.improve(goal, changes, MAX_FURTHER_STEPS)
-            changes = (search.prune([], changes) if changes[1:] else ()) or changes
+            changes = finisher.improve(goal, changes, MAX_FURTHER_STEPS)
+            changes = (finisher.prune([], changes) if changes[1:] else ()) or changes
             change, result = join_changes(changes), search.assess(goal, changes)
             if change.cli_overrides in seen:  # Different first steps can have the same end.
                 continue

@@ -9,16 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION as TARGET_UTILIZATION
 from netsim.analysis.advice.catalog import list_changes_for_cause
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.change import can_scale as can_scale
-from netsim.analysis.advice.change import change_memory_limit as change_memory_limit
-from netsim.analysis.advice.change import change_node_count as change_node_count
-from netsim.analysis.advice.change import change_replicas as change_replicas
-from netsim.analysis.advice.change import propose_more_nodes as propose_more_nodes
-from netsim.analysis.advice.change import round_up_to_odd as round_up_to_odd
-from netsim.analysis.advice.client_settings import list_callers_of as list_callers_of
 from netsim.analysis.advice.client_settings import propose_dead_connection_detection
 from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
 from netsim.analysis.advice.jobs import propose_safer_job_delivery
@@ -65,37 +57,9 @@ from netsim.analysis.advice.sessions import (
     propose_reconnect_jitter,
     propose_unlimited_reconnects,
 )
-from netsim.analysis.experiment.steady_state import get_peak_rates as get_peak_rates
 from netsim.core.cause import Cause
-from netsim.core.messages import Message as Message
-from netsim.core.messages import message as message
-from netsim.core.time_units import PS_PER_S as PS_PER_S
-from netsim.network.build import build_model as build_model
-from netsim.network.demand import compute_min_cpus as compute_min_cpus
-from netsim.network.limits.max_connections import find_connection_cap as find_connection_cap
 from netsim.results.schema.causes import ExplainedEvent
-from netsim.scenario.call_graph import iter_calls as iter_calls
-from netsim.scenario.call_graph import resolve_target_to_endpoint as resolve_target_to_endpoint
-from netsim.scenario.fan_out import list_used_endpoints as list_used_endpoints
-from netsim.scenario.overrides import to_yaml_text as to_yaml_text
-from netsim.scenario.problems import PathTuple as PathTuple
-from netsim.scenario.problems import ScenarioError as ScenarioError
-from netsim.scenario.problems import format_key_path as format_key_path
-from netsim.scenario.programs import identify_endpoint as identify_endpoint
-from netsim.scenario.programs import parse_image_version as parse_image_version
-from netsim.scenario.replica_sets import find_replica_set_of as find_replica_set_of
-from netsim.scenario.safety import NODE_BOUND_STORAGE as NODE_BOUND_STORAGE
-from netsim.scenario.safety import get_storage as get_storage
-from netsim.scenario.safety import is_assumed_service as is_assumed_service
-from netsim.scenario.safety import is_data_store as is_data_store
-from netsim.scenario.schema.client import RetrySpec as RetrySpec
-from netsim.scenario.schema.events import parse_service_update as parse_service_update
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Healthcheck as Healthcheck
-from netsim.scenario.schema.services import ServiceSpec as ServiceSpec
-from netsim.scenario.schema.services import estimate_startup_ps as estimate_startup_ps
-from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP as DISCOVERY_ONLY_AT_STARTUP
-from netsim.scenario.schema.work import CallSpec as CallSpec
 
 PROPOSERS: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "change.proxy_vip": propose_proxy_vip,

@@ -5,21 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import reduce
 
-from netsim.analysis.advice.change import (
-    ScenarioChange,
-    can_scale,
-)
-from netsim.analysis.advice.client_settings import (
-    list_callers_of,
-)
+from netsim.analysis.advice.change import ScenarioChange, can_scale
+from netsim.analysis.advice.client_settings import list_callers_of
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.safety import (
-    is_assumed_service,
-)
+from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.root import Scenario
 

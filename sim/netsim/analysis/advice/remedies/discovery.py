@@ -6,12 +6,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from netsim.analysis.advice.change import (
-    ScenarioChange,
-)
-from netsim.analysis.advice.client_settings import (
-    list_callers_of,
-)
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.client_settings import list_callers_of
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint

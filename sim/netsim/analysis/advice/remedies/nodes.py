@@ -21,10 +21,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.demand import compute_min_cpus
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.safety import (
-    NODE_BOUND_STORAGE,
-    get_storage,
-)
+from netsim.scenario.safety import NODE_BOUND_STORAGE, get_storage
 from netsim.scenario.schema.root import Scenario
 
 # The most managers that Docker recommends.
@@ -44,8 +41,7 @@ def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioCh
     crashes = max((len(fault.crash.nodes) for fault in scenario.faults if fault.crash), default=0)
     new = max(3, round_up_to_odd(old + 1), 2 * min(crashes, MAX_MANAGERS // 2) + 1)
     name, count = next(iter(groups.items()))
-    step = message("change.managers", old=old, new=new)
-    yield change_node_count(scenario, name, count + new - old)._replace(instructions=(step,))
+    yield change_node_count(scenario, name, count + new - old)
 
 
 def propose_fewer_placement_constraints(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

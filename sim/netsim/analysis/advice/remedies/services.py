@@ -11,18 +11,14 @@ from netsim.analysis.advice.change import (
     change_memory_limit,
     change_replicas,
 )
-from netsim.analysis.advice.client_settings import (
-    list_callers_of,
-)
+from netsim.analysis.advice.client_settings import list_callers_of
 from netsim.core.messages import message
 from netsim.network.build import build_model
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.replica_sets import find_replica_set_of
-from netsim.scenario.safety import (
-    is_data_store,
-)
+from netsim.scenario.safety import is_data_store
 from netsim.scenario.schema.root import Scenario
 
 # With this many times the replicas, a third of them can be down.

@@ -6,10 +6,7 @@ import math
 from collections.abc import Iterator
 from typing import Any
 
-from netsim.analysis.advice.change import (
-    ScenarioChange,
-    can_scale,
-)
+from netsim.analysis.advice.change import ScenarioChange, can_scale
 from netsim.analysis.advice.remedies.discovery import find_services_discovered_by_polling
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -93,7 +90,8 @@ def propose_start_first(scenario: Scenario, where: str) -> Iterator[ScenarioChan
 def propose_one_task_at_a_time(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose updating one task at a time, so that the others keep serving."""
     for name in _list_updated_services(scenario, where):
-        if scenario.services[name].update_config.parallelism != 1:
+        spec = scenario.services[name]
+        if spec.update_config.parallelism != 1 and (spec.is_global or spec.replicas > 1):
             path = ("services", name, "update_config", "parallelism")
             step = message("change.one_at_a_time", service=name)
             yield ScenarioChange.from_keys_and_value([path], 1, step)
