@@ -124,3 +124,74 @@ thresholds: [users.latency.p95 < 2s]
 """)
 
     assert netsim.plan("two.yaml", cheapest="node", catalog="types.yaml", margin=0).count == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("cpu_ms", "has_note"), [(30, True), (10, False)])
+def test_placement_that_overloads_a_node_gets_a_note(cpu_ms: int, *, has_note: bool) -> None:
+    # In a third of the placements, a and b share one CPU, of which they need 1.2 or 0.4.
+    Path("pair.yaml").write_text(f"""netsim: 1
+duration: 10s
+nodes: {{node: {{count: 2, role: manager, cores: 1}}}}
+services:
+  a: {{ports: ["80:80"], work: {{cpu: {cpu_ms}ms, workers: 16}}, calls: [{{to: b}}]}}
+  b: {{work: {{cpu: {cpu_ms}ms, workers: 16}}}}
+  idle: {{}}
+  spare: {{}}
+load: {{users: {{from: outside, to: "a:80", rate: 20/s, connection: new, timeout: 3s}}}}
+thresholds: [users.latency.p95 < 1s]
+""")
+
+    fix = netsim.fix("pair.yaml", zero_downtime=True, accept=["a", "b"])
+
+    assert (fix.status, fix.patch) == ("pass", "")
+    assert ("fix.unlucky_placement" in [note.code for note in fix.notes]) == has_note
+
+
+#: The proxy polls every 15 s, and the old task serves for 12 s more, so few updates fail.
+POLLED = """\
+netsim: 1
+duration: 10s
+nodes: {node: {role: manager, cores: 4}}
+services:
+  proxy: {ports: ["80:80"], calls: [{to: tasks.web, discovery: 15s, timeout: 1s}]}
+  web:
+    image: {startup_time: 0s, shutdown_time: never}
+    update_config: {order: start-first}
+    work: {cpu: 1ms}
+load: {users: {from: outside, to: "proxy:80", rate: 10/s, connection: new, timeout: 3s}}
+"""
+
+
+@pytest.mark.slow
+def test_loss_that_depends_on_a_timer_is_found_and_gets_a_remedy() -> None:
+    Path("polled.yaml").write_text(POLLED)
+
+    fix = netsim.fix("polled.yaml", zero_downtime=True, accept=["proxy"])
+
+    update = fix.goals[1]
+    assert (update.before.status, update.after.status) == ("fail", "fail")
+    assert fix.manual_steps[-1].after.failed_requests == 0
+
+
+def test_accepted_service_that_can_move_does_not_excuse_the_crash_of_its_node() -> None:
+    # The small node has one CPU, and web needs 1.5.
+    Path("moving.yaml").write_text("""netsim: 1
+duration: 5s
+nodes: {manager: {count: 3, role: manager}, large: {cores: 4}, small: {cores: 1}}
+swarm: {tasks: {large-1: [web.1, cache.1]}}
+services:
+  web:
+    ports: ["80:80"]
+    placement: {constraints: [node.role == worker]}
+    work: {cpu: 150ms, workers: 16}
+    calls: [{to: cache}]
+  cache: {}
+load: {users: {from: outside, to: "web:80", rate: 10/s, connection: new, timeout: 3s}}
+thresholds: [users.latency.p50 < 1s]
+""")
+
+    plan = netsim.plan("moving.yaml", n_plus=1, accept=["cache"])
+
+    assert plan.limited_by is not None
+    assert (plan.status, plan.limited_by.nodes_down) == ("fail", ("large-1",))

@@ -59,8 +59,8 @@ def fix(
         file: One or several paths, as for `netsim.load`.
         zero_downtime: Whether rolling updates must not fail any request.
         n_plus: The number of nodes that may crash while the thresholds still hold.
-        accept: Services whose outage is a known risk. Their updates, and crashes of a node that has
-            all their tasks, are left out of the goals.
+        accept: Services whose outage is a known risk. Their updates, and crashes that leave them
+            no node to run on, are left out of the goals.
         overrides: Values to change in the file, as for `netsim.load`. They are not part of the
             patch. Use `Overrides(load=3)` for three times the load.
         seed: The random seed of the search. Defaults to the scenario's seed.

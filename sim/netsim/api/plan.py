@@ -87,8 +87,8 @@ def plan(
         margin: With `cheapest`, the further load and memory to allow for. The default is 0.2.
         n_plus: The number of nodes that may be down. Without a search, the scenario is checked as
             it is.
-        accept: With `n_plus`, services whose outage is a known risk. A node that has all tasks of
-            such a service does not crash.
+        accept: With `n_plus`, services whose outage is a known risk. Crashes that leave them no
+            node to run on are ignored.
         thresholds: The conditions to meet, such as "p99 < 50ms". They default to the scenario's
             thresholds. The default checks of `netsim.run` apply too.
         growth: With `max_load` or `cheapest`, a growth rate and its period, such as

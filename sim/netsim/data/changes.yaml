@@ -12,17 +12,20 @@
 #
 # The cause `unserved` also stands for the causes of requests that wait for a busy resource, and
 # `undetected_node` for those of a node that is cut off. `restart` is the update of a service that
-# must not have a second task; only `netsim fix` looks for its remedies.
+# must not have a second task. `update` is any update that fails requests: while tasks are missing,
+# the others build queues, whose loss has other causes. Only `netsim fix` looks for remedies for these.
 
 # Updates and shutdown
 change.proxy_vip: {cost: free, causes: [stale_backends], side_effects: [change.vip_per_connection]}
 change.start_first:
   cost: free
-  causes: [single_replica, overload, unserved]
+  causes: [single_replica, overload, unserved, update]
   side_effects: [change.two_at_once]
 change.stop_first: {cost: free, causes: [no_suitable_node, port_taken, memory]}
 change.one_at_a_time:
-  {cost: free, causes: [single_replica, overload, unserved], side_effects: [change.slower_update]}
+  cost: free
+  causes: [single_replica, overload, unserved, update]
+  side_effects: [change.slower_update]
 change.healthcheck: {cost: free, causes: [not_ready], side_effects: [change.healthcheck_test]}
 change.start_period: {cost: free, causes: [unhealthy]}
 change.tolerant_check:

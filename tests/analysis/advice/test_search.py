@@ -91,6 +91,24 @@ def test_second_change_of_a_setting_starts_from_the_original_value() -> None:
     assert (step.params["old"], step.params["new"]) == (1, 3)
 
 
+def test_nodes_that_are_added_twice_are_counted_from_the_original_size() -> None:
+    (quorum,) = PROPOSERS["change.managers"](SCENARIO, "")
+    more = next(PROPOSERS["change.nodes"](quorum.apply_to(SCENARIO), "a"))
+
+    (step,) = join_changes([quorum, more]).instructions
+
+    assert (step.params["old"], step.params["new"]) == (1, 5)
+
+
+def test_change_that_helped_by_luck_is_removed_by_a_better_experiment() -> None:
+    search, lucky = ChangeSearch.in_memory(SCENARIO, 4), TableGoal({"": (1, "a"), "a": (0, "")})
+    changes = search.improve(lucky, (), 4)
+
+    search.replace_goal(lucky, TableGoal({"": (1, "a"), "a": (1, "a")}))
+
+    assert (len(changes), search.prune([], changes)) == (1, ())
+
+
 def test_every_change_that_addresses_a_cause_can_be_proposed() -> None:
     assert {name for name, kind in load_change_catalog().items() if kind.causes} == set(PROPOSERS)
 

@@ -177,6 +177,10 @@ class ChangeSearch:
         """Return the goal for which the search has added a change."""
         return self._reasons[repr(change.cli_overrides)]
 
+    def replace_goal(self, old: Goal[Any], new: Goal[Any]) -> None:
+        """Let a better experiment on the same goal judge the changes that were added for it."""
+        self._reasons |= {key: new for key, goal in self._reasons.items() if goal is old}
+
     def prune(self, goals: Sequence[Goal[Any]], changes: Changes) -> Changes:
         """Leave out each change that neither its own goal nor one of `goals` needs.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import combinations_with_replacement, count, zip_longest
 
 from netsim.analysis.advice.objectives import remove_workloads
@@ -102,6 +102,34 @@ class Case:
         update = OperationSpec.model_construct(at=at_ps, update={self.subject: change})
         update.limit_update_to_tasks(self.sampled_tasks)
         return scenario.model_copy(update={"faults": (), "operations": (update,)})
+
+    def follow_tasks(self, model: Model, baseline: RunRecord, service: str = "") -> Case:
+        """Return the same event in a changed swarm.
+
+        A change can move tasks. The node that crashes is then the one that took them over, because
+        otherwise any change that empties the original node would look like a fix. Services that
+        are still pinned decide first, and then `service`.
+        """
+        old, specs = self.description, model.scenario.services
+        sole = specs.keys() & set(self.services_only_on_this_node)
+        pinned = {n for n in sole if {*specs[n].placement.constraints} - {"node.role == worker"}}
+
+        def rate_similarity(other: Case) -> tuple[int, ...]:
+            shared = {*other.description.services} & {*old.services}
+            return (
+                len(pinned & shared),
+                service in shared,
+                len(sole & shared),
+                other.has_leader == self.has_leader,
+                len(shared),
+                other.subject == self.subject,
+            )
+
+        cases = list_node_failures(model, baseline) if old.kind == "node" else [self]
+        case = max(cases, key=rate_similarity)
+        return replace(
+            case, swarm_recovery_s=None, left_out=self.left_out, load_share=self.load_share
+        )
 
     def iter_run_indexes(self, model: Model, seed: int) -> Iterator[int]:
         """Yield the run indexes in which the crashing node has the intended Raft role.

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from itertools import islice
-from typing import Any
 
 from netsim.analysis.advice.advise import AdviceLevel
 from netsim.analysis.advice.fault_impact import (
@@ -15,18 +14,13 @@ from netsim.analysis.advice.fault_impact import (
 )
 from netsim.analysis.advice.remedies import choose_cause_to_fix, has_safe_remedy
 from netsim.analysis.experiment.steady_state import to_steady_state
-from netsim.analysis.failure_matrix.cases import (
-    Case,
-    list_node_failures,
-)
-from netsim.analysis.failure_matrix.observation import (
-    FailureCaseSimulator,
-)
+from netsim.analysis.failure_matrix.cases import Case
+from netsim.analysis.failure_matrix.observation import FailureCaseSimulator
 from netsim.analysis.failure_matrix.series import CaseSeries
 from netsim.core.cause import Cause
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureImpact
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Recommendation
 from netsim.scenario.schema.root import Scenario
 
@@ -135,33 +129,12 @@ class FixFinder:
         """Simulate a node failure or update again in a scenario that contains a proposed fix.
 
         `cause` is the problem that the fix addresses, and `number` counts the repetitions from 0.
-
-        A change can move tasks. The node that crashes is then the one that took over the tasks,
-        because otherwise any change that empties the original node would look like a fix. But
-        if a service is freed from a node to which others stay pinned, that node crashes again.
         """
         original = self.observer.model.scenario
         scenario = to_steady_state(scenario).model_copy(update={"warmup": original.warmup_ps})
-        model, old = build_model(scenario), case.description
-        scope: dict[str, Any] = {"left_out": case.left_out, "load_share": case.load_share}
-        if old.kind == "node":
-            pinned = {
-                name
-                for name in scenario.services.keys() & set(case.services_only_on_this_node)
-                for rule in scenario.services[name].placement.constraints
-                if cause.code == "no_suitable_node" and rule != "node.role == worker"
-            }
-            case = max(
-                list_node_failures(model, self.observer.baseline),
-                key=lambda each: (
-                    len(pinned.intersection(each.description.services)),
-                    cause.where in old.services and cause.where in each.description.services,
-                    (each.description.target == LEADER_TARGET) == (old.target == LEADER_TARGET),
-                    len({*each.description.services} & {*old.services}),
-                    each.subject == case.subject,
-                ),
-            )
+        model = build_model(scenario)
+        case = case.follow_tasks(model, self.observer.baseline, cause.where)
         indexes = case.iter_run_indexes(model, self.observer.runner.seed)
         index = next(islice(indexes, number, None))
-        run = self.observer.observe(scenario, replace(case, swarm_recovery_s=None, **scope), index)
+        run = self.observer.observe(scenario, case, index)
         return run.record if run else None

@@ -21,13 +21,15 @@ from netsim.analysis.failure_matrix.cases import (
 )
 from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
 from netsim.core.cause import Cause
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
+from netsim.network.model.ranking import meets_constraints
 from netsim.results.metrics.recovery import merge_recovery_outcomes
 from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.judge import judge
+from netsim.scenario.schema.root import Scenario
 
 #: Swarm breaks ties between nodes at random. With this many runs of a crash, a placement that it
 #: chooses a third of the time is seen with a probability of 96%.
@@ -67,7 +69,7 @@ def iter_crash_outcomes(
         size: The number of nodes that crash together.
         max_runs: The number of runs of a crash after which its outcome may remain inconclusive.
         skip: Sets of nodes whose outcome is already known.
-        accepted: Services whose outage is accepted. Nodes that have all their tasks do not crash.
+        accepted: Services whose outage is accepted. Crashes that leave them no node are ignored.
 
     Raises:
         EngineError: There are too many sets.
@@ -87,8 +89,28 @@ def iter_crash_outcomes(
     size = min(size, len(model.nodes))
     # A follower leaves the same nodes behind as the leader, after a shorter outage.
     for case in list_node_failures(model, baseline, size, with_followers=False):
-        if case.nodes not in skip and set(accepted).isdisjoint(case.services_only_on_this_node):
-            yield _evaluate_crash(simulator, objectives, case, max_runs)
+        sole = set(accepted).intersection(case.services_only_on_this_node)
+        others = [node for name, node in model.nodes.items() if name not in case.nodes]
+        specs = (model.scenario.services[name] for name in sole)
+        can_move = all(any(meets_constraints(node, spec) for node in others) for spec in specs)
+        if can_move and case.nodes not in skip:
+            crash = _evaluate_crash(simulator, objectives, case, max_runs)
+            # A service that comes back elsewhere does not excuse the other effects of the crash.
+            if not (
+                crash.damage
+                and crash.damage.code == "no_suitable_node"
+                and crash.damage.where in sole
+            ):
+                yield crash
+
+
+def list_redundancy_caveats(scenario: Scenario, accepted: Collection[str]) -> Iterator[Message]:
+    """Yield what the state after a crash does not show: lost data, and the failover itself."""
+    movable = (name for f in scenario.findings if f.code == "local-data" for name in f.subjects)
+    declared = (name for name, spec in scenario.services.items() if spec.storage == "local")
+    if names := [name for name in dict.fromkeys((*movable, *declared)) if name not in accepted]:
+        yield message("analysis.data_stays_behind", services=names)
+    yield message("analysis.steady_state_only")
 
 
 def _evaluate_crash(

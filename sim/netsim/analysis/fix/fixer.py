@@ -92,7 +92,6 @@ class Fixer:
         )
         original = self.patcher.apply(())
         self._thresholds = create_threshold_goal(original, self._runner)
-        self._names: dict[Goal[Any], GoalName] = {}
 
     def find_patch(self) -> Verification:
         """Search for the changes, and return their last verification."""
@@ -106,16 +105,20 @@ class Fixer:
             unmet = [aim for aim in unmet if not (self._pursue(aim) or aim.is_out_of_reach)]
             if self.changes == earlier:
                 break
-        number = 1
-        while True:
-            goals = [a.goal for a in self._list_reachable_aims() if a.goal]
-            self.changes = self._search.prune(goals, self.changes)
+        self._prune()
+        for number in range(1, MAX_VERIFICATIONS + 1):
             self.on_step(message("fix.verifying"))
             runner = self.create_runner(number)
             verification = Verification(self._search, self.changes, runner, self._thresholds)
-            if number == MAX_VERIFICATIONS or not self._continue_after_surprise(verification):
-                return verification
-            number += 1
+            for aim in self._iter_refuted_aims(verification):
+                if number < MAX_VERIFICATIONS:
+                    self._pursue(aim)
+                    self._prune()
+                if self.changes != verification.changes:
+                    break
+            if self.changes == verification.changes:
+                break
+        return verification
 
     def find_manual_steps(self) -> Iterator[ManualStep]:
         """Yield changes that the patch cannot make, and that bring an unmet goal closer."""
@@ -151,7 +154,8 @@ class Fixer:
             title=change.title,
             notes=change.list_notes(),
             cost=change.cost,
-            goal=goal or self._names[self._search.get_reason(change)],
+            goal=goal
+            or next(a.name for a in self.aims if a.goal is self._search.get_reason(change)),
             set=dict(change.cli_overrides),
             assumptions=tuple(map(format_key_path, assumed)),
         )
@@ -165,37 +169,40 @@ class Fixer:
     def _list_reachable_aims(self) -> list[Aim]:
         return [aim for aim in self.aims if aim.is_required and not aim.is_out_of_reach]
 
-    def _pursue(self, aim: Aim, goal: Goal[Any] | None = None) -> bool:
+    def _pursue(self, aim: Aim) -> bool:
         """Add changes that the files can express, and return whether the goal is met.
 
-        Only a required goal may need hardware. `goal` replaces that of the aim.
+        Only a required goal may need hardware.
         """
 
         def admits(earlier: Changes, new: ScenarioChange) -> bool:
             is_affordable = aim.is_required or new.cost != "hardware"
             return is_affordable and not self.patcher.edit(add_change(earlier, new)).manual
 
-        if (goal := goal or aim.goal) is None:
+        if (goal := aim.goal) is None:
             return False
         search, earlier = self._search, self.changes
-        search.admits, self._names[goal] = admits, aim.name
+        search.admits = admits
         self.changes = search.improve(goal, earlier, MAX_STEPS_PER_GOAL, [self._thresholds])
         aim.was_met = bool((result := search.assess(goal, self.changes)) and result.is_met)
         if not aim.was_met and self.changes == earlier and aim.before.status == "fail":
             aim.is_out_of_reach = not search.has_proposals(goal, earlier)
         return aim.was_met
 
-    def _continue_after_surprise(self, verification: Verification) -> bool:
-        """Add changes for a goal that the search had met, or return False if none helps."""
-        earlier = self.changes
+    def _prune(self) -> None:
+        goals = [aim.goal for aim in self._list_reachable_aims() if aim.goal]
+        self.changes = self._search.prune(goals, self.changes)
+
+    def _iter_refuted_aims(self, verification: Verification) -> Iterator[Aim]:
+        """Yield each aim that the search had met by luck, with the runs that fail as its goal."""
         for aim in self._list_reachable_aims():
             if aim.goal and aim.was_met:
                 repeated, figures = verification.check(aim.goal)
                 if figures.status != "pass":
-                    self._pursue(aim, repeated)
-                if self.changes != earlier:
-                    return True
-        return False
+                    self._search.replace_goal(aim.goal, repeated)
+                    aim.goal = repeated
+                    aim.before = figures if aim.before.status == "pass" else aim.before
+                    yield aim
 
     def _list_event_goals(self) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
         """Yield the name of each goal on crashes and updates, the goal, and if it is required."""
@@ -211,7 +218,7 @@ class Fixer:
         wants_all = not (options.zero_downtime or options.n_plus) or "failure_matrix" in kinds
         cases = list_cases(healthy.model, healthy.records[0])
         for case in sorted(cases, key=lambda each: each.description.kind != "update"):
-            row, case_goal = case.description, CaseGoal(runner, healthy.records[0], case)
+            row, case_goal = case.description, CaseGoal(runner, healthy, case)
             if row.kind == "update" and row.target not in ignored:
                 if options.zero_downtime or wants_all:
                     yield (

@@ -10,6 +10,7 @@ from itertools import islice
 
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.fault_impact import (
+    MIN_FAILURE_DROP_Z_SCORE,
     EventAssessment,
     FaultRemedyExperiment,
     list_main_causes,
@@ -30,15 +31,13 @@ from netsim.analysis.advice.search import Assessment, Goal
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.steady_state import has_constant_load, to_steady_state
-from netsim.analysis.failure_matrix.cases import Case, list_node_failures
+from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseSimulator
 from netsim.analysis.failure_matrix.redundancy import CrashOutcome, iter_crash_outcomes
 from netsim.analysis.fix.result import GoalFigures
 from netsim.core.messages import message
 from netsim.network.build import build_model
 from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.failure_matrix import LEADER_TARGET
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Selector
@@ -88,8 +87,11 @@ def create_threshold_goal(scenario: Scenario, runner: TrialRunner) -> LoadGoal:
 
 class _CaseAssessment(EventAssessment):
     def propose_changes(self) -> Iterator[ScenarioChange]:
-        """Yield the remedies for the causes, and those for an unavoidable restart."""
+        """Yield the remedies for the causes, for any update, and for an unavoidable restart."""
         yield from super().propose_changes()
+        # Fewer failures than this can disappear by chance, whatever the change is.
+        if self.harm * len(self.runs.records) >= MIN_FAILURE_DROP_Z_SCORE**2:
+            yield from propose_remedies(self.runs.scenario, "update", "")
         for cause in self.list_causes() if self.runs.scenario.operations else ():
             if cause.code == "single_replica":
                 yield from propose_remedies(self.runs.scenario, "restart", cause.where)
@@ -101,15 +103,15 @@ class CaseGoal(Goal[EventAssessment]):
 
     Attributes:
         runner: Simulates the runs.
-        baseline: A run of the swarm without the event.
+        healthy: Runs of the swarm without the event.
         case: The crash or the update.
-        runs: The numbers of the runs, counted from 0.
+        runs: The number of runs.
     """
 
     runner: TrialRunner
-    baseline: RunRecord
+    healthy: Trial
     case: Case
-    runs: range = range(1)
+    runs: int = 1
 
     def replaces_tasks_of(self, service: str) -> bool:
         """Return whether this is the service that is updated."""
@@ -117,30 +119,22 @@ class CaseGoal(Goal[EventAssessment]):
 
     def assess(self, scenario: Scenario) -> EventAssessment | None:
         """Simulate the case until clients have recovered or clearly cannot."""
-        steady = to_steady_state(scenario)
-        model, case = build_model(steady), self.case
-        if case.description.kind == "node":  # A change can move the tasks to another node.
-            case = max(list_node_failures(model, self.baseline), key=self._rate_similarity)
-        simulator = FailureCaseSimulator(self.runner, model, self.baseline)
+        warmup_ps = self.healthy.scenario.warmup_ps
+        warmup_ps = max(warmup_ps, scenario.warmup_ps) if scenario.sessions else warmup_ps
+        steady = to_steady_state(scenario).model_copy(update={"warmup": warmup_ps})
+        model, baseline = build_model(steady), self.healthy.records[0]
+        case = self.case.follow_tasks(model, baseline)
+        simulator = FailureCaseSimulator(self.runner, model, baseline)
         indexes = case.iter_run_indexes(model, self.runner.seed)
         runs = self.runner.pool.map(
             partial(simulator.observe, steady, case),
-            list(islice(indexes, self.runs.start, self.runs.stop)),
+            list(islice(indexes, self.runs)),
         )
         if not (runs[0] and all(runs)):
             return None
         records = [run.record for run in runs if run]
         experiment = FaultRemedyExperiment(runs[0].scenario, records, None, lambda *_: None)
         return _CaseAssessment(experiment, 0)
-
-    def _rate_similarity(self, other: Case) -> tuple[int, bool, int, bool]:
-        old, new = self.case.description, other.description
-        return (
-            len({*self.case.services_only_on_this_node} & {*new.services}),
-            (new.target == LEADER_TARGET) == (old.target == LEADER_TARGET),
-            len({*new.services} & {*old.services}),
-            other.subject == self.case.subject,
-        )
 
 
 @dataclass
@@ -203,7 +197,7 @@ class RedundancyGoal(Goal[RedundancyAssessment]):
         runner: Simulates the runs.
         size: The number of nodes.
         max_runs: The most runs for each set of nodes.
-        accepted: Services whose outage is accepted. Nodes with all their tasks do not crash.
+        accepted: Services whose outage is accepted. Crashes that leave them no node are ignored.
     """
 
     runner: TrialRunner
@@ -252,7 +246,8 @@ def describe_assessment(assessment: Assessment | None) -> GoalFigures:
         if not assessment.crashes:  # All of them were accepted.
             return GoalFigures(status="pass")
         worst = max(assessment.crashes, key=lambda each: each.outcome.severity)
-        services = (each.damage.where for each in assessment.failures if each.damage)
+        damages = filter(None, (each.damage for each in assessment.failures))
+        services = (each.where for each in damages if each.code == "no_suitable_node")
         update = {"nodes_down": worst.nodes, "services": tuple(dict.fromkeys(services))}
         return _describe_outcome(worst.outcome).model_copy(update=update)
     return GoalFigures(status="inconclusive", reason=message("fix.not_simulated"))

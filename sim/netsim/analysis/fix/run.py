@@ -13,8 +13,9 @@ from netsim.analysis.experiment.steady_state import (
     get_peak_rates,
     list_workloads_counted_in_total_rps,
 )
+from netsim.analysis.failure_matrix.redundancy import list_redundancy_caveats
 from netsim.analysis.fix.fixer import Aim, Fixer, FixGoals
-from netsim.analysis.fix.result import FixData, FixManifest, GoalResult
+from netsim.analysis.fix.result import FixData, FixManifest, GoalFigures, GoalName, GoalResult
 from netsim.analysis.fix.verification import Verification
 from netsim.analysis.loading import InputFiles, list_input_files, load
 from netsim.analysis.result_base import get_hostnames, require_known_name
@@ -26,7 +27,7 @@ from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.thresholds.verdict import combine_statuses
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.safety import get_storage, suggest_fix_for_stored_data
+from netsim.scenario.safety import is_data_store, suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 from netsim.simulation.runner.precompile import precompile_engine
@@ -123,20 +124,32 @@ def _describe_goal(aim: Aim, verification: Verification, patched: Scenario) -> G
     if aim.name.kind == "thresholds" and (checks := verification.list_matrix_checks()):
         status = combine_statuses([after.status, *(each.status for each in checks)])
         after = after.model_copy(update={"status": status, "checks": (*after.checks, *checks)})
-    names = [aim.name.target] * (aim.name.kind == "update") + list(after.services)
-    remedies = (suggest_fix_for_stored_data(patched, x) for x in names if x in patched.services)
     return GoalResult(
         **dict(aim.name),
         is_required=aim.is_required,
         before=aim.before,
         after=after,
-        remedy=next(filter(None, remedies), None) if after.status == "fail" else None,
+        remedy=_suggest_remedy(aim.name, after, patched) if after.status == "fail" else None,
     )
+
+
+def _suggest_remedy(goal: GoalName, after: GoalFigures, scenario: Scenario) -> Message | None:
+    names = [goal.target] if goal.kind == "update" else after.services
+    for name in filter(scenario.services.__contains__, names):
+        # Shared storage lets a task move, but does not let two tasks overlap.
+        if goal.kind == "update" and is_data_store(scenario, name):
+            return message("fix.needs_failover", service=name)
+        if remedy := suggest_fix_for_stored_data(scenario, name):
+            return remedy
+    return None
 
 
 def _list_caveats(fixer: Fixer, scenario: Scenario) -> Iterator[Message]:
     if any(each.cost != "free" for each in fixer.changes):
         yield message("fix.margin", utilization=TARGET_UTILIZATION)
+    for name, group in fixer.patcher.apply(()).nodes.items():
+        if group.machine and group.count < scenario.nodes[name].count:
+            yield message("fix.other_machines", group=name)
     if fixer.patcher.apply(()).is_load_assumed:
         yield message("fix.load_assumed")
     if relative := [each.text for each in parse_thresholds(scenario) if each.relative]:
@@ -144,6 +157,4 @@ def _list_caveats(fixer: Fixer, scenario: Scenario) -> Iterator[Message]:
     if fixer.options.zero_downtime and (unreached := list_unreached_services(scenario)):
         yield message("fix.unreached", services=unreached)
     if fixer.options.n_plus:
-        if stateful := [n for n in scenario.services if get_storage(scenario, n) == "local"]:
-            yield message("analysis.data_stays_behind", services=stateful)
-        yield message("analysis.steady_state_only")
+        yield from list_redundancy_caveats(scenario, fixer.options.accept)

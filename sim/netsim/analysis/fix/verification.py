@@ -11,13 +11,21 @@ from functools import cached_property
 from typing import Any
 
 from netsim.analysis.advice.advise import CompletedSimulation
+from netsim.analysis.advice.client_settings import list_callers_of
 from netsim.analysis.advice.load_goal import LoadAssessment, LoadGoal
 from netsim.analysis.advice.placement_range import find_unlucky_placement
 from netsim.analysis.advice.search import Changes, ChangeSearch, Goal
+from netsim.analysis.advice.trial import Trial
 from netsim.analysis.advice.trial_runner import MIN_RUNS_FOR_VERDICT, TrialRunner
 from netsim.analysis.failure_matrix.build import add_failure_matrix
 from netsim.analysis.failure_matrix.redundancy import MIN_RESCHEDULING_RUNS
-from netsim.analysis.fix.goals import CaseGoal, RedundancyGoal, describe_assessment
+from netsim.analysis.fix.goals import (
+    MAX_RUNS,
+    CaseGoal,
+    RedundancyGoal,
+    ScenarioGoal,
+    describe_assessment,
+)
 from netsim.analysis.fix.result import GoalFigures
 from netsim.core.messages import Message, message
 from netsim.network.model.deployments import LIKELY_SHARE
@@ -26,10 +34,12 @@ from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 
-#: An update counts as free of failures only after this many runs with new seeds.
-MIN_UPDATE_RUNS = 3
+#: An update counts as free of failures only after this many runs with new seeds. A loss in a third
+#: of all updates is seen 96% of the time.
+MIN_UPDATE_RUNS = 8
 
 
 @dataclass
@@ -53,28 +63,28 @@ class Verification:
         self._results: dict[Goal[Any], tuple[Goal[Any], GoalFigures]] = {}
 
     def check(self, goal: Goal[Any], *, is_required: bool = True) -> tuple[Goal[Any], GoalFigures]:
-        """Return the same goal with the new seed and more runs, and its figures."""
+        """Return a stricter goal with which the search can go on, and the verified figures."""
+        if isinstance(goal, LoadGoal):  # All of them repeat the same experiment.
+            goal = self.threshold_goal
         if goal not in self._results:
             if isinstance(goal, CaseGoal):
-                self._results[goal] = self._check_case(goal, is_required=is_required)
+                result = self._check_case(goal, is_required=is_required)
             elif isinstance(goal, LoadGoal):
-                plain = replace(goal, runner=self.runner, has_control_plane=True)
-                self._results[goal] = self._assess(plain)
+                result = self._assess(replace(goal, runner=self.runner, has_control_plane=True))
             else:
                 assert isinstance(goal, RedundancyGoal)
                 longer = replace(goal, runner=self.runner, max_runs=MIN_RESCHEDULING_RUNS)
-                self._results[goal] = self._assess(longer)
+                result = self._assess(longer)
+            self._results[goal] = self._results[result[0]] = result
         return self._results[goal]
 
     @cached_property
     def matrix(self) -> Summary:
         """A summary with only the failure matrix of the patched files."""
-        load: LoadAssessment | None = self.search.assess(
-            self.check(self.threshold_goal)[0], self.changes
-        )
-        if load is None or (trial := load.outcome.trial) is None:
+        if (trial := self._trial) is None:
             return Summary(failure_matrix_note=message("matrix.already_failing"))
-        texts = [each.text for each in parse_thresholds(load.scenario) if not each.relative]
+        thresholds = parse_thresholds(self.search.apply(self.changes))
+        texts = [each.text for each in thresholds if not each.relative]
         scenario, runner = trial.scenario.with_thresholds(texts), self.runner
         model = replace(trial.model, scenario=scenario)
         run = CompletedSimulation(scenario, model, trial.records[:3], runner.engine, runner.pool)
@@ -82,9 +92,7 @@ class Verification:
 
     def check_unlucky_placement(self) -> Message | None:
         """Return a caveat if the thresholds fail with another placement that Swarm may choose."""
-        goal = self.check(self.threshold_goal)[0]
-        load: LoadAssessment | None = self.search.assess(goal, self.changes)
-        trial = load.outcome.trial if load and load.is_met else None
+        trial = self._trial if self.check(self.threshold_goal)[1].status == "pass" else None
         if not (trial and (placement := find_unlucky_placement(trial.model))):
             return None
         tasks: dict[str, tuple[str, ...]] = dict.fromkeys(trial.model.nodes, ())
@@ -107,24 +115,45 @@ class Verification:
             if each.kind == "failure_matrix"
         ]
 
+    @property
+    def _trial(self) -> Trial | None:
+        goal = self.check(self.threshold_goal)[0]
+        load: LoadAssessment | None = self.search.assess(goal, self.changes)
+        return load.outcome.trial if load else None
+
     def _assess(self, goal: Goal[Any]) -> tuple[Goal[Any], GoalFigures]:
         return goal, describe_assessment(self.search.assess(goal, self.changes))
 
     def _check_case(self, goal: CaseGoal, *, is_required: bool) -> tuple[Goal[Any], GoalFigures]:
-        """Use the row of the matrix for an update, and add runs if it shows no failure."""
+        """Use the row of the matrix for an update, unless it shows no failure in its few runs."""
+        scenario = self.search.apply(self.changes)
+        runs = max(goal.runs, _count_update_runs(scenario, goal.case.subject) if is_required else 1)
+        searched, goal = goal, replace(goal, runner=self.runner, runs=runs)
+        if (trial := self._trial) and not isinstance(self.threshold_goal, ScenarioGoal):
+            goal = replace(goal, healthy=trial)  # Its first runs then repeat those of the matrix.
         row = _find_complete_row(self.matrix.failure_matrix, goal)
-        done = len(row.failed_requests.samples) if row else 0
-        goal = replace(goal, runner=self.runner, runs=range(max(1, done)))
-        if row is None and not is_required:
-            return self._assess(goal)
-        if row and ((seen := _describe_row(row)).status == "fail" or not is_required):
-            return goal, seen
-        further, figures = self._assess(
-            replace(goal, runs=range(done, max(done + 1, MIN_UPDATE_RUNS)))
-        )
-        runs = done + figures.runs
-        failed = figures.failed_requests and figures.failed_requests * figures.runs / runs
-        return further, figures.model_copy(update={"runs": runs, "failed_requests": failed})
+        figures = _describe_row(row) if row else self._assess(replace(goal, runs=1))[1]
+        if is_required and figures.status == "pass":
+            figures = self._assess(goal)[1]
+        if figures.status == "pass" and (known := self._assess(searched)[1]).status == "fail":
+            figures = known  # Clean runs do not undo a loss that the search saw.
+        # Any change shuffles the runs, so in a few of them it would remove a rare loss by chance.
+        return replace(goal, runs=MAX_RUNS), figures
+
+
+def _count_update_runs(scenario: Scenario, service: str) -> int:
+    """Return how many updates of a service must fail no request.
+
+    Docker takes a task out of its VIP before stopping it. A caller that bypasses the VIP finds out
+    at its next poll, lookup or health check, which may be too late in only a few of the updates.
+    """
+    spec = scenario.services[service]
+    bypasses_vip = (
+        spec.endpoint_mode == "dnsrr"
+        or any(port.mode == "host" for port in spec.ports)
+        or any(caller.to.is_tasks for _, caller in list_callers_of(scenario, service))
+    )
+    return MAX_RUNS if bypasses_vip else MIN_UPDATE_RUNS
 
 
 def _find_complete_row(rows: Sequence[FailureImpact], goal: CaseGoal) -> FailureImpact | None:

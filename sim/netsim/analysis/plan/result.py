@@ -25,7 +25,7 @@ class PlanQuestion(AnalysisModel):
         cheapest: Name of the node group whose cheapest machine type and count were searched for.
         margin: With `cheapest`, the further load and memory that the machines must allow for, as
             a fraction.
-        accept: Services whose outage is accepted. Nodes that have all their tasks do not crash.
+        accept: Services whose outage is accepted. Crashes that leave them no node are ignored.
     """
 
     max_load: str | None

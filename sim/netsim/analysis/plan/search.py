@@ -19,6 +19,7 @@ from netsim.analysis.advice.trial_runner import (
     TrialRunner,
 )
 from netsim.analysis.experiment.steady_state import to_steady_state
+from netsim.analysis.failure_matrix.redundancy import list_redundancy_caveats
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
@@ -262,11 +263,7 @@ def _list_caveats(
     swarm has recovered. Without them, a smaller cluster was not checked for redundancy.
     """
     if question.n_plus:
-        stateful = [
-            name for f in scenario.findings if f.code == "local-data" for name in f.subjects
-        ]
-        data_loss = [message("analysis.data_stays_behind", services=stateful)] if stateful else []
-        return [*data_loss, message("analysis.steady_state_only")]
+        return list(list_redundancy_caveats(scenario, question.accept))
     is_smaller = question.min_nodes and summary.value and summary.value < (summary.current or 0)
     if is_smaller or question.cheapest:
         return [message("analysis.no_redundancy")]

@@ -36,13 +36,13 @@ margin: >-
 try_fix: Run netsim fix with --n-plus to find a change that helps.
 accept_risk: To accept an outage of {{ service }} and plan the rest, add --accept {{ service }}.
 accepted: >-
-  Outages of {{ services | listed }} are accepted. Nodes that run all tasks of such a service were
-  not crashed.
+  Outages of {{ services | listed }} are accepted. Crashes that leave such a service no node to run on
+  were ignored.
 price_source: "Check the price before you order. Source: {{ source }}."
 lasting_damage: "With {{ nodes | listed }} down, the thresholds are met, but {{ cause }}."
 data_stays_behind: >-
-  The plan lets {{ services | listed(limit=3) }} move to another node, but the data in local volumes
-  stays behind.
+  If Swarm moves {{ services | listed("or", limit=3) }} to another node, the data in local volumes stays
+  behind.
 no_redundancy: This size has no reserve for a node failure. Add --n-plus 1 to plan for one.
 undecided_threshold: the confidence interval of {{ threshold }} includes the limit
 steady_state_only: >-

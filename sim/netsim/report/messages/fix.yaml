@@ -12,6 +12,12 @@ not_simulated: it could not be simulated, for example because the swarm fails ev
 margin: >-
   Replicas, workers, limits and nodes are sized for a utilization of about {{ utilization | percent }}.
   What already meets the goals keeps its size.
+other_machines: >-
+  The added nodes have the same machine type. Another can cost less: use `netsim plan --cheapest {{ group }}`
+  with the same load.
+needs_failover: >-
+  A second task of {{ service }} would not have the same data. Update it in a maintenance window, or run a
+  standby with failover.
 load_assumed: The load is assumed. Specify yours with --load.
 needs_baseline: "Not checked, because fix has no baseline: {{ thresholds | listed }}."
 unreached: No request reaches {{ services | listed }}, so updates there were not judged.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Sequence
 
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.formatting import (
@@ -79,13 +79,12 @@ def _name_target(case: FailureCase) -> str:
     return "the swarm leader" + (f" ({case.equivalent[0]})" if len(case.equivalent) == 1 else "")
 
 
-def _list_distinct_rows(result: ResultData) -> list[FailureImpact]:
+def list_distinct_rows(rows: Sequence[FailureImpact]) -> list[FailureImpact]:
     """Return the simulated node failures and updates, without a redundant leader failure.
 
     The failure of the Raft leader is left out if it is not clearly worse than the failure of the
     same node as a follower.
     """
-    rows = result.summary.failure_matrix
     return [
         row
         for row in rows
@@ -102,7 +101,11 @@ def _is_redundant_leader_row(row: FailureImpact, follower: FailureImpact) -> boo
 
 
 def _list_rows_with_known_impact(result: ResultData) -> list[FailureImpact]:
-    return [x for x in _list_distinct_rows(result) if x.method == "simulated" or x.is_ongoing]
+    return [
+        x
+        for x in list_distinct_rows(result.summary.failure_matrix)
+        if x.method == "simulated" or x.is_ongoing
+    ]
 
 
 def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
@@ -210,7 +213,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     If they were not simulated, the table has no rows and a note says why.
     """
     summary = result.summary
-    distinct = _list_distinct_rows(result)
+    distinct = list_distinct_rows(result.summary.failure_matrix)
     addressed = {each.failure_matrix_index for each in summary.recommendations}
     shown = set(map(id, distinct))
     leaders = [row.equivalent[0] for row in distinct if row.target == LEADER_TARGET]
@@ -300,7 +303,7 @@ def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) 
     return f"{named if len(named) <= max(MAX_NODE_LABEL_LENGTH, len(counted)) else counted} {verb}"
 
 
-def _describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
+def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     """Return how a failure or update ends, and the color for that text."""
     if row.outcome == "not_simulated":
         return "not simulated", "neutral"
@@ -384,7 +387,7 @@ def _describe_row(
 ) -> FailureMatrixRow:
     if effects := describe_job_and_session_effects(row):
         effects = to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}")
-    outcome, tone = _describe_outcome(row)
+    outcome, tone = describe_outcome(row)
     if row.outcome == "unaffected" and {*row.services} & {*result.summary.unreached_services}:
         outcome, tone = "partly simulated", "neutral"
     if row.method == "screened" and row.outcome != "not_simulated":
@@ -471,6 +474,6 @@ def list_services_that_lose_data(result: ResultData) -> list[str]:
         name: None
         for row in result.summary.failure_matrix
         for name in row.services
-        if name in has_local_data and row.outcome != "not_recovered"
+        if name in has_local_data and row.kind != "drain" and row.outcome != "not_recovered"
     }
     return list(emptied)

@@ -21,9 +21,14 @@ from netsim.core.formatting import (
     format_rps,
     join_with_conjunction,
 )
+from netsim.core.grouping import group_by_key
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
-from netsim.report.presentation.failure_matrix import format_failure_condition
+from netsim.report.presentation.failure_matrix import (
+    describe_outcome,
+    format_failure_condition,
+    list_distinct_rows,
+)
 from netsim.report.presentation.phrases import to_sentence
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import format_command_output, format_notes, replace_node_names
@@ -64,7 +69,9 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
 
 
 def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:
-    for number, step in enumerate(steps, 1):
+    # One manual step can serve several goals.
+    for number, uses in enumerate(group_by_key((repr(x.set), x) for x in steps).values(), 1):
+        step = uses[0]
         yield wrap(to_sentence(render(step.title)), f"  {number}. ")
         notes = [render(note) for note in step.notes]
         if step.assumptions:
@@ -72,16 +79,12 @@ def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:
             notes.append(f"This rests on assumed inputs: {assumed}.")
         if notes:
             yield wrap(" ".join(notes), _DETAIL_INDENT)
-        if isinstance(step, ManualStep):
-            effect = f"{_format_figure(step.before)} -> {_format_figure(step.after)}"
-            yield wrap(f"{_describe_goal(step.goal)}: {effect}", _DETAIL_INDENT)
-            flags = [("--add", *x) for x in step.add.items()] + [
-                ("--set", *x) for x in step.set.items()
-            ]
-            if not step.add:  # A copy of a whole service would fill the screen.
-                yield _DETAIL_INDENT + " ".join(
-                    f"{o} {shlex.quote(f'{k}={v}')}" for o, k, v in flags
-                )
+        for use in (each for each in uses if isinstance(each, ManualStep)):
+            effect = f"{_format_figure(use.before)} -> {_format_figure(use.after)}"
+            yield wrap(f"{_describe_goal(use.goal)}: {effect}", _DETAIL_INDENT)
+        if isinstance(step, ManualStep) and not step.add:  # A whole service would fill the screen.
+            flags = (f"--set {shlex.quote(f'{key}={value}')}" for key, value in step.set.items())
+            yield _DETAIL_INDENT + " ".join(flags)
 
 
 def _describe_goal(goal: GoalName) -> str:
@@ -138,13 +141,17 @@ def _list_unsolved(fix: FixData) -> Iterator[str]:
 
 
 def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
-    harmful = [r for r in fix.failure_matrix if r.outcome not in ("unaffected", "not_simulated")]
+    harmful = [
+        r
+        for r in list_distinct_rows(fix.failure_matrix)
+        if r.outcome not in ("unaffected", "not_simulated")
+    ]
     shown = harmful[: None if verbose else MAX_MATRIX_ROWS_SHOWN]
     rows = [
         (
             to_sentence(format_failure_condition(row)).removesuffix("."),
             "over " * row.is_ongoing + format_number(row.failed_requests.value, 2),
-            row.outcome.replace("not_recovered", "no recovery"),
+            describe_outcome(row)[0],
         )
         for row in shown
     ]
