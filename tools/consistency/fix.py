@@ -118,7 +118,7 @@ def generate_problem(seed: int) -> Problem:
 
 
 def iter_missed_goals(
-    file: Path, overrides: Mapping[str, object], first: str = ""
+    file: Path, overrides: Mapping[str, object], first: str = "", runs: int = 3
 ) -> Iterator[tuple[str, bool]]:
     """Yield each goal that plain runs miss, and whether they do so clearly.
 
@@ -139,7 +139,7 @@ def iter_missed_goals(
                 "operations": [{"at": "2s", "update": {name: {"image": image}}}],
                 "duration": f"{20 + 25 * scenario.services[name].replicas}s",
             }
-            update = run_plain(netsim.load(file, {**overrides, **event}), 3).failovers[0]
+            update = run_plain(netsim.load(file, {**overrides, **event}), runs).failovers[0]
         except netsim.NetsimError:  # The stack exceeds a hard limit.
             yield name, True
             continue
@@ -158,7 +158,9 @@ def check_fix(case: Case) -> Iterator[Observation]:
     changes = [each.set for each in fix.changes]
     for change in fix.changes:
         others = {k: v for each in changes if each is not change.set for k, v in each.items()}
-        is_needed = any(iter_missed_goals(file, others, change.goal.target))
+        # A change can prevent a loss that only a few of the updates have.
+        target = change.goal.target
+        is_needed = any(any(iter_missed_goals(file, others, target, runs)) for runs in (3, 24))
         yield NEEDED.observe(is_needed, f"{change.set} of {changes}")
     touched = {key.split(".")[1] for each in changes for key in each}
     yield KEEPS_DATA.observe(touched.isdisjoint({"db", "beat"}), changes)
