@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.fix.result import GoalFigures, GoalResult
+from netsim.analysis.fix.run import warn_of_unchecked_starts
 from tests.cli.helpers import invoke, invoke_json
 from tools.consistency.campaign import check_seed, summarize
 from tools.consistency.fix import REPAIRED
@@ -195,3 +197,15 @@ thresholds: [users.latency.p50 < 1s]
 
     assert plan.limited_by is not None
     assert (plan.status, plan.limited_by.nodes_down) == ("fail", ("large-1",))
+
+
+@pytest.mark.parametrize("has_check", [False, True])
+def test_lossless_update_without_a_health_check_gets_a_note(*, has_check: bool) -> None:
+    check = {"services.web.healthcheck.interval": "2s"} if has_check else {}
+    scenario = netsim.load("swarm.yaml", {"services.web.image.startup_time": "50ms", **check})
+    met = GoalFigures(status="pass")
+    goal = GoalResult(kind="update", target="web", is_required=True, before=met, after=met)
+
+    note = warn_of_unchecked_starts([goal], scenario)
+
+    assert (note and note.params["services"]) == (None if has_check else ("web",))

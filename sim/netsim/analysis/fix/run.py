@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
 from netsim.analysis.advice.patch import Patcher
@@ -29,6 +29,7 @@ from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.safety import is_data_store, suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import estimate_startup_ps
 from netsim.scenario.thresholds import parse_thresholds
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import catch_first_ctrl_c
@@ -76,7 +77,11 @@ def fix(
             if aim.is_required or aim.name in changed_goals
         ]
         matrix, manual_steps = verification.matrix, tuple(fixer.find_manual_steps())
-        notes = (verification.check_unlucky_placement(), matrix.failure_matrix_note)
+        notes = (
+            warn_of_unchecked_starts(results, patched),
+            verification.check_unlucky_placement(),
+            matrix.failure_matrix_note,
+        )
         is_interrupted = interrupt.is_set()
     patch, rates = patcher.build_patch(fixer.changes), get_peak_rates(scenario)
     status = combine_statuses(each.after.status for each in results if each.is_required)
@@ -142,6 +147,21 @@ def _suggest_remedy(goal: GoalName, after: GoalFigures, scenario: Scenario) -> M
         if remedy := suggest_fix_for_stored_data(scenario, name):
             return remedy
     return None
+
+
+def warn_of_unchecked_starts(goals: Sequence[GoalResult], scenario: Scenario) -> Message | None:
+    """Name the services whose updates passed, although Swarm publishes their tasks too early.
+
+    Clients with a full pool open no connection during a short startup, which hides the gap.
+    """
+    passed = {g.target for g in goals if g.kind == "update" and g.after.status == "pass"}
+    names = [
+        name
+        for name, spec in scenario.services.items()
+        if name in passed and not (spec.enabled_healthcheck or spec.consume)
+        if estimate_startup_ps(spec) and spec.image.listens_after
+    ]
+    return message("fix.unchecked_start", services=names) if names else None
 
 
 def _list_caveats(fixer: Fixer, scenario: Scenario) -> Iterator[Message]:

@@ -21,6 +21,10 @@ needs_failover: >-
 load_assumed: The load is assumed. Specify yours with --load.
 needs_baseline: "Not checked, because fix has no baseline: {{ thresholds | listed }}."
 unreached: No request reaches {{ services | listed }}, so updates there were not judged.
+unchecked_start: >-
+  No request failed in the updates of {{ services | listed }}, but without a health check, a new task can get
+  connections before it listens. Clients that connect more often than the simulated ones can lose
+  requests. Add a health check.
 unlucky_placement: >-
   The figures are for a typical placement. At least {{ share | percent }} of the placements that Swarm may
   choose load one node more, and a simulation of one of them missed "{{ threshold }}". Keep busy services
