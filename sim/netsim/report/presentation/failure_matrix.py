@@ -258,7 +258,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             f"To save time, {format_count(len(reduced), 'case')} ran only with the workloads that "
             "they affect."
         )
-    recovered = (row for row in distinct if row.outcome in ("recovered", "unaffected"))
+    recovered = [row for row in distinct if row.outcome in ("recovered", "unaffected")]
     unjudged = [
         row
         for row in recovered
@@ -267,6 +267,10 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     if unjudged and result.thresholds:
         names = join_with_conjunction(map(_name_target, unjudged), limit=MAX_SKIPPED_CASES_NAMED)
         notes.append(f"Thresholds were not checked without {names}; use netsim plan --n-plus 1.")
+    if undecided := [x for x in recovered if any(c.status != "pass" for c in x.thresholds)]:
+        events = map(format_failure_case_name, undecided)
+        names = join_with_conjunction(events, limit=MAX_SKIPPED_CASES_NAMED)
+        notes.append(f"It is undecided whether the thresholds still hold after {names}.")
     reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
     if not rows:
         is_off = result.manifest.command and result.manifest.command.advice == "none"
