@@ -38,6 +38,8 @@ MAX_NODE_LABEL_LENGTH = 30
 MAX_SIMILAR_IMPACT_RATIO = 1.2
 MAX_SKIPPED_CASES_NAMED = 4
 MAX_NODES_NAMED = 3
+# One run leaves most thresholds undecided, so only those within this margin are mentioned.
+CLOSE_THRESHOLD_MARGIN = 0.1
 MAX_EQUIVALENT_NODES_NAMED = 12
 _NOUN_BY_KIND = {"node": "crash", "zone": "loss", "update": "update", "drain": "drain"}
 # How the swarm ends up if the errors stop but it is not as before, by cause code.
@@ -69,6 +71,11 @@ def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str
     if case.kind == "zone":
         return f"when {case.target} was lost" if in_past else f"if {case.target} is lost"
     return f"when {_name_target(case)} crashed" if in_past else f"if {_name_target(case)} crashes"
+
+
+def _has_close_threshold(row: FailureImpact) -> bool:
+    margins = (each.margin for each in row.thresholds if each.status == "inconclusive")
+    return any(x is not None and x < CLOSE_THRESHOLD_MARGIN for x in margins)
 
 
 def _name_target(case: FailureCase) -> str:
@@ -267,7 +274,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     if unjudged and result.thresholds:
         names = join_with_conjunction(map(_name_target, unjudged), limit=MAX_SKIPPED_CASES_NAMED)
         notes.append(f"Thresholds were not checked without {names}; use netsim plan --n-plus 1.")
-    if undecided := [x for x in recovered if any(c.status != "pass" for c in x.thresholds)]:
+    if undecided := list(filter(_has_close_threshold, recovered)):
         events = map(format_failure_case_name, undecided)
         names = join_with_conjunction(events, limit=MAX_SKIPPED_CASES_NAMED)
         notes.append(f"It is undecided whether the thresholds still hold after {names}.")
