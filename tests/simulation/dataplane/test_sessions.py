@@ -172,8 +172,10 @@ def test_matrix_of_sessions_alone_has_rows_and_a_fix_that_reproduces() -> None:
 
 
 @pytest.mark.slow
-def test_eventsource_stays_closed_after_a_502_unless_it_is_reopened() -> None:
+def test_eventsource_stays_closed_after_a_gateway_error_unless_it_is_reopened() -> None:
     overrides = {"load.clients.client": "eventsource", "services.chat.replicas": 1}
+    # Connects to a VIP without tasks hang, so nginx answers only after its timeout of 60 s.
+    overrides["duration"] = "200s"
 
     result = run(PROXIED | UPDATE | overrides, advice="quick")
 
