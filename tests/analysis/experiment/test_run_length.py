@@ -51,7 +51,7 @@ def test_all_runs_are_used_if_chance_pins_a_caller_to_a_task(replicas: str, runs
     assert len(simulate(overrides, max_runs=8).records) == runs
 
 
-def test_retries_of_a_call_that_nobody_waits_for_are_a_feedback_loop() -> None:
+def test_retries_of_an_asynchronous_call_are_a_feedback_loop() -> None:
     trial = simulate({"services.web.calls": "[{to: db, wait: false, timeout: 1s, retries: 2}]"})
 
     assert find_feedback_period_ps(trial.scenario, trial.records[0]) == 3 * PS_PER_S

@@ -220,7 +220,7 @@ class Model:
         return {**kernel, **{name: value for name, value in own if value is not None}}
 
     def tracks_connections(self, task: Task) -> bool:
-        """Return whether a task has conntrack entries in a namespace of its own.
+        """Return whether a task has conntrack entries in its own namespace.
 
         Any NAT rule turns tracking on, such as those of the embedded DNS server or the mesh.
         """
