@@ -42,7 +42,8 @@ load: {{x: {{{load}}}}}
 REQUESTS = "rate: {constant: 10/s}, request_size: 300B, response_size: 5000B, connection: {pool: 1}"
 TO_VIP = f"from: client, to: web, {REQUESTS}"
 COUNT = 20  # The requests in the measured period. The connection opens during the warm-up.
-REQUEST_IP_BYTES, RESPONSE_IP_BYTES = 300 + 52, 5000 + 4 * 52
+# The client sends two packets: its request, and the ACK for the four segments of the response.
+REQUEST_IP_BYTES, RESPONSE_IP_BYTES = 300 + 2 * 52, 5000 + 4 * 52
 
 
 def build(
@@ -53,8 +54,9 @@ def build(
 
 
 def run_hosts(plane: DataPlane) -> Mapping[str, Host]:
+    hosts = attach_hosts(plane)
     run_to_completion(plane)
-    return attach_hosts(plane)
+    return hosts
 
 
 def read_all(host: Host) -> list[object]:
@@ -71,18 +73,18 @@ def read_all(host: Host) -> list[object]:
 def test_requests_to_a_vip_are_counted_on_each_device(tmp_path: Path) -> None:
     plane = build(tmp_path, TO_VIP)
     client, server, idle = run_hosts(plane).values()
-    assert (client.vxlan.tx_packets, client.vxlan.rx_packets) == (COUNT, 4 * COUNT)
-    assert client.vxlan.tx_bytes == server.vxlan.rx_bytes == COUNT * (REQUEST_IP_BYTES + 50)
+    assert (client.vxlan.tx_packets, client.vxlan.rx_packets) == (2 * COUNT, 4 * COUNT)
+    assert client.vxlan.tx_bytes == server.vxlan.rx_bytes == COUNT * (REQUEST_IP_BYTES + 2 * 50)
     assert client.vxlan.rx_bytes == server.vxlan.tx_bytes == COUNT * (RESPONSE_IP_BYTES + 4 * 50)
-    assert (client.nic.tx_packets, client.nic.rx_packets) == (COUNT, 4 * COUNT)
-    assert client.nic.tx_bytes == server.nic.rx_bytes == COUNT * (REQUEST_IP_BYTES + 88)
+    assert (client.nic.tx_packets, client.nic.rx_packets) == (2 * COUNT, 4 * COUNT)
+    assert client.nic.tx_bytes == server.nic.rx_bytes == COUNT * (REQUEST_IP_BYTES + 2 * 88)
     assert client.nic.rx_bytes == server.nic.tx_bytes == COUNT * (RESPONSE_IP_BYTES + 4 * 88)
     switch = replace(plane.topology.model.switch, source=DataPlaneCounters(plane))
-    assert switch.read_port("switch/m-2")[:3] == (COUNT, client.nic.tx_bytes, 0)
-    ip_traffic = 5 * COUNT, COUNT * (REQUEST_IP_BYTES + RESPONSE_IP_BYTES)
+    assert switch.read_port("switch/m-2")[:3] == (2 * COUNT, client.nic.tx_bytes, 0)
+    ip_traffic = 6 * COUNT, COUNT * (REQUEST_IP_BYTES + RESPONSE_IP_BYTES)
     assert (server.bridges["net"].packets, server.bridges["net"].bytes) == ip_traffic
     assert (client.ipvs.packets, client.ipvs.bytes) == ip_traffic
-    assert client.bridges["net"].packets == 2 * 5 * COUNT  # To IPVS, and from there to the tunnel.
+    assert client.bridges["net"].packets == 2 * 6 * COUNT  # To IPVS, and from there to the tunnel.
     assert server.ipvs.packets == client.bridges["ingress"].packets == client.ipsec.tx_packets == 0
     assert client.nat.translated_packets == idle.nic.rx_packets == idle.bridges["net"].packets == 0
     assert set(idle.bridges) == {"net", "ingress", "docker_gwbridge", "bridge"}
@@ -92,10 +94,10 @@ def test_routing_mesh_passes_nat_gwbridge_and_ipvs_on_the_entry_node(tmp_path: P
     entry, server, _ = run_hosts(
         build(tmp_path, f'from: outside, to: "web:8080", {REQUESTS}')
     ).values()
-    assert (entry.nat.dnat_packets, entry.nat.snat_packets) == (5 * COUNT, 0)
-    assert entry.bridges["docker_gwbridge"].packets == entry.ipvs.packets == 5 * COUNT
-    assert entry.bridges["ingress"].packets == server.bridges["ingress"].packets == 5 * COUNT
-    assert entry.nic.tx_bytes == COUNT * (REQUEST_IP_BYTES + 88 + RESPONSE_IP_BYTES + 4 * 38)
+    assert (entry.nat.dnat_packets, entry.nat.snat_packets) == (6 * COUNT, 0)
+    assert entry.bridges["docker_gwbridge"].packets == entry.ipvs.packets == 6 * COUNT
+    assert entry.bridges["ingress"].packets == server.bridges["ingress"].packets == 6 * COUNT
+    assert entry.nic.tx_bytes == COUNT * (REQUEST_IP_BYTES + 2 * 88 + RESPONSE_IP_BYTES + 4 * 38)
     assert server.nat.translated_packets == server.bridges["net"].packets == 0
     # The entry node tracks the connection in its own namespace and in the ingress sandbox.
     # Both nodes also track the two directions of the tunnel.
@@ -104,21 +106,21 @@ def test_routing_mesh_passes_nat_gwbridge_and_ipvs_on_the_entry_node(tmp_path: P
 
 def test_connections_to_external_hosts_are_masqueraded(tmp_path: Path) -> None:
     host = run_hosts(build(tmp_path, f"from: client, to: outside, {REQUESTS}"))["m-1"]
-    assert host.nat.snat_packets == host.bridges["docker_gwbridge"].packets == 5 * COUNT
+    assert host.nat.snat_packets == host.bridges["docker_gwbridge"].packets == 6 * COUNT
     assert host.nat.dnat_packets == host.vxlan.tx_packets == 0
 
 
 def test_traffic_within_a_node_passes_neither_tunnel_nor_nic(tmp_path: Path) -> None:
     host = run_hosts(build(tmp_path, f"from: neighbor, to: tasks.web, {REQUESTS}"))["m-2"]
-    assert host.bridges["net"].packets == 5 * COUNT
+    assert host.bridges["net"].packets == 6 * COUNT
     assert host.nic.tx_packets == host.vxlan.tx_packets == host.ipvs.packets == 0
 
 
 def test_encryption_adds_its_header_outside_the_tunnel(tmp_path: Path) -> None:
     host = run_hosts(build(tmp_path, TO_VIP, network="encrypted: true"))["m-1"]
-    assert host.vxlan.tx_bytes == COUNT * (REQUEST_IP_BYTES + 50)
-    assert host.ipsec.tx_bytes == COUNT * (REQUEST_IP_BYTES + 76)
-    assert host.nic.tx_bytes == COUNT * (REQUEST_IP_BYTES + 76 + 38)
+    assert host.vxlan.tx_bytes == COUNT * (REQUEST_IP_BYTES + 2 * 50)
+    assert host.ipsec.tx_bytes == COUNT * (REQUEST_IP_BYTES + 2 * 76)
+    assert host.nic.tx_bytes == COUNT * (REQUEST_IP_BYTES + 2 * (76 + 38))
 
 
 def test_ipvs_counts_each_new_connection_once(tmp_path: Path) -> None:
@@ -161,7 +163,7 @@ def test_counters_start_at_time_zero_and_follow_the_clock(tmp_path: Path) -> Non
     plane.advance(0)
     assert server.nic.rx_bytes == server.vxlan.rx_packets == server.cpu.utilization == 0
     plane.advance(SECOND_PS)
-    assert server.nic.rx_packets == server.vxlan.rx_packets == 10
+    assert server.nic.rx_packets == server.vxlan.rx_packets == 2 * 10
     # Each request takes 1 ms in the application, and less than 0.1 ms in the kernel.
     assert 10 * 1e-3 < server.cpu.busy_s < 10 * 1.1e-3
     assert server.cpu.utilization == pytest.approx(server.cpu.busy_s / 2)
@@ -169,8 +171,9 @@ def test_counters_start_at_time_zero_and_follow_the_clock(tmp_path: Path) -> Non
 
 def test_reading_counters_changes_no_memory(tmp_path: Path) -> None:
     plane = build(tmp_path, "from: client, to: web, rate: {poisson: 1500/s}, connection: new")
+    hosts = attach_hosts(plane)
     plane.advance(SECOND_PS // 2)
     arrays = plane.memory.cells, plane.topology.flow_tables.table.memory
     before = [array.copy() for array in arrays]
-    assert all(any(read_all(host)) for host in attach_hosts(plane).values())
+    assert all(any(read_all(host)) for host in hosts.values())
     assert all(map(np.array_equal, before, arrays))

@@ -3,9 +3,9 @@
 Totals, such as packets and bytes, cover the measured period: they are 0 during the warm-up. Other
 values, such as queue lengths and table sizes, describe the current moment.
 
-Packet counts include handshakes and retransmissions. They include an ACK only if the simulation
-sends it as a packet, which it does when the sender waits for it. They do not include DNS queries or
-the control plane's traffic.
+Packet counts include handshakes and retransmissions. They include the ACKs that the sender waits
+for, and one for each other skb with several segments. They do not include delayed ACKs, DNS queries
+or the control plane's traffic.
 """
 
 from __future__ import annotations

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
 import numpy as np
+import numpy.typing as npt
 
 from netsim.core.jit.records import NULL_ROW_INDEX, view_table_rows_as_numpy
 from netsim.core.time_units import PS_PER_S
@@ -26,13 +27,16 @@ from netsim.simulation.dataplane.handlers.run_queue import compute_core_load_sco
 from netsim.simulation.dataplane.tables.ids import ResourceId
 
 CPU_CONTEXTS = (StageExecutionContext.THREAD, StageExecutionContext.SOFTIRQ)
+LINK_CONTEXTS = (StageExecutionContext.LINK,)
 
 
 def attach_hosts(plane: DataPlane) -> Mapping[str, Host]:
     """Return an object for each node through which its network devices' counters can be read.
 
     The keys are node names, and hostnames work too. The counters follow the running simulation.
+    Call this before it starts, because some ACKs are counted only from then on.
     """
+    plane.memory.run.counts_implied_acks = 1
     return _Hosts(plane)
 
 
@@ -83,14 +87,9 @@ class DataPlaneCounters:
             direction: "inbound" or "outbound" as seen from the container, or "" for both.
         """
         memory, packets, size_bytes = self._memory, 0, 0
-        # Compiled code appends hops, so `free` is the number of rows in use.
-        rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
-        hops = rows.ravel().view(tables.HopRow.DTYPE)
-        hops = hops[hops["link_or_node_id"] == memory.builder.node_ids[node]]
-        columns = ["context", "first_stage_id", "passed_packet_count", "passed_payload_bytes"]
-        for context, first_stage_id, count, payload_bytes in hops[columns].tolist():
-            if context not in CPU_CONTEXTS:
-                continue
+        hops = self._select_hops(CPU_CONTEXTS, memory.builder.node_ids[node])
+        columns = ["first_stage_id", "passed_packet_count", "passed_payload_bytes"]
+        for first_stage_id, count, payload_bytes in hops[columns].tolist():
             for key in memory.builder.route_tables.device_counters[first_stage_id]:
                 is_selected = network in ("", key.network) and direction in ("", key.direction)
                 if key.device == device and is_selected:
@@ -103,7 +102,10 @@ class DataPlaneCounters:
         run = self._memory.run
         link = run.links[self._memory.builder.link_ids[resource]]
         row = run.resources[link.resource_counters_id]
-        packets, size_bytes = row.sent_packet_count, row.sent_bytes
+        hops = self._select_hops(LINK_CONTEXTS, self._memory.builder.link_ids[resource])
+        acks = hops["passed_packet_count"]
+        packets = row.sent_packet_count + int(acks.sum())
+        size_bytes = row.sent_bytes + int(acks @ hops["overhead_bytes"])
         newest = link.busy_until_ps, link.newest_skb_bytes, link.newest_skb_packet_count
         queued = [*self._memory.list_queue_entries(link.older_queued_skbs.head), newest]
         # The row counts an skb when it is queued. Each one starts when its predecessor has left.
@@ -165,6 +167,14 @@ class DataPlaneCounters:
         return {
             task: counts[row] for task, row in memory.builder.server_ids.items() if row in counts
         }
+
+    def _select_hops(self, contexts: Sequence[int], link_or_node_id: int) -> npt.NDArray[np.void]:
+        memory = self._memory
+        # Compiled code appends hops, so `free` is the number of rows in use.
+        rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
+        hops: npt.NDArray[np.void] = rows.ravel().view(tables.HopRow.DTYPE)
+        hops = hops[hops["link_or_node_id"] == link_or_node_id]
+        return hops.compress(np.isin(hops["context"], contexts))
 
     def _get_conntrack_node(self, node: str) -> ConntrackNode:
         flow_tables = self._memory.topology.flow_tables

@@ -302,6 +302,13 @@ def add_skb_to_hop_traffic_counters(run: RunState, hop: HopRow, skb: Skb) -> Non
         hop.passed_payload_bytes += skb.payload_bytes
 
 
+def count_implied_ack(run: RunState, route: RouteRow) -> None:
+    """Add an ACK that is not simulated as a packet to the device counters along its route."""
+    if is_in_measured_period(run):
+        for index in range(route.hop_count + 1):
+            get_hop(run, route, index).passed_packet_count += 1
+
+
 def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:
     """Move an skb along its route, and schedule its arrival at the next queue or its end.
 

@@ -23,6 +23,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
 from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.skb import (
     compute_stage_processing_time_ps,
+    count_implied_ack,
     create_skb,
     forward_skb,
     get_loss_count_from_transmission_id,
@@ -44,7 +45,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     TcpTransfer,
 )
-from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, StageId, TransferId
+from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, RouteId, StageId, TransferId
 
 #: The most skbs sent in one event. The rest follow 1 ps later, so that the tables can grow.
 MAX_SKBS_PER_EVENT = 100
@@ -481,6 +482,16 @@ def load_bbr_delivery_rate_snapshot(
             window.rate_sample_send_start_ps = last_acked_skb_sent_ps
 
 
+def get_ack_route_id(run: RunState, transfer: TcpTransfer) -> RouteId:
+    """Return the route of the ACKs for a TCP message."""
+    routes = get_connection_routes(run, transfer.connection_id)
+    return (
+        routes.response_ack_route_id
+        if transfer.is_server_to_client
+        else routes.request_ack_route_id
+    )
+
+
 def acknowledge_segment(
     run: RunState, transfer_id: TransferId, size_bytes: int, transmission_id: int, sent_at_ps: Ps
 ) -> bool:
@@ -492,12 +503,7 @@ def acknowledge_segment(
     transfer = run.transfers[transfer_id]
     if transfer.sent_bytes < transfer.size_bytes or transfer.lost_unretransmitted_bytes > 0:
         conn = run.connections[transfer.connection_id]
-        route_set = get_connection_routes(run, transfer.connection_id)
-        route_id = (
-            route_set.response_ack_route_id
-            if transfer.is_server_to_client
-            else route_set.request_ack_route_id
-        )
+        route_id = get_ack_route_id(run, transfer)
         key = derive_key(
             transfer.entity_key,
             RandomKeyPurpose.ACK,
@@ -516,6 +522,10 @@ def acknowledge_segment(
         run.skbs[skb_id].sent_at_ps = sent_at_ps
         forward_skb(run, skb_id, run.now_ps)
         return False
+    if run.counts_implied_acks:
+        route = run.routes[get_ack_route_id(run, transfer)]
+        if size_bytes > route.mss_bytes:  # Linux delays only the ACK of a single segment.
+            count_implied_ack(run, route)
     is_complete = (
         transfer.arrived_bytes >= transfer.size_bytes
         and transfer.unread_skbs.head == NULL_ROW_INDEX

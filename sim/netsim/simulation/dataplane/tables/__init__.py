@@ -346,6 +346,7 @@ class RunState(EventTables, TrafficTables, ApplicationTables, NetworkTables, Sta
     float_parameters_array_address: int
     # A function that is called before each step of an attempt, or 0. See `request_tracer`.
     request_tracer_callback_address: int
+    counts_implied_acks: int  # 1 if device counters can be read. See `skb.count_implied_ack`.
     link_or_cpu_speed_change_count: int
     pending_histogram_cell_count: int
 
