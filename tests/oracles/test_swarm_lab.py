@@ -39,8 +39,6 @@ def test_bytes_and_connection_entries_of_each_node_match_linux(workload: str) ->
             {key: n for key, n in each.items() if key[0] == "node-4"}
             for each in (measured, simulated)
         )
-    if workload == "mesh-pool":  # docs/validation.md lists this miss.
-        del measured["node-3", "nic_bytes"], simulated["node-3", "nic_bytes"]
     assert measured
     assert simulated == pytest.approx(measured, rel=tables.MAX_COUNTER_ERROR)
 
@@ -72,16 +70,17 @@ def test_published_tables_show_every_recorded_trial() -> None:
 
 
 @pytest.mark.slow
-def test_failure_matrices_agree_with_the_real_swarm() -> None:
+@pytest.mark.parametrize("stacks", [tables.STACKS, tables.LATER_STACKS], ids=["first", "later"])
+def test_failure_matrices_agree_with_the_real_swarm(stacks: list[Path]) -> None:
     pairs = {
         f"{folder.name}: {pair.row.key}": pair
-        for folder in tables.STACKS
+        for folder in stacks
         for pair in compare(folder, predict(folder))
     }
 
-    assert len(pairs) == sum(len(compare(folder)) for folder in tables.STACKS)
+    assert len(pairs) == sum(len(compare(folder)) for folder in stacks)
     assert fmean(pair.is_close for pair in pairs.values()) >= 0.85
-    wrong = {name for name, pair in pairs.items() if pair.row.outcome != pair.outcome}
+    wrong = {name for name, pair in pairs.items() if not pair.has_right_outcome}
     assert not wrong
 
 

@@ -39,10 +39,11 @@ class Row:
 
 @dataclass(frozen=True)
 class Comparison:
-    """A predicted row with its trials."""
+    """A predicted row with its trials, and the services that have a fixed number of replicas."""
 
     row: Row
     trials: list[dict[str, Any]]
+    replicated: list[str]
 
     @property
     def failed(self) -> list[int]:
@@ -52,11 +53,21 @@ class Comparison:
     @property
     def outcome(self) -> str:
         """The worst outcome of any trial, in the terms of the failure matrix."""
-        if not all(trial["is_served"] for trial in self.trials):
+        if any(not each["is_served"] or self._lacks_tasks(each) for each in self.trials):
             return "not_recovered"
         if not all(trial["settled_s"] and trial["has_manager"] for trial in self.trials):
             return "degraded"
         return "recovered" if fmean(self.failed) >= 0.5 else "unaffected"
+
+    @property
+    def has_right_outcome(self) -> bool:
+        """Whether the prediction has that outcome, and is right about whether errors continue."""
+        is_ongoing = not all(trial["is_served"] for trial in self.trials)
+        return (self.row.outcome, self.row.is_ongoing) == (self.outcome, is_ongoing)
+
+    def _lacks_tasks(self, trial: dict[str, Any]) -> bool:
+        lost = (f"{name}@{trial['crashed']}" in trial["tasks"] for name in self.replicated)
+        return not trial["has_manager"] and any(lost)
 
     @property
     def is_close(self) -> bool:
@@ -106,9 +117,10 @@ def read_trials(folder: Path) -> list[dict[str, Any]]:
 
 def compare(folder: Path, rows: list[Row] | None = None) -> list[Comparison]:
     """Pair the rows that have trials with them. By default, the rows are the saved predictions."""
-    trials = read_trials(folder)
+    trials, services = read_trials(folder), netsim.load(folder / "scenario.yaml").services
+    replicated = [name for name, spec in services.items() if not spec.is_global]
     pairs = (
-        Comparison(row, [trial for trial in trials if trial["row"] == row.key])
+        Comparison(row, [trial for trial in trials if trial["row"] == row.key], replicated)
         for row in rows or read_rows(folder / "predicted.json")
     )
     return [pair for pair in pairs if pair.trials]

@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parents[2]
 DATA_DIR, PAGE = ROOT / "tests" / "data" / "swarm_lab", ROOT / "docs" / "validation.md"
 STACKS = [DATA_DIR / name for name in ("shop", "counter", "api")]
 #: Predicted after the model had been corrected for the misses in `STACKS`.
-LATER_STACKS = [DATA_DIR / "api-slow"]
+LATER_STACKS = [DATA_DIR / name for name in ("orders", "site", "api-slow")]
 #: The tables mark figures beyond these limits as misses.
 MAX_COUNTER_ERROR, MIN_REMOVED_SHARE = 0.1, 0.9
 COUNTER_TITLES = {
@@ -56,7 +56,7 @@ def format_matrix(folders: Iterable[Path]) -> str:
             _describe_event(pair.row),
             _mark(f"{pair.row.failed:.0f}", is_miss=not pair.is_close),
             _list_failed(pair),
-            _mark(pair.row.outcome, is_miss=pair.row.outcome != pair.outcome),
+            _mark(pair.row.outcome, is_miss=not pair.has_right_outcome),
             pair.outcome,
         )
         for folder in folders
@@ -95,7 +95,7 @@ def format_counters(folder: Path) -> str:
         for name in COUNTER_TITLES:
             if measured[name] or simulated[name]:
                 error = simulated[name] / max(1, measured[name]) - 1
-                text = _mark(f"{error:+.0%}", is_miss=abs(error) > MAX_COUNTER_ERROR)
+                text = _mark(f"{error:+z.0%}", is_miss=abs(error) > MAX_COUNTER_ERROR)
                 cells.append(f"{measured[name]:,} ({text})")
             else:
                 cells.append("-")
