@@ -173,3 +173,38 @@ def test_time_at_zero_replicas_is_not_failure_detection() -> None:
     event = measure({"faults": "[]", "operations": operations, "duration": "35s"})
 
     assert {phase.kind for phase in event.phases} == {"other"}
+
+
+LOST_ENTRY_NODE = {
+    "outside.load_balancer.nodes": "[manager-1, worker-2]",
+    "faults": "[{at: 2s, crash: worker-2}]",
+    "load.users.timeout": None,
+    "load.users.retries": 1,
+}
+
+
+def test_requests_that_hang_for_minutes_count_however_long_the_run_is() -> None:
+    """Half of 20 req/s go to the lost node for about 6 s. Linux gives up a connect after 127 s."""
+    short, long = (measure(LOST_ENTRY_NODE | {"duration": each}) for each in ("30s", "200s"))
+
+    assert short.failed_requests == long.failed_requests == pytest.approx(60, abs=15)
+    for event in (short, long):
+        assert [(x.message.code, x.share) for x in event.causes] == [
+            ("impact.external_balancer", 1)
+        ]
+        assert event.longest_phase.setting == "outside.load_balancer.healthcheck"
+
+
+def test_slow_response_within_the_timeout_is_served() -> None:
+    event = measure(LOST_ENTRY_NODE | {"duration": "200s", "load.users.timeout": "150s"})
+
+    assert event.failed_requests == 0
+
+
+def test_detection_is_not_put_down_to_a_load_balancer_that_lost_few_requests() -> None:
+    """The lost node has half of the tasks, but is only one of 21 entry nodes."""
+    changes = {"outside": None, "nodes.worker.count": 20, "services.app.replicas": 2}
+
+    event = measure(changes | {"outside.load_balancer.healthcheck.failures": 4})
+
+    assert (event.longest_phase.kind, event.longest_phase.setting) == ("detection", None)

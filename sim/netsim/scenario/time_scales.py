@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import (
     iter_clients,
     iter_endpoint_calls,
@@ -12,6 +13,7 @@ from netsim.scenario.schema.root import Scenario
 
 #: One in 100,000 exponential durations exceeds the mean by this many standard deviations.
 EXTREME_STANDARD_DEVIATIONS = 10.5
+MIN_RESPONSE_DEADLINE_PS, MAX_RESPONSE_DEADLINE_PS = 30 * PS_PER_S, 3600 * PS_PER_S
 
 
 def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 0.0) -> float:
@@ -42,7 +44,17 @@ def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 
     return visit(endpoint)
 
 
-def estimate_longest_request_ps(scenario: Scenario) -> int:
+def compute_response_deadline_ps(scenario: Scenario) -> int:
+    """Return how long a request without a timeout may take before it counts as unserved.
+
+    This is twice the time that the slowest can need, from 30 s to one hour. A run also waits this
+    long for the requests that are open at its end.
+    """
+    needed_ps = 2 * _estimate_longest_request_ps(scenario)
+    return min(max(needed_ps, MIN_RESPONSE_DEADLINE_PS), MAX_RESPONSE_DEADLINE_PS)
+
+
+def _estimate_longest_request_ps(scenario: Scenario) -> int:
     """Return a time within which practically every request of a workload ends, with its retries."""
     targets = (resolve_target_to_endpoint(scenario, w.to, w.from_) for w in scenario.load.values())
     handling_ps = (

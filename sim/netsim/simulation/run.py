@@ -19,7 +19,7 @@ from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.time_scales import estimate_longest_request_ps
+from netsim.scenario.time_scales import compute_response_deadline_ps
 from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
 from netsim.simulation.controlplane.cpu_feedback import CpuMonitor
 from netsim.simulation.controlplane.faults.injection import FaultInjector
@@ -37,8 +37,6 @@ from netsim.simulation.coupling.connect import connect_data_plane
 from netsim.simulation.coupling.failure_causes import CauseRefiner
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import (
-    MAX_REQUEST_DRAIN_TIME_PS,
-    MIN_REQUEST_DRAIN_TIME_PS,
     REQUEST_DRAIN_STEP_PS,
     DataPlane,
     Notification,
@@ -244,8 +242,7 @@ class SimulationRun:
     def _measure_and_drain(self) -> SimpyProcessGenerator:
         """Wait until the measured period ends, let open requests finish, and end the run.
 
-        Open requests get twice the time that the slowest can need, from 30 s to one hour. That is
-        cheap, because the load ends with the scenario's duration.
+        Waiting for them is cheap, because the load ends with the scenario's duration.
         """
         env, plane, end_ps = self.env, self.data_plane, self.scenario.duration
         # The data plane reports the progress if there is one.
@@ -261,8 +258,7 @@ class SimulationRun:
             if plane is None and self._progress(env.now_ps):
                 break
         swarm_results = self._collect_swarm_results()
-        drain_ps = max(MIN_REQUEST_DRAIN_TIME_PS, 2 * estimate_longest_request_ps(self.scenario))
-        drain_end_ps = end_ps + min(drain_ps, MAX_REQUEST_DRAIN_TIME_PS)
+        drain_end_ps = end_ps + compute_response_deadline_ps(self.scenario)
         while plane is not None and plane.count_open_requests() and env.now_ps < drain_end_ps:
             yield env.timeout_ps(REQUEST_DRAIN_STEP_PS, URGENT)
         self._end(swarm_results, complete=env.now_ps >= end_ps)

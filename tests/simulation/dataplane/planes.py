@@ -8,12 +8,9 @@ from pathlib import Path
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
+from netsim.scenario.time_scales import MIN_RESPONSE_DEADLINE_PS
 from netsim.simulation.dataplane.commands import DataPlaneCommand
-from netsim.simulation.dataplane.engine import (
-    MIN_REQUEST_DRAIN_TIME_PS,
-    REQUEST_DRAIN_STEP_PS,
-    DataPlane,
-)
+from netsim.simulation.dataplane.engine import REQUEST_DRAIN_STEP_PS, DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text
 
@@ -38,7 +35,7 @@ def build_plane(
 def run_to_completion(plane: DataPlane) -> RunRecord:
     """Drive a data plane without SimPy until the requests of the measured period have finished."""
     end_ps = plane.topology.scenario.duration
-    for until_ps in range(end_ps, end_ps + MIN_REQUEST_DRAIN_TIME_PS + 1, REQUEST_DRAIN_STEP_PS):
+    for until_ps in range(end_ps, end_ps + MIN_RESPONSE_DEADLINE_PS + 1, REQUEST_DRAIN_STEP_PS):
         plane.advance(until_ps)
         if plane.stopped or not plane.count_open_requests():
             break

@@ -45,14 +45,13 @@ def list_losses(
     if not failed.any() and not stats.stalls_by_outage_bucket.any():
         return []
     bucket_ps, latency_ps, demand, unserved = ServedRequestHistory.from_record(stats)
+    all_hung, all_stalls, all_late = stats.stalls_by_outage_bucket.T
     if latency_ps is None and len(stats.unserved_ages_ps):  # All requests hang or fail.
-        unserved = unserved + stats.stalls_by_outage_bucket[:, 0]
+        unserved = unserved + all_hung
     period = slice(max(0, since_ps) // bucket_ps, until_ps and max(0, until_ps) // bucket_ps)
     before, unsent = slice(usual_ps // bucket_ps), demand - started
-    hung_fraction = (unserved - failed - unsent) / np.maximum(
-        1, stats.stalls_by_outage_bucket[:, 0]
-    )
-    unsent_per_user = unsent / np.maximum(1, stats.stalls_by_outage_bucket.sum(axis=1).cumsum())
+    hung_fraction = (unserved - failed - unsent) / np.maximum(1, all_hung + all_late)
+    unsent_per_user = unsent / np.maximum(1, (all_hung + all_stalls).cumsum())
     losses, rest = [], unserved.copy()
     unknown = Cause(
         code=CauseCode.UNEXPLAINED, where=workload, message=message("impact.unexplained")
@@ -61,10 +60,11 @@ def list_losses(
     for failure in (*recorded, FailedRequests(workload, unknown, None, {}, ())):
         lost = rest
         if failure.counts:
-            counts = np.zeros((max(len(demand), max(failure.counts) + 1), 3))
+            counts = np.zeros((max(len(demand), max(failure.counts) + 1), 4))
             counts[list(failure.counts)] = list(failure.counts.values())
-            errors, hung, stalls = counts[: len(demand)].T
-            lost = errors + hung * hung_fraction + (hung + stalls).cumsum() * unsent_per_user
+            errors, hung, stalls, late = counts[: len(demand)].T
+            lost = errors + (hung + late) * hung_fraction
+            lost += (hung + stalls).cumsum() * unsent_per_user
             rest -= lost
         usual = lost[before].sum() / max(1.0, demand[before].sum()) * demand[period].sum()
         if (total := round(float(lost[period].sum() - usual), 6)) > 0:

@@ -1,7 +1,9 @@
 """Measures outages: the time during which more than 1% of a workload's requests were not served.
 
-A request is *unserved* if it fails or never gets a response. In a closed loop, a user who waits for
-a stalled request sends no further ones, so the requests that were not sent are unserved too.
+A request is *unserved* if it fails or never gets a response. Without a timeout, a response that a
+run would not have waited for at its end does not count either, or the result would depend on the
+length of the run. In a closed loop, a user who waits for a stalled request sends no further ones,
+so the requests that were not sent are unserved too.
 """
 
 from __future__ import annotations
@@ -19,6 +21,7 @@ from netsim.results.records.run_record import (
     RequestOutcome,
     WorkloadRecord,
 )
+from netsim.scenario.time_scales import MIN_RESPONSE_DEADLINE_PS
 
 #: An error rate is only computed for a window with at least this many requests.
 MIN_REQUESTS_PER_ERROR_RATE_WINDOW = 20
@@ -51,7 +54,7 @@ class ServedRequestHistory(NamedTuple):
         usual_ps = min(list_mean_latency_per_interval_ps(record), default=None)
         # Without any response, a stalled request cannot be told from a long transfer.
         min_stall_ps = MIN_STALL_TO_LATENCY_RATIO * (math.inf if usual_ps is None else usual_ps)
-        in_flight, stall_changes = record.stalls_by_outage_bucket.T
+        in_flight, stall_changes, late = record.stalls_by_outage_bucket.T
         # The run goes on for longer than this after its last bucket if a request is in flight.
         ages_ps = np.arange(len(started))[::-1] * float(bucket_ps) + STALLED_REQUEST_AGE_PS
         hung = in_flight * (ages_ps >= min_stall_ps)
@@ -60,7 +63,8 @@ class ServedRequestHistory(NamedTuple):
             blocked = np.cumsum(hung + stall_changes * (min_stall_ps <= STALLED_REQUEST_AGE_PS))
             active = (record.users - blocked)[np.flatnonzero(started)[0] :]
             unsent = blocked * started.sum() / max(1, active.sum())
-        return cls(bucket_ps, usual_ps, started + unsent, failed + hung + unsent)
+        late = late * (min_stall_ps <= MIN_RESPONSE_DEADLINE_PS)
+        return cls(bucket_ps, usual_ps, started + unsent, failed + hung + late + unsent)
 
     def count_demand_and_unserved(self, since_ps: int, until_ps: int | None) -> tuple[float, float]:
         """Return how many requests clients wanted to send in a period, and how many went unserved.

@@ -19,7 +19,7 @@ from netsim.results.metrics.recovery import (
     WorkloadRecovery,
     get_fault_and_next_fault_times_ps,
 )
-from netsim.results.records.recovery_steps import RecoveryStep, Repair
+from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, RecoveryStep, Repair
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.phases import LongestPhase, Phase, PhaseKind
 
@@ -128,6 +128,10 @@ def _select_repairs(record: RunRecord, losses: Sequence[Loss]) -> list[Repair]:
     """Leave out the repairs of services at which no request failed. The worst hit comes first."""
     failed = sum_by_key((name, each.total) for each in losses for name in _list_places(each))
     repairs = (each for each in record.repairs if not each.callee or each.callee in failed)
+    # Swarm and the load balancer need about as long to detect a crash, so timing cannot decide.
+    totals = sum_by_key((each.failure.cause.message.code, each.total) for each in losses)
+    if totals.get("impact.undetected_node", 0) > totals.get("impact.external_balancer", 0):
+        repairs = (each for each in repairs if each.steps[0].setting != BALANCER_CHECK_SETTING)
     return sorted(repairs, key=lambda each: -failed.get(each.callee, 0))
 
 

@@ -16,7 +16,7 @@ class FailedRequests(NamedTuple):
         workload: The name of the workload.
         cause: The deepest reason.
         queue: The workers or the pool for which they waited while that reason held others up.
-        counts: By outage bucket: the failed requests, and then the two columns of
+        counts: By outage bucket: the failed requests, and then the columns of
             `WorkloadRecord.stalls_by_outage_bucket`. Empty buckets are left out.
         samples: One of the requests after each fault or operation.
         client_setting: If a caller lagged behind the swarm, the scenario key that controls that.

@@ -6,6 +6,8 @@ from typing import NamedTuple
 
 from netsim.results.schema.phases import PhaseKind
 
+BALANCER_CHECK_SETTING = "outside.load_balancer.healthcheck"
+
 
 class RecoveryStep(NamedTuple):
     """A period such as an image pull, with the scenario key that controls its length, if any."""

@@ -133,10 +133,12 @@ class WorkloadRecord:
             a column per latency component.
         started_and_failed_by_outage_bucket: A row per outage bucket: the requests that started, and
             how many failed.
-        stalls_by_outage_bucket: Requests that hung, with a row per outage bucket and two columns.
+        stalls_by_outage_bucket: Requests that hung, with a row per outage bucket and three columns.
             Column 0 counts the requests that started in the bucket and never finished. Column 1
             tracks requests that finished after 10 s or more: each adds 1 in the bucket where it
             started and subtracts 1 where it finished, so the running sum is the number waiting.
+            Column 2 counts, by their start, those without a timeout that succeeded only after
+            `compute_response_deadline_ps`.
         completed_in_measured_period: The requests that completed in the measured period, including
             those that started in the warm-up.
         goodput_bytes_in_period: The payload delivered in the measured period.

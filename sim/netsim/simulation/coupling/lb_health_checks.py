@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import partial
 
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
-from netsim.results.records.recovery_steps import RecoveryStep, Repair
+from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, RecoveryStep, Repair
 from netsim.results.schema.phases import PhaseKind
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
@@ -131,6 +131,5 @@ class LoadBalancerHealthChecks(SwarmComponent):
             target.on_rotation_change()
             if any(load.from_ == OUTSIDE_ENDPOINT for load in self.scenario.workloads.values()):
                 kind: PhaseKind = "readiness" if target.is_healthy else "detection"
-                setting = "outside.load_balancer.healthcheck"
-                step = RecoveryStep(kind, since_ps, self.env.now_ps, setting)
+                step = RecoveryStep(kind, since_ps, self.env.now_ps, BALANCER_CHECK_SETTING)
                 self.context.repairs.append(Repair((step,)))

@@ -36,8 +36,6 @@ from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.state import DataPlaneState
 from netsim.simulation.dataplane.tables.ids import ResourceId
 
-#: The range of the extra time that measured requests get to finish.
-MIN_REQUEST_DRAIN_TIME_PS, MAX_REQUEST_DRAIN_TIME_PS = 30 * PS_PER_S, 3600 * PS_PER_S
 REQUEST_DRAIN_STEP_PS = PS_PER_S // 10
 #: A row for each column of `RequestAggregator.outcomes`. Only the first one is a success.
 _IS_FINISHED_AND_FAILED_BY_OUTCOME = np.array([(1, 0)] + [(1, 1)] * len(REQUEST_OUTCOMES), np.int64)

@@ -7,7 +7,7 @@ requests are to be kept.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 import numpy.typing as npt
@@ -31,6 +31,7 @@ MAX_OUTAGE_BUCKETS = 65_536
 
 #: The outcome and finish time of a request that is still in flight when the run ends.
 IN_FLIGHT_SENTINEL = -1
+NO_DEADLINE = np.iinfo(np.int64).max
 #: The columns of a finished request.
 COLUMN_WORKLOAD_ID, COLUMN_REQUEST_INDEX, COLUMN_START_PS, COLUMN_FINISH_PS = range(4)
 COLUMN_OUTCOME, COLUMN_ATTEMPT_COUNT, COLUMN_BYTES, COLUMN_SKIPS_BREAKDOWN = range(4, 8)
@@ -97,11 +98,20 @@ class RequestAggregator:
     Args:
         names: The workloads. A row's workload ID is an index into them.
         duration_ps: The length of the measured period.
+        deadlines_ps: For the workloads that have one, the latency from which a response is late.
         keep: Also keep every individual request.
     """
 
-    def __init__(self, names: Sequence[str], duration_ps: int, *, keep: bool = False) -> None:
+    def __init__(
+        self,
+        names: Sequence[str],
+        duration_ps: int,
+        deadlines_ps: Mapping[str, int] = {},
+        *,
+        keep: bool = False,
+    ) -> None:
         self.names = list(names)
+        self.deadlines_ps = np.array([deadlines_ps.get(x, NO_DEADLINE) for x in names], np.int64)
         self.duration_ps = duration_ps
         self.slice_ps, self.outage_ps = (
             choose_time_slice_ps(duration_ps),
@@ -115,7 +125,7 @@ class RequestAggregator:
         self.breakdowns = allocate_sparse_zeros(
             (count, BUCKET_COUNT, COMPONENT_COUNT + 1), np.float64
         )
-        self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 4), np.int64)
+        self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 5), np.int64)
         self.kept_rows: list[Int64Array] | None = [] if keep else None
 
     def add(self, rows: Int64Array) -> None:
@@ -132,6 +142,7 @@ class RequestAggregator:
             self.duration_ps,
             self.slice_ps,
             self.outage_ps,
+            self.deadlines_ps,
             self.outcomes,
             self.finished,
             self.latency,
@@ -227,6 +238,7 @@ def aggregate_requests(
     duration_ps: int,
     slice_width_ps: int,
     outage_width_ps: int,
+    deadlines_ps: Int64Array,
     outcomes: Int64Array,
     finished: Int64Array,
     latency: Int64Array,
@@ -243,6 +255,7 @@ def aggregate_requests(
         duration_ps: Only requests that started between 0 and this time count.
         slice_width_ps: The width of the time slices of the time series.
         outage_width_ps: The width of the time buckets of `outage`.
+        deadlines_ps: The latency from which a response is late.
         outcomes: Request counts by time slice of the start and by outcome.
         finished: Successes, failures and bytes by time slice of the finish.
         latency: The latency sum (seconds, then remaining ps) and maximum (ps) of successful
@@ -251,7 +264,8 @@ def aggregate_requests(
         breakdowns: Latency sums (ps) by latency bucket and by cause. The last column is for
             requests without a breakdown.
         outage: For each time bucket, the requests that started in it, how many of those failed,
-            how many are unfinished, and the change in the number of stalled requests.
+            how many are unfinished, the change in the number of stalled requests, and how many got
+            a late response.
     """
     for i in range(requests.shape[0]):
         workload, outcome = requests[i, COLUMN_WORKLOAD_ID], requests[i, COLUMN_OUTCOME]
@@ -277,8 +291,10 @@ def aggregate_requests(
             finished[workload, finish_slice, 2] += requests[i, COLUMN_BYTES]
         if outcome != 0:
             continue
-        # The sum is kept as seconds and picoseconds, because one 64-bit integer could overflow.
         latency_ps = finish_ps - start_ps
+        if latency_ps >= deadlines_ps[workload]:
+            outage[workload, start_ps // outage_width_ps, 4] += 1
+        # The sum is kept as seconds and picoseconds, because one 64-bit integer could overflow.
         sum_ps = latency[workload, start_slice, 1] + latency_ps
         latency[workload, start_slice, 0] += sum_ps // PS_PER_S
         latency[workload, start_slice, 1] = sum_ps % PS_PER_S

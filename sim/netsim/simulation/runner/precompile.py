@@ -101,7 +101,7 @@ JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
         ("memory", "old_entries", "table", "chunks", "balancers", "changes", "dues", "weights"),
         jit_types.get_array_type("i64", 1),
     ),
-    "dest_ids": jit_types.get_array_type("i64", 1),
+    **dict.fromkeys(("dest_ids", "deadlines_ps"), jit_types.get_array_type("i64", 1)),
     **dict.fromkeys(("requests", "samples"), jit_types.get_array_type("i64", 2)),
     **dict.fromkeys(
         ("outcomes", "finished", "latency", "outage"), jit_types.get_array_type("i64", 3)

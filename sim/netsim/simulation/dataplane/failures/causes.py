@@ -206,9 +206,11 @@ class Failure:
 
     def _explain_lost_entry_node(self) -> Cause:
         node, balancer = self.node, self.topology.model.outside.load_balancer
+        is_established = self.row.connection_phase == ConnectionPhase.ESTABLISHED
+        is_kept_alive = is_established and self.call.client.spec.connection.pool is not None
         if node != self.call.entry_node:
             text = message("impact.node_on_path", node=node)
-        elif self.history.out_of_rotation_ps.get(node, NEVER) <= self.time_ps:
+        elif is_kept_alive and self.history.out_of_rotation_ps.get(node, NEVER) <= self.time_ps:
             text = message("impact.kept_alive", node=node)
         elif balancer.vrrp:
             text = message("impact.floating_address", node=node)

@@ -62,16 +62,18 @@ class FailureLog:
             run, rows, np.where(is_long, (start_ps + finish_ps) // 2, start_ps)
         )
         is_stall = is_long & ~is_open
+        deadlines_ps = self._stats.deadlines_ps[rows[:, FailureRow.PLACES["workload_id"]]]
         for column, sign, times_ps, selected in (
             (0, 1, start_ps, outcome > 0),
             (1, 1, start_ps, is_open),
             (2, 1, start_ps, is_stall),
             (2, -1, finish_ps, is_stall & (finish_ps < self._stats.duration_ps)),
+            (3, 1, start_ps, (outcome == 0) & (finish_ps - start_ps >= deadlines_ps)),
         ):
             for number, bucket, _, count in _group(
                 numbers[selected], times_ps[selected] // self._stats.outage_ps
             ):
-                self._counts[number].setdefault(bucket, [0, 0, 0])[column] += sign * count
+                self._counts[number].setdefault(bucket, [0, 0, 0, 0])[column] += sign * count
         for number, second, first, _ in _group(numbers, finish_ps // PS_PER_S):
             self._samples[number].setdefault(second, rows[first].copy())
 

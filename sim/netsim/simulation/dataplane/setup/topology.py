@@ -23,6 +23,7 @@ from netsim.scenario.schema.queues import QueueSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import ActiveCheck, CallSpec
+from netsim.scenario.time_scales import compute_response_deadline_ps
 from netsim.simulation.dataplane.random_streams import make_random_stream_key
 from netsim.simulation.dataplane.request_stats import RequestAggregator
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet, BackendSets
@@ -72,7 +73,11 @@ class Topology:
             for name in names
             for route in list_workload_url_routes(scenario, name)
         ]
-        self.request_stats = RequestAggregator(names, scenario.duration, keep=keep_requests)
+        patient = (name for name, load in scenario.load.items() if not (load.timeout or load.bulk))
+        deadlines_ps = dict.fromkeys(patient, compute_response_deadline_ps(scenario))
+        self.request_stats = RequestAggregator(
+            names, scenario.duration, deadlines_ps, keep=keep_requests
+        )
         self.slice_ps = self.request_stats.slice_ps
         self.max_skb_bytes = TCP.unit_bytes
         self.seed, self.replication = seed, replication
