@@ -9,8 +9,12 @@ CONGESTED_UTILIZATION = 0.95
 BUSY_UTILIZATION = 0.9
 #: A CPU limit delays requests noticeably if it throttles a task in this fraction of its periods.
 MIN_THROTTLED_FRACTION = 0.01
+#: A service is unbalanced if its busiest task gets this many times its fair share of the requests.
+MIN_IMBALANCE_RATIO = 1.3
 #: The fraction of requests, calls, jobs or sessions that may fail, unless a threshold sets another.
 MAX_ERROR_RATE = 0.01
+#: With a higher error rate while all nodes are up, the impact of an event cannot be measured.
+MAX_BASELINE_ERROR_RATE = 0.05
 #: The fraction of the arriving work by which a backlog may grow.
 MAX_BACKLOG_GROWTH_FRACTION = 0.01
 #: A count differs significantly from its expected value by this many standard deviations.

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from statistics import fmean
 
 from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
-from netsim.core.criteria import MIN_SIGNIFICANT_Z_SCORE
+from netsim.core.criteria import MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.results.metrics.node_groups import explain_busiest_nodes
@@ -16,8 +16,6 @@ from netsim.results.metrics.node_groups import explain_busiest_nodes
 # A delay of this fraction of the requests shows in the p99 latency.
 MIN_DELAYED_FRACTION = 0.01
 HEAVY_THROTTLING_FRACTION = 0.05
-# The busiest task must get this many times its fair share, plus three standard deviations.
-MIN_IMBALANCE_RATIO = 1.4
 # The routing mesh matters if it adds this share to a link that is busy or the busiest resource.
 MIN_MESH_SHARE, MIN_BUSY_LINK_UTILIZATION = 0.1, 0.3
 

@@ -23,6 +23,7 @@ from netsim.analysis.fix.goals import (
 )
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
 from netsim.analysis.fix.verification import Verification
+from netsim.core.criteria import MAX_BASELINE_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.results.schema.failure_matrix import LEADER_TARGET
 from netsim.scenario.fan_out import list_unreached_services
@@ -34,8 +35,6 @@ MAX_STEPS_PER_GOAL, MAX_TRIES_PER_STEP, MAX_MANUAL_STEPS_PER_GOAL = 12, 10, 3
 MAX_PASSES = 3
 #: If the verification fails a goal that the search had met, the search goes on with those runs.
 MAX_VERIFICATIONS = 3
-#: With a higher error rate, the impact of an event cannot be measured.
-MAX_BASELINE_ERROR_RATE = 0.05
 
 
 class FixGoals(NamedTuple):

@@ -6,11 +6,9 @@ from dataclasses import replace
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 from netsim.analysis.advice.client_settings import propose_round_robin
+from netsim.core.criteria import MIN_IMBALANCE_RATIO
 from netsim.core.messages import message
 from netsim.scenario.call_graph import iter_callers
-
-#: A service is unbalanced if its busiest task gets this many times its fair share.
-MIN_TASK_LOAD_IMBALANCE_RATIO = 1.3
 
 
 def add_round_robin_proposals(
@@ -32,7 +30,7 @@ def add_round_robin_proposals(
             continue
         busiest = max(tasks, key=lambda task: endpoint.tasks[task.name].requests)  # noqa: B023
         share = endpoint.tasks[busiest.name].requests / total
-        if share * len(tasks) < MIN_TASK_LOAD_IMBALANCE_RATIO:
+        if share * len(tasks) < MIN_IMBALANCE_RATIO:
             continue
         note = message("change.imbalance", service=service, tasks=len(tasks), share=share)
         fixes = [c._replace(notes=(note,)) for c in propose_round_robin(trial.scenario, service)]
