@@ -7,7 +7,9 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.results.schema.failure_matrix import FailureImpact
+from tests.analysis.failure_matrix.scenarios import SHOP
 
 EXAMPLES = Path(__file__).parent / "examples"
 SLOW = pytest.mark.slow
@@ -41,6 +43,25 @@ def test_crash_hits_the_only_channel_in_some_runs() -> None:
     assert sum(1 + len(row.equivalent) for row in crashes) == 4
     assert crashes[0].outcome == "recovered"
     assert min(failed) == 0 < 30 * 3 < max(failed)
+
+
+@SLOW
+def test_crash_that_can_hang_asynchronous_calls_is_degraded() -> None:
+    """The only connection goes to one of three tasks, and no user waits for its calls."""
+    changes = {
+        "services.web.replicas": 1,
+        "services.web.calls": "[{to: db, client: nats, wait: false}]",
+        "services.web.placement.constraints": "[node.role == manager]",
+        "services.db.replicas": 3,
+        "services.db.endpoint_mode": "dnsrr",
+        "outside.load_balancer.nodes": "[manager-1]",
+        "duration": "20s",
+    }
+
+    result = netsim.run(loads(SHOP, overrides=changes), advice="none", failure_matrix=True)
+
+    crashes = (x for x in result.summary.failure_matrix if x.kind == "node" and "db" in x.services)
+    assert {row.outcome for row in crashes} == {"degraded"}
 
 
 @SLOW

@@ -16,6 +16,12 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 
 
+def count_open_async_calls(run: FailureCaseRun) -> int:
+    """Return the calls at the end of a run that no request waits for, and so hang unnoticed."""
+    accounts = run.record.accounts.items()
+    return sum(int(each.in_progress[-1]) for place, each in accounts if place.kind == "async_call")
+
+
 def build_aftermath_scenario(scenario: Scenario, run: FailureCaseRun) -> Scenario:
     """Return a scenario whose warm-up is all of `run`, followed by the usual warm-up."""
     shift_ps = run.record.duration_ps + max(scenario.warmup_ps, estimate_settling_ps(scenario))

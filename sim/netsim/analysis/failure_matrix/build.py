@@ -28,7 +28,8 @@ from netsim.analysis.failure_matrix.fixes import FixFinder
 from netsim.analysis.failure_matrix.luck import count_runs_to_rule_out_luck
 from netsim.analysis.failure_matrix.observation import (
     RECOVERY_CONFIRMATION_PERIOD_S,
-    CostedFailureCaseRun,
+    CostedResult,
+    FailureCaseRun,
     FailureCaseSimulator,
 )
 from netsim.analysis.failure_matrix.reproduction import describe_typical_run
@@ -40,6 +41,7 @@ from netsim.analysis.failure_matrix.rows import (
 from netsim.analysis.failure_matrix.screening import Prediction, Screener
 from netsim.analysis.failure_matrix.selection import WorkloadReach, rank_cases
 from netsim.analysis.failure_matrix.series import CaseSeries
+from netsim.core.criteria import MAX_BASELINE_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.core.process_pool import count_usable_cores, fork_background_workers
 from netsim.core.time_units import PS_PER_S
@@ -50,7 +52,7 @@ from netsim.results.metrics.phases import find_typical_run
 from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
-from netsim.results.schema.summary import Summary
+from netsim.results.schema.summary import Recommendation, Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.judge import judge
 from netsim.scenario.fan_out import list_unreached_services
@@ -79,7 +81,7 @@ THOROUGH_BUDGET_FACTOR = 10
 MIN_RUNS_PER_CASE = 3
 #: The impact of an event cannot be measured if, with all nodes up, a swarm fails this threshold or
 #: a default check of these kinds.
-BASELINE_ERROR_THRESHOLD = "*.errors < 5%"
+BASELINE_ERROR_THRESHOLD = f"*.errors < {MAX_BASELINE_ERROR_RATE:.0%}"
 BASELINE_CHECKS = ("sustained", "connected", "capacity", BASELINE_ERROR_THRESHOLD)
 MAX_BASELINE_DURATION_PS = 20 * PS_PER_S
 #: Processes are forked only for swarms so small that a further copy needs little memory.
@@ -168,31 +170,30 @@ def start_failure_matrix(
             return
         # One core stays free for the capacity search, until the caller waits for the matrix.
         slots = threading.Semaphore(max(1, processes - 1))
-        function = observer.observe_separately
+        function = observer.call_separately
         workers = fork_background_workers(function, processes, runner.stop, slots)
-        observe_in_worker = stack.enter_context(workers) if processes else None
+        call_in_worker = stack.enter_context(workers) if processes else None
         builder = _FailureMatrixBuilder(
-            observer, observe_in_worker, run, on_progress, is_thorough=is_thorough
+            observer, call_in_worker, run, on_progress, is_thorough=is_thorough
         )
-        simulate = builder.simulate_failure_cases
+        simulate = partial(builder.simulate_cases_and_fixes, level)
         result = runner.pool.start(simulate).result if processes else simulate
 
-        def wait() -> None:
+        def finish(summary: Summary) -> Summary:
             slots.release(processes + 1)
-            result()
+            return _add_to_summary(summary, builder, result())
 
-        yield partial(_finish_failure_matrix, builder, wait, level)
+        yield finish
 
 
-def _finish_failure_matrix(
-    builder: _FailureMatrixBuilder, wait: Callable[[], None], level: AdviceLevel, summary: Summary
+def _add_to_summary(
+    summary: Summary, builder: _FailureMatrixBuilder, fixes: Sequence[Recommendation]
 ) -> Summary:
     runner, stop = builder.observer.runner, builder.observer.runner.stop
     scenario = builder.observer.model.scenario
-    wait()
     rows = builder.list_rows_worst_first()
     recommendations = list(summary.recommendations)
-    for fix in FixFinder(builder.observer, builder.first_runs_budget).find(rows, level):
+    for fix in fixes:
         if not stop() and all(fix.set != other.set for other in recommendations):
             recommendations.append(fix)
     screened = [series for _, series in rows if not series.runs]
@@ -250,6 +251,16 @@ def _judge_runs(model: Model, records: Sequence[RunRecord]) -> list[ThresholdRes
     return judge(compute_run_metrics(replace(model, scenario=scenario), records))
 
 
+def _observe_case(
+    observer: FailureCaseSimulator, case: Case, run_index: int, *budgets: float
+) -> FailureCaseRun | None:
+    return observer.observe(observer.model.scenario, case, run_index, *budgets)
+
+
+def _observe_aftermath(observer: FailureCaseSimulator, run: FailureCaseRun) -> RunRecord | None:
+    return simulate_aftermath(observer.runner, observer.model.scenario, run)
+
+
 class _FailureMatrixBuilder:
     """Builds the failure matrix by screening all cases, and simulating the riskiest first.
 
@@ -260,14 +271,15 @@ class _FailureMatrixBuilder:
     def __init__(
         self,
         observer: FailureCaseSimulator,
-        observe_in_worker: Callable[..., CostedFailureCaseRun] | None,
+        call_in_worker: Callable[..., CostedResult] | None,
         run: CompletedSimulation,
         on_progress: Callable[[float], None],
         *,
         is_thorough: bool,
     ) -> None:
         self.observer, self.seed, self._original = observer, observer.runner.seed, run.scenario
-        self._observe_in_worker, self._is_thorough = observe_in_worker, is_thorough
+        self._has_workers, self._is_thorough = call_in_worker is not None, is_thorough
+        self._call = call_in_worker or partial(observer.call_separately, observer.runner.stop)
         self.max_runs = max(MIN_RUNS_PER_CASE, len(run.records))
         events = sum(record.events for record in run.records)
         factor = THOROUGH_BUDGET_FACTOR if is_thorough else 1
@@ -396,7 +408,13 @@ class _FailureMatrixBuilder:
             calls.append(self.observer.runner.pool.start(add_run))
         return calls
 
-    def simulate_failure_cases(self) -> None:
+    def simulate_cases_and_fixes(self, level: AdviceLevel) -> list[Recommendation]:
+        """Fill in the rows, and return the fixes that help the worst of them."""
+        self._simulate_cases()
+        finder = FixFinder(self.observer, self.first_runs_budget)
+        return list(finder.find(self.list_rows_worst_first(), level))
+
+    def _simulate_cases(self) -> None:
         """Simulate each case once, then repeat them while the budget lasts."""
         observer = self.observer
         observer.work += sum(collect_results(self._first_batch))
@@ -464,12 +482,11 @@ class _FailureMatrixBuilder:
         max_runs = len(series.runs) if series.case.drained else MIN_RUNS_PER_CASE
         for number in range(len(series.aftermaths), max_runs):
             work += self._add_run(series) if number == len(series.runs) else 0
-            run = series.runs[number] if number < len(series.runs) else None
-            if not (
-                record := run and simulate_aftermath(self.observer.runner, model.scenario, run)
-            ):
+            run = series.choose_run_to_follow()
+            if not (record := run and self._call(_observe_aftermath, run)[0]):
                 break
             work += record.events + self.observer.estimate_cost_in_events(0) / 2
+            series.simulation_count += 1
             series.aftermaths.append(record)
             checks = _judge_runs(model, series.aftermaths)
             series.checks = [each for each in checks if each.text not in self._unmet_before]
@@ -524,12 +541,12 @@ class _FailureMatrixBuilder:
         series.attempt_count += 1
         if stop():
             return 0.0
-        observe = self._observe_in_worker or partial(observer.observe_separately, stop)
-        run, work, simulation_count = observe(series.case, next(series.run_indexes), *budgets)
+        index = next(series.run_indexes)
+        run, work, simulation_count = self._call(_observe_case, series.case, index, *budgets)
         series.simulation_count += simulation_count
         if run:
             series.add(run, work)
-            for _ in range(round(run.observed_s) if self._observe_in_worker else 0):
+            for _ in range(round(run.observed_s) if self._has_workers else 0):
                 observer.on_second()  # A worker cannot report its progress.
         return work
 

@@ -22,6 +22,8 @@ MISS_PROBABILITY = 0.05
 TIMER_PHASE_SHARE, EARLY_PROBE_SHARE = 1 / 3, 0.1
 #: Likewise the share of runs in which a request reaches a task during a short startup.
 EARLY_REQUEST_SHARE = 2 / 3
+#: Likewise the share of runs in which a consumer is killed during a job.
+BUSY_CONSUMER_SHARE = 1 / 3
 
 
 def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
@@ -35,11 +37,13 @@ def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
 
 
 def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
-    """Yield a chance of failure for each request, poll or probe that can come at a bad time."""
+    """Yield a chance of failure for each request, job, poll or probe that can be ill-timed."""
     spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
     is_listed_early = get_startup_ps(spec) > 0 and not spec.enabled_healthcheck
     if is_listed_early and service not in list_unreached_services(scenario):
         yield EARLY_REQUEST_SHARE
+    if spec.consume and not spec.image.shutdown_time:
+        yield BUSY_CONSUMER_SHARE
     for _, _, call in iter_endpoint_calls(scenario):
         callees = (resolve_target_to_endpoint(scenario, each) for each in list_targets(call.to))
         if (call.active_check or (call.discovery or 0) > notice_ps) and service in callees:

@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import estimate_settling_ps
@@ -82,8 +82,8 @@ class FailureCaseRun(NamedTuple):
     simulated_fraction: float
 
 
-#: A run, if there is one, with its cost in simulated events and its number of simulations.
-CostedFailureCaseRun = tuple[FailureCaseRun | None, float, int]
+#: A result with its cost in simulated events and its number of simulations.
+CostedResult = tuple[Any, float, int]
 
 
 @dataclass
@@ -137,10 +137,10 @@ class FailureCaseSimulator:
             + TASK_SETUP_COST_IN_EVENTS * tasks
         )
 
-    def observe_separately(
-        self, stop: Callable[[], bool], case: Case, run_index: int, *budgets: float
-    ) -> CostedFailureCaseRun:
-        """Call `observe` for the unchanged swarm, and return its cost instead of adding it up.
+    def call_separately(
+        self, stop: Callable[[], bool], function: Callable[..., Any], *args: Any
+    ) -> CostedResult:
+        """Call a function with a copy of this object and `args`, and return what that cost.
 
         This object stays the same, so any thread or forked process can make the call. `stop`
         returns True to interrupt it.
@@ -148,8 +148,7 @@ class FailureCaseSimulator:
         runner = copy(self.runner)
         runner.stop, runner.runs = stop, 0
         observer = replace(self, runner=runner, work=0.0)
-        run = observer.observe(self.model.scenario, case, run_index, *budgets)
-        return run, observer.work, runner.runs
+        return function(observer, *args), observer.work, runner.runs
 
     def observe(
         self,
