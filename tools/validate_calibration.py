@@ -203,7 +203,7 @@ def _format(number: float) -> str:
 
 def _format_error(predicted: float, measured: float, tolerance: float) -> str:
     error = predicted / measured - 1
-    text = f"{error:+.0%}" if error < 2 else f"{_format(error + 1)}x"
+    text = f"{error:+z.0%}" if error < 2 else f"{_format(error + 1)}x"
     return f"**{text}**" if abs(error) > tolerance else text
 
 

@@ -123,7 +123,9 @@ def estimate_capacity_range(
         is_rising = _get_worst_and_best_values(each)[0] == each.low
         effects[each] = effect if is_rising else (effect[1], effect[0])
     ranked = sorted(effects.items(), key=lambda item: min(item[1]) / max(item[1]))
-    ends = rps, *lows, *highs
+    # The report shows the range in place of the confidence interval, so it must not be narrower.
+    interval = search.compute_capacity_rps(load_rps)
+    ends = interval.low or rps, interval.high or rps, *lows, *highs
     return CapacityRange(low=min(ends), high=max(ends)), dict(ranked)
 
 
