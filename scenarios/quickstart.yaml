@@ -1,6 +1,9 @@
 # A web shop on eleven nodes. Users reach web through the routing mesh, web calls api, and api calls
 # db. The run answers the first capacity questions: what is the latency, what is the bottleneck, and
 # how much headroom is left? The api nodes are the busiest, at 70% CPU on average.
+#
+# Health checks keep traffic away from tasks that are still starting. When they are stopped, web and
+# db finish their requests, but api ignores SIGTERM and is killed, so its updates fail requests.
 netsim: 1
 name: quickstart
 duration: 25s
@@ -17,18 +20,24 @@ services:
     networks: [shop]
     ports: [{published: 8080, target: 80}]
     placement: {constraints: [node.role == worker]}
+    image: {startup_time: 1s, shutdown_time: 1s}
+    healthcheck: {interval: 30s, start_period: 10s, start_interval: 1s}
     work: {cpu: {lognormal: {mean: 6ms, cv: 1}}, workers: 8}
     calls: [{to: api, request_size: 400B, response_size: 4KiB}]
   api:
     replicas: 6
     networks: [shop]
     placement: {constraints: [node.role == worker]}
+    image: {startup_time: 2s, shutdown_time: never}
+    healthcheck: {interval: 30s, start_period: 10s, start_interval: 1s}
     work: {cpu: {lognormal: {mean: 30ms, cv: 1}}, workers: 4}
     calls: [{to: db, request_size: 200B, response_size: 2KiB}]
   db:
     replicas: 2
     networks: [shop]
     placement: {constraints: [node.role == worker]}
+    image: {startup_time: 2s, shutdown_time: 1s}
+    healthcheck: {interval: 30s, start_period: 10s, start_interval: 1s}
     work: {cpu: {exponential: {mean: 6ms}}, workers: 16}
 load:
   users:
