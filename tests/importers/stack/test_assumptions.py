@@ -258,6 +258,17 @@ def test_measured_capacity_lies_in_the_stated_range(
     assert high_rps <= stated.high
 
 
+def test_range_includes_the_interval_if_no_assumption_matters(tmp_path: Path) -> None:
+    """Two workers that wait for 100 ms serve 20 req/s, however many CPUs the nodes have."""
+    work = {"services.web.work.cpu": "1ms", "services.web.work.io_wait": "100ms"}
+    scenario = netsim.load(write_stack(tmp_path, WEB), work)
+
+    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+
+    stated, interval = summary.range_per_s, summary.capacity.rps
+    assert stated.low <= interval.low < interval.high <= stated.high
+
+
 @pytest.mark.slow
 def test_range_of_each_input_agrees_with_a_search_at_its_ends() -> None:
     """In this stack, the utilization law holds for the worst values but not for the best ones."""

@@ -248,6 +248,8 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         notes.append(
             "A crash of the swarm leader does more harm, because a new one must be elected first."
         )
+    if any(row.kind == "node" and row.outcome == "recovered" for row in distinct):
+        notes += (render(x) for x in result.setup.assumptions if x.code == "modeling.call_pools")
     if any(row.equivalent for row in rows):
         notes.append(
             "Nodes with the same services and traffic give the same result, so only one is listed."
