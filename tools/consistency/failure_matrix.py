@@ -1,13 +1,15 @@
 """The claim that the rows of the failure matrix agree with long runs of the explicit events.
 
 The explicit runs use another seed and another time of the event, always last `EXPLICIT_RUN_S`, and
-crash every node, not one of each kind.
+crash every node, not one of each kind. An outcome is the worst of several runs, so there are at
+least as many as the row has. The same runs without the event show which failures it did not cause.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from functools import lru_cache
 from itertools import count, islice
 from statistics import fmean
 from typing import Any, NamedTuple
@@ -17,9 +19,11 @@ from netsim.analysis.failure_matrix.maintenance import merge_drains
 from netsim.analysis.failure_matrix.rows import is_missed
 from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate, estimate_mean
+from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.fabric import group_nodes_by_zone
 from netsim.results.metrics.failovers import compute_failover_metrics
+from netsim.results.metrics.outage import ServedRequestHistory
 from netsim.results.metrics.recovery import measure_client_impact
 from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.schema.failure_matrix import MATRIX_OUTCOMES_WORST_FIRST, FailureImpact
@@ -49,7 +53,7 @@ class ExplicitResult(NamedTuple):
 
 
 def simulate_explicit(
-    document: dict[str, Any], kind: str, name: str, *, as_leader: bool = False
+    document: dict[str, Any], kind: str, name: str, *, as_leader: bool = False, runs: int = 0
 ) -> ExplicitResult:
     """Simulate the crash of a node, as the leader or not, or another kind of case.
 
@@ -86,14 +90,19 @@ def simulate_explicit(
             return not managers or leader in managers
         return kind != "node" or (leader == model.nodes[name].index) == as_leader
 
-    indexes = islice(filter(has_role, count()), EXPLICIT_RUNS)
+    indexes = list(islice(filter(has_role, count()), max(runs, EXPLICIT_RUNS)))
     records = [simulate(scenario, model, EXPLICIT_SEED, index) for index in indexes]
     checks = [each for each in judge(compute_run_metrics(model, records)) if each.implicit]
     records = [merge_drains(each) if kind == "drain" else each for each in records]
     impacts = [measure_client_impact(record, 0) for record in records]
     failed = [impact.failed_requests for impact in impacts]
     reported = compute_failover_metrics(records)[0]
-    is_harmless = fmean(failed) < 0.5 and not (reported.jobs or reported.sessions)
+    control = json.dumps(document | length)
+    caused = [
+        n and max(0, n - _count_background_failures(control, index))
+        for n, index in zip(failed, indexes, strict=True)
+    ]
+    is_harmless = fmean(caused) < 0.5 and not (reported.jobs or reported.sessions)
     outcome = reported.outcome or "degraded"
     if outcome == "recovered" and any(map(is_missed, checks)):  # For example, jobs now pile up.
         outcome = "degraded"
@@ -103,6 +112,16 @@ def simulate_explicit(
         [sum(impact.outages_s or ()) for impact in impacts],
         failed,
     )
+
+
+@lru_cache
+def _count_background_failures(text: str, index: int) -> float:
+    """Return the unserved requests of a run without the event, from the time of the event on."""
+    scenario = loads(text)
+    record = simulate(scenario, build_model(scenario), EXPLICIT_SEED, index)
+    histories = map(ServedRequestHistory.from_record, record.workloads.values())
+    since_ps = EXPLICIT_EVENT_AT_S * PS_PER_S
+    return sum(each.count_demand_and_unserved(since_ps, None)[1] for each in histories)
 
 
 def _list_nodes(document: dict[str, Any]) -> list[str]:
@@ -121,19 +140,20 @@ def check_failure_matrix(case: Case) -> Iterator[Observation]:
         return
     rows = netsim.run(scenario, advice="none", failure_matrix=True).summary.failure_matrix
     managers = document["nodes"]["manager"]["count"]
+    runs = {_list_crashes(row)[0]: _count_runs(row) for row in rows if row.kind == "node"}
     crashes = {
-        (f"{group}-{k}", as_leader): simulate_explicit(
-            document, "node", f"{group}-{k}", as_leader=as_leader
+        (node, as_leader): simulate_explicit(
+            document, "node", node, as_leader=as_leader, runs=runs.get((node, as_leader), 0)
         )
-        for group, spec in document["nodes"].items()
-        for k in range(1, spec["count"] + 1)
-        for as_leader in ([False] if group == "worker" else [True, False][:managers])
+        for node in _list_nodes(document)
+        for as_leader in ([False] if node.startswith("worker") else [True, False][:managers])
         if rows
     }
     rows = tuple(each for each in rows if each.method == "simulated")
     for row in (each for each in rows if each.outcome != "not_simulated"):
         if row.kind != "node":
-            yield from _check_row(row, simulate_explicit(document, row.kind, row.target))
+            explicit = simulate_explicit(document, row.kind, row.target, runs=_count_runs(row))
+            yield from _check_row(row, explicit)
         else:
             yield from _check_row(row, crashes[_list_crashes(row)[0]])
     if worst := next((row for row in rows if row.kind == "node"), None):
@@ -146,6 +166,10 @@ def check_failure_matrix(case: Case) -> Iterator[Observation]:
             f"{worst.target} {worst.outcome} {worst.failed_requests.value}: {crash} {explicit}"
         )
         yield FINDS_WORST.observe(is_same or is_as_bad, figures)
+
+
+def _count_runs(row: FailureImpact) -> int:
+    return len(row.failed_requests.samples)
 
 
 def _list_crashes(row: FailureImpact) -> list[tuple[str, bool]]:

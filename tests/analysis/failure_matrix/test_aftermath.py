@@ -7,9 +7,13 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.failure_matrix.aftermath import simulate_aftermath
 from netsim.analysis.loading import loads
+from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.schema.failure_matrix import FailureImpact
-from tests.analysis.failure_matrix.scenarios import SHOP
+from tests.analysis.failure_matrix.scenarios import SHOP, run_without_advice
+from tests.analysis.failure_matrix.test_steady_state import observe
 
 EXAMPLES = Path(__file__).parent / "examples"
 SLOW = pytest.mark.slow
@@ -62,6 +66,23 @@ def test_crash_that_can_hang_asynchronous_calls_is_degraded() -> None:
 
     crashes = (x for x in result.summary.failure_matrix if x.kind == "node" and "db" in x.services)
     assert {row.outcome for row in crashes} == {"degraded"}
+
+
+def test_kills_during_the_outage_do_not_count_against_the_time_after_it() -> None:
+    """The checks of web wait behind calls to the lost db, but only until that is replaced."""
+    changes = {
+        "services.web.work.workers": 1,
+        "services.web.calls[0].timeout": "5s",
+        "services.web.healthcheck": "{interval: 1s, timeout: 1s, retries: 2}",
+    }
+    before = run_without_advice(changes)
+    run = observe(before.model.tasks["db.1"].node.name, changes)
+
+    with TrialRunner("fast", 1, 1, lambda: False) as runner:
+        after = simulate_aftermath(runner, before.scenario, run)
+
+    assert list_unhealthy_services([run.record]) == ["web"]
+    assert list_unhealthy_services([after]) == []
 
 
 @SLOW

@@ -14,10 +14,16 @@ from tests.analysis.failure_matrix.test_steady_state import POLLED_DB, observe
 from tools.swarm_lab.tables import DATA_DIR
 
 ONE_CHANNEL = {"load.new": {"from": "lb", "to": "api", "rate": "10/s", "client": "grpc"}}
+TWO_CONNECTIONS = {"load.kept.connection.pool": 2}  # Each enters through one of four nodes.
 
 
 @pytest.mark.parametrize(
-    ("changes", "subject", "chance"), [({}, "api", 0.1), (ONE_CHANNEL, "worker-1", 1 / 2)]
+    ("changes", "subject", "chance"),
+    [
+        ({}, "api", 0.1),
+        (ONE_CHANNEL, "worker-1", 1 / 2),
+        (TWO_CONNECTIONS, "manager-1", 1 - (3 / 4) ** 2),
+    ],
 )
 def test_runs_miss_a_failure_in_at_most_5_percent(
     changes: dict[str, object], subject: str, chance: float

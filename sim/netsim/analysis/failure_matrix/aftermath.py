@@ -45,6 +45,9 @@ def simulate_aftermath(
         return None
     verb = run.case.label.partition(" ")[0]
     others = [i for i, event in enumerate(record.failovers) if event["kind"] != verb]
+    if not any(x["what"] == "unhealthy" and float(str(x["t_s"])) >= 0 for x in record.timeline):
+        for tasks in (each.tasks for each in record.endpoints.values()):  # They count the warm-up.
+            tasks.update({name: task._replace(unhealthy_count=0) for name, task in tasks.items()})
     return replace(
         record.with_events(others),
         job_interruptions=[each for each in record.job_interruptions if each.at_ps >= 0],

@@ -446,9 +446,14 @@ class _FailureMatrixBuilder:
             self._judge_aftermaths(with_tasks, runs, self.further_runs_budget)
 
     def _repeat_lucky_cases(self) -> None:
-        """Repeat the cases that may have failed no request only by luck, within the budget."""
+        """Repeat the cases that may have ended well only by luck, within the budget."""
         observer = self.observer
-        lucky = [each for each in self.series if each.row.outcome == "unaffected"]
+        lucky = [
+            each
+            for each in self.series
+            if each.row.outcome == "unaffected"
+            or (each.runs and each.case.nodes and each.row.outcome == "recovered")
+        ]
         for each in lucky:
             each.require_runs(count_runs_to_rule_out_luck(observer.model, each.case))
         while lucky := [each for each in lucky if each.attempt_count < each.required_runs]:

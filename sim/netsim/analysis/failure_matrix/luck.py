@@ -20,10 +20,10 @@ MISS_PROBABILITY = 0.05
 #: The share of a timer's phases in which a failure must occur to be found. A probe has to hit the
 #: short time in which a new task is listed but does not listen.
 TIMER_PHASE_SHARE, EARLY_PROBE_SHARE = 1 / 3, 0.1
-#: Likewise the share of runs in which a request reaches a task during a short startup.
-EARLY_REQUEST_SHARE = 2 / 3
+#: Likewise the share of runs in which a request reaches a task that starts or is killed.
+EXPOSED_REQUEST_SHARE = 2 / 3
 #: Likewise the share of runs in which a consumer is killed during a job.
-BUSY_CONSUMER_SHARE = 1 / 3
+BUSY_CONSUMER_SHARE = 0.1
 
 
 def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
@@ -40,9 +40,10 @@ def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
     """Yield a chance of failure for each request, job, poll or probe that can be ill-timed."""
     spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
     is_listed_early = get_startup_ps(spec) > 0 and not spec.enabled_healthcheck
-    if is_listed_early and service not in list_unreached_services(scenario):
-        yield EARLY_REQUEST_SHARE
-    if spec.consume and not spec.image.shutdown_time:
+    cuts_work = not spec.image.shutdown_time
+    if (is_listed_early or cuts_work) and service not in list_unreached_services(scenario):
+        yield EXPOSED_REQUEST_SHARE
+    if spec.consume and cuts_work:
         yield BUSY_CONSUMER_SHARE
     for _, _, call in iter_endpoint_calls(scenario):
         callees = (resolve_target_to_endpoint(scenario, each) for each in list_targets(call.to))
@@ -54,7 +55,8 @@ def _iter_connection_chances(model: Model, case: Case) -> Iterator[float]:
     """Yield, for each caller that sticks to a few tasks, the chance that a crash hits one."""
     for flow in list_flows(model):
         policy, is_workload = flow.client.connection, flow.key_path[0] == "load"
-        if policy.is_channel and policy.balance != "round_robin":
+        is_spread = policy.balance == "round_robin" and not flow.reachability.balancer
+        if (policy.is_channel and not is_spread) or (is_workload and policy.pool):
             count = policy.size if is_workload else policy.size * len(flow.stops[0])
         elif flow.address_count == 1 and not flow.reachability.balancer:
             count = len(flow.stops[0])

@@ -41,6 +41,8 @@ CONTROL_PLANE_RUN_DURATIONS_S: tuple[float, ...] = (150, 600, 2400, 9600)
 #: slowly than it builds up. The lower limit is above the 127 s for which Linux tries to connect.
 CLIENT_HORIZON_TO_SETTLING_TIME_RATIO = 4
 MIN_CLIENT_RECOVERY_WAIT_S, MAX_CLIENT_RECOVERY_WAIT_S = 160, 400
+#: Users without a timeout are blocked for that long, and the second half of the time is judged.
+MIN_BLOCKED_USER_WAIT_S = 280
 #: A run ends once the swarm has settled and its clients have been served as usual for this long.
 RECOVERY_CONFIRMATION_PERIOD_S = RECOVERY_CHECK_WINDOW_PS // PS_PER_S
 #: If many requests are open, their number must also have been steady for this many such periods.
@@ -255,8 +257,7 @@ class FailureCaseSimulator:
             recovered_s = swarm.impact.recovered_s
             settled_s = recovered_s or float(str(swarm.record.timeline[-1]["t_s"])) - lead_s
             case, earliest_s = replace(case, swarm_recovery_s=recovered_s), settled_s
-        horizon_s = CLIENT_HORIZON_TO_SETTLING_TIME_RATIO * settled_s
-        horizon_s = min(max(horizon_s, MIN_CLIENT_RECOVERY_WAIT_S), MAX_CLIENT_RECOVERY_WAIT_S)
+        horizon_s = _choose_client_horizon_s(variant, settled_s)
         quiet_s = min(
             max(RECOVERY_CONFIRMATION_PERIOD_S, RECOVERY_CHECK_WINDOW_MIN_REQUESTS / rps),
             horizon_s,
@@ -332,6 +333,14 @@ class FailureCaseSimulator:
             fraction = sum(requests[name] for name in case.sampled_tasks) / sum(requests.values())
         impact = measure_client_impact(record, 0)
         return FailureCaseRun(scenario, record, impact, observed_s, case, fraction)
+
+
+def _choose_client_horizon_s(scenario: Scenario, settled_s: float) -> float:
+    """Return how long clients get to recover after a swarm that settles in `settled_s`."""
+    can_block = any(load.users and not load.timeout for load in scenario.load.values())
+    min_s = MIN_BLOCKED_USER_WAIT_S if can_block else MIN_CLIENT_RECOVERY_WAIT_S
+    horizon_s = CLIENT_HORIZON_TO_SETTLING_TIME_RATIO * settled_s
+    return min(max(horizon_s, min_s), MAX_CLIENT_RECOVERY_WAIT_S)
 
 
 def _is_service_permanently_down(case: Case, outcome: RecoveryOutcome) -> bool:
