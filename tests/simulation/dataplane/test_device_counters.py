@@ -177,3 +177,13 @@ def test_reading_counters_changes_no_memory(tmp_path: Path) -> None:
     before = [array.copy() for array in arrays]
     assert all(any(read_all(host)) for host in hosts.values())
     assert all(map(np.array_equal, before, arrays))
+
+
+def test_single_connection_enters_through_any_node_in_some_run(tmp_path: Path) -> None:
+    load = f'from: outside, to: "web:8080", {REQUESTS}'
+    text = SCENARIO.format(load=load, network="", replicas=1, nic="{}")
+
+    runs = (run_hosts(build_plane(text, tmp_path, replication=k)) for k in range(12))
+    entries = {name for hosts in runs for name, host in hosts.items() if host.nat.dnat_packets}
+
+    assert entries == {"m-1", "m-2", "m-3"}

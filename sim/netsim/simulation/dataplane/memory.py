@@ -244,6 +244,7 @@ class DataPlaneMemory:
         init_row(self.run.missing_route, client_id=NULL_ROW_INDEX)
         init_row(
             self.run.external_lb,
+            connection_count=_draw_round_robin_start(topology),
             floating_vip_node_id=tables.NO_FLOATING_VIP,
             policy=getattr(ExternalLbPolicy, lb_algorithm.upper().replace("-", "_")),
             random_key=topology.make_stream_key(OUTSIDE_ENDPOINT, "entry"),
@@ -731,3 +732,16 @@ class DataPlaneMemory:
             # A pause for routes is in the middle of an event.
             if status != LoopStatus.NEEDS_PACKET_ROUTES_BUILT and progress(self.run.now_ps):
                 return False
+
+
+def _draw_round_robin_start(topology: Topology) -> int:
+    """Return where the external load balancer is in its round robin when a run begins.
+
+    That decides which nodes get the connections of a pool that is too small to reach them all. The
+    first run starts with the first node, like the request paths in the report.
+    """
+    loads = (each for each in topology.scenario.load.values() if each.from_ == OUTSIDE_ENDPOINT)
+    count = len(topology.model.entry_nodes())
+    if topology.replication and any((each.connection.pool or count) < count for each in loads):
+        return topology.make_stream_key(OUTSIDE_ENDPOINT, "round robin") % count
+    return 0
