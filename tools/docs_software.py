@@ -38,8 +38,8 @@ services:
 - The CPU time is assumed only when a stack is imported. It has a range, and the reported maximum
   load covers that range.
 - Measured values are those of the program's default configuration.
-- A shutdown time "after the last request" is simulated as ten times the mean work per request,
-  including its calls and at least one second, plus the time shown.
+- With a shutdown time "after the last request", a process runs for one second plus the time shown.
+  It then exits as soon as it has no request or job left, or at its `drain_timeout`.
 - `discovery`, `dns`, the checks, and `retries` with `try_all_backends` apply only to calls
   whose target has several addresses: `tasks.NAME`, or a service with `endpoint_mode: dnsrr`.
 

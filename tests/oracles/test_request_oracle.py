@@ -8,6 +8,7 @@ known, the same CPU times.
 
 from __future__ import annotations
 
+from itertools import count
 from pathlib import Path
 from random import Random
 
@@ -19,6 +20,8 @@ from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RequestLog, RunRecord
 from netsim.scenario import Scenario
+from netsim.simulation.dataplane.memory import draw_round_robin_start
+from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import SECOND_PS, load_scenario_text, simulate_data_plane
 from tests.oracles.request_oracle import OracleSimulation, RequestOutcomes
 
@@ -114,6 +117,8 @@ def run_engine_and_oracle(
         if load.rate is not None:
             replayed[name] = list(zip(log.start_ps.tolist(), cpu_times_ps, strict=True))
     oracle = OracleSimulation(scenario, model, replication, replayed)
+    start = draw_round_robin_start(Topology(scenario, model, 1, replication))
+    oracle.round_robin_counters["outside", ""] = count(start)
     oracle.run()
     return record, oracle
 

@@ -12,7 +12,7 @@ from netsim.scenario import Scenario
 from netsim.scenario.programs import identify_program, merge_program_files
 from netsim.scenario.schema.events import apply_service_update
 from netsim.scenario.schema.software import list_presets
-from netsim.scenario.software_presets import compute_preset_values
+from netsim.scenario.software_presets import UNLIMITED_DRAIN_TIMEOUT, compute_preset_values
 from tests.scenario.helpers import (
     collect_problems,
 )
@@ -42,8 +42,16 @@ def test_preset_is_selected_by_name_or_image(keys: str) -> None:
     assert (call.connection.kind, call.timeout, proxy.work.backlog) == ("new", 60 * PS_PER_S, 511)
 
 
-def test_graceful_shutdown_takes_ten_times_mean_request_time() -> None:
-    assert load_with("software: nginx").services["proxy"].image.shutdown_time == 3 * PS_PER_S
+@pytest.mark.parametrize(
+    ("keys", "timeout_s"),
+    [
+        ("software: nginx", 86_400),
+        ("software: gunicorn, software_options: {graceful_timeout: 90}", 90),
+        ("software: gunicorn, image: {shutdown_time: 2s}", 0),
+    ],
+)
+def test_graceful_shutdown_waits_for_requests_up_to_its_limit(keys: str, timeout_s: int) -> None:
+    assert load_with(keys).services["proxy"].image.drain_timeout == timeout_s * PS_PER_S
 
 
 @pytest.mark.parametrize(
@@ -77,8 +85,11 @@ def test_every_value_of_a_preset_is_valid_and_applied(name: str) -> None:
     scenario = load_with(f"software: {name}", "endpoint_mode: dnsrr")
 
     applied = {value.key for preset in scenario.applied_presets for value in preset.values}
+    values = compute_preset_values(scenario, "proxy")
+    if values.get("image.drain_timeout") == UNLIMITED_DRAIN_TIMEOUT:
+        del values["image.drain_timeout"]  # It is shown as part of the shutdown time.
     # The key `callers.connection` applies to other services.
-    assert applied == set(compute_preset_values(scenario, "proxy")) - {"callers.connection"}
+    assert applied == set(values) - {"callers.connection"}
 
 
 @pytest.mark.parametrize(

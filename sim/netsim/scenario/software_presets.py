@@ -6,8 +6,8 @@ and one of:
 
 - `value`: the value in scenario notation. `never` stands for no value.
 - `formula`: a Jinja expression that computes the value from the program's options.
-- `after_last_request`: a shutdown time that starts when the last request has finished, with an
-  optional upper limit, `at_most`. Next to a `formula`, it applies if that yields `drain`.
+- `after_last_request`: the shutdown time of a program that waits for its last request, for at most
+  its `image.drain_timeout`. Next to a `formula`, it applies if that yields `drain`.
 """
 
 from __future__ import annotations
@@ -27,7 +27,6 @@ from netsim.scenario.call_graph import (
     transform_calls,
     transform_endpoints,
 )
-from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError, format_key_path
 from netsim.scenario.programs import identify_endpoint, parse_image_version
 from netsim.scenario.queues import compute_consumer_queue_defaults
@@ -46,14 +45,13 @@ from netsim.scenario.schema.software import (
     AppliedPreset,
     PresetValue,
 )
-from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.schema.work import CallSpec
 
-#: A graceful shutdown waits for the last request. That wait is estimated as this multiple of the
-#: mean work per request, which covers all but 1 in 20,000 if the work is exponential.
-DRAIN_TIME_TO_MEAN_WORK_RATIO = 10
+#: A graceful shutdown takes at least this long, which lets the last responses reach their clients.
 MIN_DRAIN_TIME_PS = PS_PER_S
+#: For a program that waits for its last request until it is killed.
+UNLIMITED_DRAIN_TIMEOUT = "24h"
 
 #: Values in scenario notation, by key.
 _ValuesByKey = dict[str, Any]
@@ -209,11 +207,11 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
     shutdown = program.facts.get("image.shutdown_time", {})
     drains = "formula" not in shutdown or values.get("image.shutdown_time") == "drain"
     if drains and (entry := shutdown.get("after_last_request")):
-        work_ps = RequestFanOut(scenario, Target(name)).compute_total_work_ps()
-        drain_ps = max(MIN_DRAIN_TIME_PS, round(DRAIN_TIME_TO_MEAN_WORK_RATIO * work_ps))
-        if limit := program.facts["image.shutdown_time"].get("at_most"):
-            drain_ps = min(drain_ps, parse_duration(limit))
-        values["image.shutdown_time"] = format_exact_duration(drain_ps + parse_duration(entry))
+        time_ps = MIN_DRAIN_TIME_PS + parse_duration(entry)
+        values["image.shutdown_time"] = format_exact_duration(time_ps)
+        values.setdefault("image.drain_timeout", UNLIMITED_DRAIN_TIMEOUT)
+    if spec.image.model_fields_set & {"shutdown_time", "drain_timeout"} == {"shutdown_time"}:
+        values.pop("image.drain_timeout", None)  # The scenario says when the process exits.
     # Unlike glibc, musl does not sort addresses.
     if "alpine" in spec.image.name and (
         dns := _omit_keys(values.pop("calls.dns", {}), ["address_selection"])

@@ -182,6 +182,7 @@ def test_reading_counters_changes_no_memory(tmp_path: Path) -> None:
 def test_single_connection_enters_through_any_node_in_some_run(tmp_path: Path) -> None:
     load = f'from: outside, to: "web:8080", {REQUESTS}'
     text = SCENARIO.format(load=load, network="", replicas=1, nic="{}")
+    text = text.replace("algorithm: first", "algorithm: round-robin")
 
     runs = (run_hosts(build_plane(text, tmp_path, replication=k)) for k in range(12))
     entries = {name for hosts in runs for name, host in hosts.items() if host.nat.dnat_packets}

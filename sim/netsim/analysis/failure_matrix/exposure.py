@@ -15,6 +15,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, list_flows
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.scenario.call_graph import list_route_handlers
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.time_scales import estimate_handling_ps
@@ -65,7 +66,9 @@ def estimate_replacement_s(spec: ServiceSpec) -> float:
     """Return the time that stopping a task and starting its successor take."""
     stop_ps = spec.stop_grace_period
     if spec.image.shutdown_time is not None:
-        stop_ps = min(stop_ps, spec.image.shutdown_time)
+        work_ps = max(each.cpu.mean + each.io_wait.mean for each in list_route_handlers(spec))
+        drain_ps = min(spec.image.drain_timeout, round(work_ps))
+        stop_ps = min(stop_ps, max(spec.image.shutdown_time, drain_ps))
     return (load_swarm_constants().binding_drain_ps + stop_ps) / PS_PER_S + estimate_start_s(spec)
 
 

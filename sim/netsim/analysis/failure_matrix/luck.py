@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 
+from netsim.analysis.experiment.run_length import TAIL_STANDARD_DEVIATIONS
 from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.exposure import get_startup_ps
 from netsim.network.flows import list_flows, share_by_node
@@ -14,6 +15,7 @@ from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_en
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
+from netsim.scenario.time_scales import estimate_handling_ps
 
 #: The probability with which all runs may miss a failure.
 MISS_PROBABILITY = 0.05
@@ -30,6 +32,9 @@ def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
     """Return how many runs of a case must fail no request before it counts as harmless."""
     if case.description.kind == "update":
         chances = _iter_timer_chances(model.scenario, case.subject)
+    elif case.drained:
+        services = case.description.services
+        chances = (x for name in services for x in _iter_timer_chances(model.scenario, name))
     else:
         chances = _iter_connection_chances(model, case)
     chance = min(chances, default=1.0)
@@ -40,7 +45,9 @@ def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
     """Yield a chance of failure for each request, job, poll or probe that can be ill-timed."""
     spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
     is_listed_early = get_startup_ps(spec) > 0 and not spec.enabled_healthcheck
-    cuts_work = not spec.image.shutdown_time
+    limit_ps = max(spec.image.shutdown_time or 0, spec.image.drain_timeout)
+    needed_ps = estimate_handling_ps(scenario, service, TAIL_STANDARD_DEVIATIONS)
+    cuts_work = not spec.image.shutdown_time or needed_ps > min(limit_ps, spec.stop_grace_period)
     if (is_listed_early or cuts_work) and service not in list_unreached_services(scenario):
         yield EXPOSED_REQUEST_SHARE
     if spec.consume and cuts_work:

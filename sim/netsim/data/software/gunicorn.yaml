@@ -20,6 +20,9 @@ image.listens_after:
     measured with an application that takes 3 s to import: without --preload, the master listens
     before the workers load it. The share is lower for a larger application
 image.shutdown_time: {after_last_request: 2.6s, source: measured}
+image.drain_timeout:
+  formula: "graceful_timeout ~ 's'"
+  source: "documented: workers that are still busy after --graceful-timeout are killed"
 image.keeps_connections:
   formula: >-
     'idle' if worker_class | lower in ('gevent', 'eventlet', 'asgi') and keep_alive > 2 else none
@@ -70,6 +73,13 @@ options:
     flags: [-t, --timeout]
     directive: timeout
     pattern: '(\d{1,6})'
+    default: 30
+    source: >-
+      gunicorn/config.py in gunicorn 27.0.1
+  graceful_timeout:
+    flags: [--graceful-timeout]
+    directive: graceful_timeout
+    pattern: '(\d{1,5})'
     default: 30
     source: >-
       gunicorn/config.py in gunicorn 27.0.1

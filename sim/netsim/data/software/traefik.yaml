@@ -9,9 +9,9 @@ image.startup_cpu:
     provider has listed the services
 image.shutdown_time:
   after_last_request: 0s
-  at_most: 10s
   source: >-
-    measured on 3.7.1: it refuses new connections at once, and cuts requests after 10 s
+    measured on 3.7.1: it refuses new connections at once
+image.drain_timeout: {value: 10s, source: measured on 3.7.1}
 calls.connection:
   value: {pool: 200, idle: 90s}
   source: >-

@@ -75,6 +75,9 @@ slow_startup: >-
 grace_period: >-
   the process needs {{ shutdown_s | duration }} to shut down, but is killed after
   {{ grace_period_s | duration }} (increase stop_grace_period)
+unfinished_work: >-
+  the process is still finishing its requests or jobs when it is killed after
+  {{ grace_period_s | duration }} (increase stop_grace_period)
 kept_connections: >-
   the process waits for its clients to close their keep-alive connections, and is killed after
   {{ grace_period_s | duration }} (close them on the stop signal)

@@ -347,6 +347,11 @@ class Image(SchemaModel):
         "all requests. With `never`, the default, the process ignores the signal, as PID 1 does "
         "without a handler, and is killed after `stop_grace_period`.",
     )
+    drain_timeout: DurationPs = Field(
+        default=0,
+        description="If requests or jobs are still in progress after a positive `shutdown_time`, "
+        "the process waits for them until this long after the stop signal, and then cuts them off.",
+    )
     keeps_connections: Annotated[str, choice("none", "idle", "busy", "all")] = Field(
         default="none",
         description="Connections that stay open after the stop signal: those that are `idle` at "

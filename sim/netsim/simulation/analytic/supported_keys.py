@@ -64,7 +64,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     ),
     services.Image: (
         "name size startup_time startup_cpu listens_after shutdown_time keeps_connections "
-        "drops_queued_requests"
+        "drain_timeout drops_queued_requests"
     ),
     work.WorkSpec: "cpu io_wait workers blocking connections backlog receive_buffer",
     connection.ConnectionPolicy: "pool requests congestion",

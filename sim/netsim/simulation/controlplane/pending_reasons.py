@@ -115,11 +115,12 @@ class MissingTaskCauseTracker(SwarmComponent):
         """Record that a task needs longer to shut down than its stop grace period allows."""
         grace_s = task.spec.stop_grace_period / PS_PER_S
         shutdown_s = (task.spec.image.shutdown_time or 0) / PS_PER_S
-        reason = (
-            message("cause.grace_period", grace_period_s=grace_s, shutdown_s=shutdown_s)
-            if shutdown_s > grace_s
-            else message("cause.kept_connections", grace_period_s=grace_s)
-        )
+        if shutdown_s > grace_s:
+            reason = message("cause.grace_period", grace_period_s=grace_s, shutdown_s=shutdown_s)
+        elif task.spec.image.keeps_connections == "none":
+            reason = message("cause.unfinished_work", grace_period_s=grace_s)
+        else:
+            reason = message("cause.kept_connections", grace_period_s=grace_s)
         cause = Cause(code=CauseCode.GRACE_PERIOD, where=task.service, message=reason)
         self._record_exit_cause(task, cause)
         self.last_forced_kills[task.service] = TaskFailure(self.env.now_ps, task.id, cause)

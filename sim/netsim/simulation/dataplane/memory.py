@@ -244,7 +244,7 @@ class DataPlaneMemory:
         init_row(self.run.missing_route, client_id=NULL_ROW_INDEX)
         init_row(
             self.run.external_lb,
-            connection_count=_draw_round_robin_start(topology),
+            connection_count=draw_round_robin_start(topology),
             floating_vip_node_id=tables.NO_FLOATING_VIP,
             policy=getattr(ExternalLbPolicy, lb_algorithm.upper().replace("-", "_")),
             random_key=topology.make_stream_key(OUTSIDE_ENDPOINT, "entry"),
@@ -734,7 +734,7 @@ class DataPlaneMemory:
                 return False
 
 
-def _draw_round_robin_start(topology: Topology) -> int:
+def draw_round_robin_start(topology: Topology) -> int:
     """Return where the external load balancer is in its round robin when a run begins.
 
     That decides which nodes get the connections of a pool that is too small to reach them all. The

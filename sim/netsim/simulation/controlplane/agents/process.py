@@ -152,8 +152,9 @@ class MainProcesses(SwarmComponent):
             return False
         self._enter(process, max(process.phase, Phase.DRAINING))
         self.channel.record_container_event(CommandKind.TASK_STOPPING, process.name, _drain(image))
+        cut_ps = self.env.now_ps + image.drain_timeout
         yield self.env.timeout_ps(max(1, min(grace_ps, image.shutdown_time)))
-        while self._waits_for_clients(process):
+        while self._keeps_waiting(process, cut_ps):
             if self.env.now_ps >= kill_ps:
                 return False
             yield self.env.timeout_ps(
@@ -161,12 +162,16 @@ class MainProcesses(SwarmComponent):
             )
         return image.shutdown_time <= grace_ps
 
-    def _waits_for_clients(self, process: MainProcess) -> bool:
+    def _keeps_waiting(self, process: MainProcess, cut_ps: int) -> bool:
+        """Return whether it waits for its clients, or for work that it cuts off at `cut_ps`."""
         image = process.spec.image
-        if self._plane is None or image.keeps_connections == "none" or not image.shutdown_time:
+        has_time, has_clients = self.env.now_ps <= cut_ps, image.keeps_connections != "none"
+        if self._plane is None or not image.shutdown_time or not (has_time or has_clients):
             return False
         self._plane.advance(self.env.now_ps)  # It may lag behind.
-        return self._plane.count_open_connections(process.name) > 0
+        if has_time and self._plane.count_active_requests(process.name):
+            return True
+        return has_clients and self._plane.count_open_connections(process.name) > 0
 
     def end(self, process: MainProcess) -> None:
         """Record that a process has exited, was killed or has lost power."""
