@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.experiment.run_length import estimate_settling_ps
+from netsim.analysis.experiment.run_length import TAIL_STANDARD_DEVIATIONS, estimate_settling_ps
 from netsim.analysis.experiment.steady_state import count_requests, measure_rps
 from netsim.analysis.failure_matrix.cases import Case, count_task_requests
 from netsim.analysis.failure_matrix.exposure import (
@@ -21,6 +21,7 @@ from netsim.analysis.failure_matrix.maintenance import Operator, list_steps, mer
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
+from netsim.results.metrics.latency import measure_max_latency_ps
 from netsim.results.metrics.recovery import (
     RECOVERY_CHECK_WINDOW_MIN_REQUESTS,
     RECOVERY_CHECK_WINDOW_PS,
@@ -30,7 +31,9 @@ from netsim.results.metrics.recovery import (
     measure_client_impact,
 )
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
+from netsim.scenario.call_graph import resolve_target_to_endpoint
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.time_scales import estimate_handling_ps
 from netsim.simulation.dataplane.dead_connections import count_dead_connections
 from netsim.simulation.dataplane.session_control import has_recovering_sessions
 from netsim.simulation.run import SimulationRun
@@ -55,7 +58,7 @@ NEGLIGIBLE_DEAD_CONNECTION_SHARE = 0.01
 #: is longer, even if some of its tasks run nowhere else.
 MIN_DRAIN_PATIENCE_S, DRAIN_PATIENCE_IN_REPLACEMENTS = 60, 3
 #: The warm-up, and the time before the event that shows the usual service, each cover this many
-#: requests, within the limits below. Slow requests and jobs make the warm-up longer.
+#: requests, within the limits below. Slow requests and jobs make them longer.
 REQUESTS_BEFORE_FAULT = 300
 MIN_TIME_BEFORE_FAULT_S, MAX_TIME_BEFORE_FAULT_S = 1, 30
 #: What a run costs apart from its events, in events. An event takes about a microsecond.
@@ -180,9 +183,7 @@ class FailureCaseSimulator:
         rps = self.load_rps
         if case.left_out:
             rps = sum(measure_rps(self.baseline, name) for name in workloads) or rps
-        lead_s = min(
-            max(REQUESTS_BEFORE_FAULT / rps, MIN_TIME_BEFORE_FAULT_S), MAX_TIME_BEFORE_FAULT_S
-        )
+        lead_s = self._choose_time_before_event_s(workloads, rps)
         at_ps = round(lead_s * PS_PER_S)
         # Sessions need the whole warm-up to connect.
         warmup_ps = scenario.warmup_ps if scenario.sessions else min(scenario.warmup_ps, at_ps)
@@ -288,6 +289,19 @@ class FailureCaseSimulator:
         if run and is_unclear and run.record.duration_ps < run.scenario.duration:
             return simulate(settled_s + horizon_s)
         return run
+
+    def _choose_time_before_event_s(self, workloads: Sequence[str], rps: float) -> float:
+        """Return a time whose first half shows the usual service, which the event cannot reach."""
+        scenario, slowest_ps = self.model.scenario, 0.0
+        for name in workloads:
+            load, record = scenario.load[name], self.baseline.workloads[name]
+            target = resolve_target_to_endpoint(scenario, load.to, load.from_)
+            # The estimate leaves out rare waits in queues, but is too high for a deep call graph.
+            work_ps = estimate_handling_ps(scenario, target, TAIL_STANDARD_DEVIATIONS)
+            seen_ps = measure_max_latency_ps(record, self.baseline.duration_ps)
+            slowest_ps = max(slowest_ps, min(work_ps, seen_ps))
+        enough_s = min(REQUESTS_BEFORE_FAULT / rps, MAX_TIME_BEFORE_FAULT_S)
+        return max(MIN_TIME_BEFORE_FAULT_S, enough_s, 2 * slowest_ps / PS_PER_S)
 
     def _limit_update_to_busiest_tasks(self, case: Case, fraction: float) -> Case | None:
         """Return a copy of a rolling update that replaces fewer tasks, to save simulation time.

@@ -67,3 +67,9 @@ def compute_latency_quantile_ps(record: WorkloadRecord, quantile: float) -> floa
         return max(longest_ps, int(np.sort(ages_ps)[rank - count]) if len(ages_ps) else 0)
     total_ps = math.fsum(record.components_ps[bucket])
     return total_ps / int(counts[bucket]) if total_ps > 0 else get_bucket_midpoint(bucket)
+
+
+def measure_max_latency_ps(record: WorkloadRecord, until_ps: int) -> int:
+    """Return the highest latency of the successes in the time slices that end by a time, or 0."""
+    slices = record.latency_sum_and_max_by_start_slice[: until_ps // record.slice_ps]
+    return int(slices[:, 2].max(initial=0))

@@ -27,6 +27,8 @@ from netsim.scenario.time_scales import MIN_RESPONSE_DEADLINE_PS
 MIN_REQUESTS_PER_ERROR_RATE_WINDOW = 20
 #: A request is slow rather than stalled unless it waits this many times the usual latency.
 MIN_STALL_TO_LATENCY_RATIO = 10
+#: Less is enough once a run has waited in vain for twice the time that the slowest work needs.
+MIN_HANG_TO_LATENCY_RATIO = 2
 
 
 class ServedRequestHistory(NamedTuple):
@@ -57,7 +59,12 @@ class ServedRequestHistory(NamedTuple):
         in_flight, stall_changes, late = record.stalls_by_outage_bucket.T
         # The run goes on for longer than this after its last bucket if a request is in flight.
         ages_ps = np.arange(len(started))[::-1] * float(bucket_ps) + STALLED_REQUEST_AGE_PS
-        hung = in_flight * (ages_ps >= min_stall_ps)
+        waits_ps, long_ps = (
+            record.unserved_ages_ps,
+            MIN_HANG_TO_LATENCY_RATIO * (usual_ps or math.inf),
+        )
+        all_hang = len(waits_ps) > 0 and waits_ps.min() >= max(long_ps, MIN_RESPONSE_DEADLINE_PS)
+        hung = in_flight * ((ages_ps >= min_stall_ps) | all_hang)
         unsent = np.zeros(len(started))
         if record.users and started.any():
             blocked = np.cumsum(hung + stall_changes * (min_stall_ps <= STALLED_REQUEST_AGE_PS))

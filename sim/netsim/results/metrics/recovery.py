@@ -20,6 +20,7 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.causes import Loss, list_losses, rank_causes
 from netsim.results.metrics.health_checks import is_health_check_cause
+from netsim.results.metrics.latency import measure_max_latency_ps
 from netsim.results.metrics.outage import (
     MIN_STALL_TO_LATENCY_RATIO,
     ServedRequestHistory,
@@ -269,7 +270,8 @@ class WorkloadRecovery:
             first_ps = max(0, get_fault_and_next_fault_times_ps(record, 0)[0])
         self.slow_request_ps = round(MIN_STALL_TO_LATENCY_RATIO * (history.usual_latency_ps or 0))
         # An event also hits the requests that started shortly before it.
-        self.lead_ps = min(self.slow_request_ps, first_ps // 2)
+        slowest_ps = measure_max_latency_ps(self.workload, first_ps // 2)
+        self.lead_ps = min(max(self.slow_request_ps, slowest_ps), first_ps // 2)
         self.usual_ps = first_ps - self.lead_ps
         before, unharmed = self._measure(0, first_ps), self._measure(0, self.usual_ps)
         self.usual = before._replace(unserved=unharmed.error_rate * before.demand)
