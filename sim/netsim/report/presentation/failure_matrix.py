@@ -223,12 +223,13 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     distinct = list_distinct_rows(result.summary.failure_matrix)
     addressed = {each.failure_matrix_index for each in summary.recommendations}
     shown = set(map(id, distinct))
-    leaders = [row.equivalent[0] for row in distinct if row.target == LEADER_TARGET]
-    rows = [
-        _describe_row(result, row, leaders)
+    listed = [
+        row
         for index, row in enumerate(summary.failure_matrix)
         if id(row) in shown or index in addressed
     ]
+    leaders = [row.equivalent[0] for row in listed if row.target == LEADER_TARGET]
+    rows = [_describe_row(result, row, leaders) for row in listed]
     notes = []
     if names := join_with_conjunction(list_services_that_lose_data(result)):
         notes.append(

@@ -225,7 +225,8 @@ def _truncate_table(
     """
     hidden += len(rows) - len(rows[:limit])
     blocks: list[SectionContentBlock] = [TextTable(header, rows[:limit], right)] if rows else []
-    return [*blocks, f"Use -v to see {hidden} more."] if hidden else blocks
+    hint = f"Use -v to see {hidden} more." if rows else "Use -v to list them."
+    return [*blocks, hint] if hidden else blocks
 
 
 def _list_capacity_section_content(

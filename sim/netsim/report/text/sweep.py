@@ -192,7 +192,7 @@ def _summarize_points(sweep: SweepData) -> tuple[str, str]:
     sentence = f"{counts['pass']} of {total} passed"
     sentence += f", {counts['fail']} failed" if counts["fail"] else ""
     sentence += f", {counts['inconclusive']} inconclusive." if counts["inconclusive"] else "."
-    if shared := find_values_shared_by_failures(sweep):
+    if not counts["inconclusive"] and (shared := find_values_shared_by_failures(sweep)):
         sentence += f" It fails only with {labels.describe(shared)}."
     cheapest = find_cheapest_passing_point_per_load(sweep)
     if len(cheapest) == 1 and cheapest[0] is not None:
