@@ -172,9 +172,9 @@ class DataPlaneCounters:
         memory = self._memory
         # Compiled code appends hops, so `free` is the number of rows in use.
         rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
-        hops: npt.NDArray[np.void] = rows.ravel().view(tables.HopRow.DTYPE)
+        hops = rows.ravel().view(tables.HopRow.DTYPE)
         hops = hops[hops["link_or_node_id"] == link_or_node_id]
-        return hops.compress(np.isin(hops["context"], contexts))
+        return np.asarray(hops[np.isin(hops["context"], contexts)])
 
     def _get_conntrack_node(self, node: str) -> ConntrackNode:
         flow_tables = self._memory.topology.flow_tables
