@@ -173,13 +173,16 @@ def test_single_replica_recovers_later_if_its_node_is_the_leader() -> None:
     assert leader.errors_for_s.value > 30
 
 
-@pytest.mark.slow
+#: A task that is killed could fail requests by chance, so its update would get more runs.
+GRACEFUL_WEB = {"services.web.image.shutdown_time": "500ms"}
+
+
 @pytest.mark.slow
 def test_further_runs_go_to_the_rows_that_matter(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
     threshold = {"thresholds": "['failure_matrix.update.errors_for < 1h']"}
 
-    quick, thorough = (simulate_matrix(PINNED_DB | each) for each in ({}, threshold))
+    quick, thorough = (simulate_matrix(PINNED_DB | GRACEFUL_WEB | each) for each in ({}, threshold))
 
     # Only the update of web fails no request.
     runs = {row.target: len(row.failed_requests.samples) for row in quick.failure_matrix}
@@ -195,7 +198,9 @@ def test_only_the_worst_leader_crash_is_repeated(monkeypatch: pytest.MonkeyPatch
     on_manager = {"services.db.placement.constraints": "[node.hostname == manager-1]"}
     threshold = {"thresholds": "['failure_matrix.node.errors_for < 1h']"}
 
-    quick, thorough = (simulate_matrix(on_manager | each) for each in ({}, threshold))
+    quick, thorough = (
+        simulate_matrix(on_manager | GRACEFUL_WEB | each) for each in ({}, threshold)
+    )
 
     assert get_row(quick, "leader") == get_row(thorough, "leader")
     assert get_row(quick, "leader").equivalent == ("manager-1",)
