@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parents[2]
 DATA_DIR, PAGE = ROOT / "tests" / "data" / "swarm_lab", ROOT / "docs" / "validation.md"
 STACKS = [DATA_DIR / name for name in ("shop", "counter", "api")]
 #: Predicted after the model had been corrected for the misses in `STACKS`.
-LATER_STACKS = [DATA_DIR / name for name in ("orders", "site", "api-slow")]
+LATER_STACKS = [DATA_DIR / name for name in ("orders", "site", "api-slow", "search")]
 #: The tables mark figures beyond these limits as misses.
 MAX_COUNTER_ERROR, MIN_REMOVED_SHARE = 0.1, 0.9
 COUNTER_TITLES = {
