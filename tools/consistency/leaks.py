@@ -48,6 +48,10 @@ def find_leaks(scenario: Scenario | Mapping[str, Any], engine: str = "fast") -> 
         backend.active.interval_ps = 2 * sum(DRAIN_STEPS_S) * PS_PER_S
     for group in _list_rows(plane.memory.run.session_groups):
         group.stop_condition = STOP_ON_DISCONNECT
+    # Only the control plane, which has stopped, ends a startup that is still in progress.
+    for server in _list_rows(plane.memory.run.servers):
+        if not (server.is_listening and server.max_workers):
+            server.is_using_startup_cpu = 0
     # A node that stays frozen rightly keeps its work, which must end once it can run again.
     stolen = plane.link_conditions.cpu_steal_ppm
     plane.apply([DataPlaneCommand(CommandKind.CPU_STEAL, node) for node in stolen])
