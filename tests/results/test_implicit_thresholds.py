@@ -177,6 +177,29 @@ def test_run_that_ends_in_an_outage_does_not_pass(
     assert list_unmet(run(tmp_path, text, pinned | settings)) == {"users.recovers": status}
 
 
+PARTITION = {"faults": "[{at: 10s, partition: [[node-1], [node-2, node-3]], for: 3s}]"}
+
+
+def test_event_recovers_although_the_next_one_follows_at_once(tmp_path: Path) -> None:
+    settings = PARTITION | {"operations": "[{at: 13s, scale: {web: 4}}]", "duration": "60s"}
+
+    partition, scaling = run(tmp_path, THREE_NODES, settings).failovers
+
+    assert partition.failed_requests > 0
+    assert (partition.outcome, scaling.outcome) == ("recovered", "recovered")
+
+
+def test_errors_of_an_unfinished_update_do_not_make_an_earlier_event_final(tmp_path: Path) -> None:
+    settings = PARTITION | {
+        "operations": "[{at: 13s, update: {web: {force: true}}}]",
+        "services.web.update_config.parallelism": 3,
+        "services.web.image.startup_time": "30s",
+        "services.web.healthcheck.start_period": "60s",
+    }
+
+    assert list_unmet(run(tmp_path, THREE_NODES, settings))["users.recovers"] == "inconclusive"
+
+
 @pytest.mark.slow
 def test_no_recovery_is_claimed_while_a_fault_causes_errors(tmp_path: Path) -> None:
     settings = {"faults": "[{at: 1s, link: node-1, delay: 3s}]"}

@@ -176,8 +176,13 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     clients = [WorkloadRecovery(record, name) for name in record.workloads]
     outages = [each.list_outages_ps(start_ps, until_ps) for each in clients]
     where = event["target"] or event["kind"]
-    problems = (each.find_problem(swarm_ps, until_ps) for each in clients)
-    worst = max(filter(None, problems), key=lambda each: each.error_rate, default=None)
+    worst = _find_worst_problem(clients, swarm_ps, until_ps)
+    if worst and next_ps is not None and next_ps - swarm_ps < RECOVERY_CHECK_WINDOW_PS:
+        # The next event left the clients no time to recover, so the end of the run decides.
+        last_ps = max(map(get_swarm_recovery_time_ps, record.failovers))
+        is_observed = last_ps < record.duration_ps
+        if is_observed and not _find_worst_problem(clients, last_ps, record.duration_ps):
+            worst = None
     backlog = next(find_message_backlogs(record), None) if next_ps is None else None
     problem = Cause(code=worst.code, where=where, message=worst.message) if worst else backlog
 
@@ -238,6 +243,13 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     return ClientImpact(
         outcome, recovered_s, failed, max(lengths_s, key=sum, default=None), problem, jobs, losses
     )
+
+
+def _find_worst_problem(
+    clients: Sequence[WorkloadRecovery], settled_ps: int, until_ps: int
+) -> ClientProblem | None:
+    problems = (each.find_problem(settled_ps, until_ps) for each in clients)
+    return max(filter(None, problems), key=lambda each: each.error_rate, default=None)
 
 
 def find_message_backlogs(record: RunRecord) -> Iterator[Cause]:

@@ -46,7 +46,10 @@ def judge_recovery(
             for e in unresolved
         ):
             return None
-        lasting = [each for each in unresolved if each.outcome]
+        # While the last event is in progress, it can explain errors that follow an earlier one.
+        is_over = all(each.outcome for each in events[-1:])
+        final = ("not_recovered", "degraded") if is_over else ("not_recovered",)
+        lasting = [each for each in unresolved if each.outcome in final]
         is_final = worst.persists and bool(lasting)
         reason = message(
             "implicit.still_failing",
