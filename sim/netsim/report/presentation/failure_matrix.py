@@ -331,6 +331,8 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     if is_final and row.kind == "update":
         return "update gets stuck", "bad"
     cause = row.outcome_cause
+    if cause and _mentions(cause.message, "cause.rolled_back"):
+        return "is rolled back", "warning"
     if cause and cause.code in _LASTING_EFFECT_BY_CAUSE_CODE:
         return _LASTING_EFFECT_BY_CAUSE_CODE[cause.code], "warning"
     if is_final or (cause and _mentions(cause.message, "cause.member_lost")):

@@ -17,6 +17,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import format_recovery_outcome, refer_to_event
 from netsim.report.presentation.failure_matrix import (
+    describe_outcome,
     format_failure_condition,
     round_to_row_precision,
 )
@@ -149,6 +150,8 @@ def _iter_recommendation_effects(
         old, new = (
             format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)
         )
+        if row and row.outcome == before.outcome != "recovered":
+            old = describe_outcome(row)[0]
         yield RecommendationEffect(f"Result{condition}", old, new)
     if before.failed_requests is not None and after.failed_requests is not None:
         old, new = (

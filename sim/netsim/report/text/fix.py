@@ -117,6 +117,8 @@ def _format_check(check: ThresholdResult | None) -> str:
 
 
 def _format_figure(figures: GoalFigures) -> str:
+    if figures.failed_requests == 0 and figures.status == "fail":
+        return "incomplete"  # An update that is stuck or rolled back fails no request.
     if figures.failed_requests is not None:
         return format_number(figures.failed_requests) if figures.has_recovered else "no recovery"
     return {"pass": "met", "fail": "not met", "inconclusive": "undecided"}[figures.status]
