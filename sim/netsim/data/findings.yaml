@@ -303,6 +303,12 @@ limit:
     fix: Add entry nodes or replicas, use keep-alive connections, or upgrade to Linux 6.5 or later.
 
 risk:
+  startup-unhealthy:
+    title: Health check kills starting tasks
+    why: >-
+      Failed health checks count once start_period is over. If a task is still starting after the last retry, Swarm replaces it
+      with one that fails in the same way. A CPU limit below 1 makes the startup longer.
+    fix: Raise start_period, or the CPU limit.
   update-stuck:
     title: Start-first update can never finish
     why: >-

@@ -17,7 +17,7 @@ nodes: {{node: {{count: 3, role: manager, cores: 4, memory: 4GiB, labels: {{ssd:
 services:
   other: {{mode: global, resources: {{reservations: {{cpus: 1}}}}}}
   web: {{update_config: {{order: {order}, parallelism: 2}}, {settings}}}
-operations: [{{at: 1s, update: {{web: {{image: {{name: new}}}}}}}}]
+operations: [{{at: 1s, update: {{web: {{image: new}}}}}}]
 """
 HOST_PORT = "ports: [{published: 80, target: 80, mode: host}]"
 ON_TWO_NODES = "constraints: [node.labels.ssd == a]"
@@ -77,3 +77,18 @@ services:
     (finding,) = (finding for finding in report.findings if finding.code == "update-stuck")
     assert (finding.severity, finding.file, finding.line) == ("warning", str(file), 7)
     assert not report.exceeded
+
+
+@pytest.mark.parametrize(("cpus", "is_killed"), [(0.25, True), (0.4, False)])
+def test_check_agrees_with_the_simulated_startup(cpus: float, *, is_killed: bool) -> None:
+    settings = (
+        f"image: {{startup_cpu: 2s}}, resources: {{limits: {{cpus: {cpus}}}}}, "
+        "healthcheck: {interval: 2s, retries: 2, start_period: 4s, start_interval: 1s}"
+    )
+    scenario = loads(SCENARIO.format(settings=settings, order="start-first"))
+
+    limits = [(x.used, x.max) for x in netsim.check(scenario).limits if x.id == "startup-unhealthy"]
+    timeline = simulate(scenario, build_model(scenario), 1, 0).timeline
+
+    assert limits == [(8, 6)] * is_killed
+    assert any(event["what"] == "update completed" for event in timeline) != is_killed

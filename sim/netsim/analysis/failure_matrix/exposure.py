@@ -17,7 +17,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.call_graph import list_route_handlers
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 from netsim.scenario.time_scales import estimate_handling_ps
 
 #: An outage that does not end is observed, and counted, for this long.
@@ -48,16 +48,10 @@ def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
     return min(policy.size / rps, policy.idle / PS_PER_S if policy.idle else math.inf)
 
 
-def get_startup_ps(spec: ServiceSpec) -> float:
-    """Return how long the process of a task needs to start on an idle node."""
-    cpus = min(1, spec.resources.limits.cpus or 1)
-    return max(spec.image.startup_time, spec.image.startup_cpu / cpus)
-
-
 def estimate_start_s(spec: ServiceSpec) -> float:
     """Return the time from the creation of a task on a new node until it gets requests."""
     check = spec.enabled_healthcheck
-    ready_ps = get_startup_ps(spec) + (check.interval if check else 0)
+    ready_ps = estimate_startup_ps(spec) + (check.interval if check else 0)
     pull_s = 8 * spec.image.size / load_swarm_constants().registry_rate_bps
     return TASK_CREATION_S + pull_s + ready_ps / PS_PER_S
 

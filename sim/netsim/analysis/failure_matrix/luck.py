@@ -7,13 +7,13 @@ from collections.abc import Iterator
 
 from netsim.analysis.experiment.run_length import TAIL_STANDARD_DEVIATIONS
 from netsim.analysis.failure_matrix.cases import Case
-from netsim.analysis.failure_matrix.exposure import get_startup_ps
 from netsim.network.flows import list_flows, share_by_node
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import estimate_startup_ps
 from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.time_scales import estimate_handling_ps
 
@@ -44,7 +44,7 @@ def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
 def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
     """Yield a chance of failure for each request, job, poll or probe that can be ill-timed."""
     spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
-    is_listed_early = get_startup_ps(spec) > 0 and not spec.enabled_healthcheck
+    is_listed_early = estimate_startup_ps(spec) > 0 and not spec.enabled_healthcheck
     limit_ps = max(spec.image.shutdown_time or 0, spec.image.drain_timeout)
     needed_ps = estimate_handling_ps(scenario, service, TAIL_STANDARD_DEVIATIONS)
     cuts_work = not spec.image.shutdown_time or needed_ps > min(limit_ps, spec.stop_grace_period)

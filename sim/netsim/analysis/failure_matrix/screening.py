@@ -17,7 +17,6 @@ from netsim.analysis.failure_matrix.exposure import (
     Traffic,
     estimate_replacement_s,
     estimate_start_s,
-    get_startup_ps,
 )
 from netsim.core.arrays import Float64Array
 from netsim.core.cause import Cause, CauseCode
@@ -25,7 +24,11 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand import Demand
 from netsim.network.drivers.ipam import usable_address_count
-from netsim.network.limits.updates import check_room_for_start_first_updates
+from netsim.network.limits.updates import (
+    check_room_for_start_first_updates,
+    explain_unhealthy_startup,
+    get_startup_limit_ps,
+)
 from netsim.network.model.cpu_load import CpuLoad, Placement
 from netsim.network.model.entities import Model
 from netsim.network.model.rescheduling import Move, Rescheduler
@@ -38,7 +41,7 @@ from netsim.results.schema.failure_matrix import (
 )
 from netsim.scenario.fan_out import find_required_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of
-from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.services import estimate_startup_ps
 
 #: Above this expected utilization, queueing and uneven balancing can decide the outcome.
 MAX_UNDOUBTED_UTILIZATION = 0.7
@@ -265,13 +268,8 @@ class Screener:
 
     def _explain_failing_start(self, name: str) -> Cause | None:
         """Return why no new task of a service can pass its health check, if that is certain."""
-        spec = self._scenario.services[name]
-        startup_s, limit_s = get_startup_ps(spec) / PS_PER_S, _get_startup_limit_ps(spec) / PS_PER_S
-        if startup_s <= limit_s:
-            return None
-        reason = message("cause.slow_startup", unhealthy_after_s=limit_s, startup_s=startup_s)
-        text = message("matrix.never_healthy", service=name, reason=reason)
-        return Cause(code=CauseCode.UNHEALTHY, where=name, message=text)
+        text = explain_unhealthy_startup(name, self._scenario.services[name])
+        return Cause(code=CauseCode.UNHEALTHY, where=name, message=text) if text else None
 
     @cached_property
     def _may_not_return(self) -> set[str]:
@@ -281,7 +279,7 @@ class Screener:
             for name, spec in self._scenario.services.items()
             if spec.restart_policy.condition == "none"
             or spec.image.fails_after is not None
-            or MAX_STARTUP_SLOWDOWN * get_startup_ps(spec) > _get_startup_limit_ps(spec)
+            or MAX_STARTUP_SLOWDOWN * estimate_startup_ps(spec) > get_startup_limit_ps(spec)
         }
 
     def _has_peers(self, name: str) -> bool:
@@ -313,12 +311,6 @@ class Screener:
     @cached_property
     def _stuck_updates(self) -> dict[str, Message]:
         return {x.where: x.detail for x in check_room_for_start_first_updates(self._model)}
-
-
-def _get_startup_limit_ps(spec: ServiceSpec) -> float:
-    """Return the latest time at which a health check gives up on a task that is still starting."""
-    check = spec.enabled_healthcheck
-    return check.start_period + check.retries * check.interval if check else math.inf
 
 
 def _judge_load(prediction: Prediction, after: _Peak) -> Prediction:

@@ -117,7 +117,6 @@ def limit_rule(function: LimitCheckFunction) -> LimitCheckFunction:
 
 
 @cached_per_model
-@cached_per_model
 def check_limits(model: Model) -> Sequence[Limit]:
     """Run every limit rule on a model.
 

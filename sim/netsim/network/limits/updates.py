@@ -1,14 +1,63 @@
-"""Start-first updates that can never finish because no node has room for the new task."""
+"""Updates that can never finish, because the new task finds no room or never becomes healthy."""
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import TaskPlacementRanker
+from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
+
+
+def get_startup_limit_ps(spec: ServiceSpec) -> float:
+    """Return the latest time at which a health check gives up on a task that is still starting."""
+    if not (check := spec.enabled_healthcheck):
+        return math.inf
+    # Engines before 25.0 ignore `start_interval`.
+    steps_ps = (check.interval, check.start_interval)
+    first_counted_ps = max(math.ceil(check.start_period / step) * step for step in steps_ps)
+    return (first_counted_ps or check.interval) + (check.retries - 1) * check.interval
+
+
+def explain_unhealthy_startup(name: str, spec: ServiceSpec) -> Message | None:
+    """Return why no new task of a service can pass its health check, if that is certain."""
+    startup_s, limit_s = estimate_startup_ps(spec) / PS_PER_S, get_startup_limit_ps(spec) / PS_PER_S
+    if startup_s <= limit_s:
+        return None
+    reason = message("cause.slow_startup", unhealthy_after_s=limit_s, startup_s=startup_s)
+    return message("matrix.never_healthy", service=name, reason=reason)
+
+
+@limit_rule
+def check_startups_against_health_checks(model: Model) -> Iterator[Limit]:
+    """Report services whose health check kills each new task before it has started."""
+    scenario = model.scenario
+    from_presets = {(x.endpoint, each.key) for x in scenario.applied_presets for each in x.values}
+    for name, spec in scenario.services.items():
+        if model.services[name] and explain_unhealthy_startup(name, spec):
+            key = f"image.{spec.image.startup_key}"
+            startup_s = estimate_startup_ps(spec) / PS_PER_S
+            limit_s = get_startup_limit_ps(spec) / PS_PER_S
+            yield make_limit(
+                "startup-unhealthy",
+                name,
+                startup_s,
+                limit_s,
+                ("services", name, "healthcheck"),
+                message(
+                    "limit.startup_unhealthy",
+                    service=name,
+                    startup_s=startup_s,
+                    limit_s=limit_s,
+                    assumed_key=key if (name, key) in from_presets else None,
+                ),
+                message("limit.fix_startup_unhealthy", startup_s=startup_s),
+            )
 
 
 @limit_rule

@@ -61,6 +61,7 @@ title: >-
     "snat-ports": "Routing mesh SNAT ports",
     "udp-before-service": "Stale UDP conntrack entries",
     "undersized-zone": "Undersized zone",
+    "startup-unhealthy": "Startup time that the health check allows",
     "update-stuck": "Room for a start-first update",
   }.get(id, id) }}
 
@@ -285,6 +286,12 @@ dynamic_ports: >-
   automatically.
 
 # Rolling updates
+startup_unhealthy: >-
+  A new task of {{ service }} needs {{ startup_s | duration }} to start, but its health check kills it
+  within {{ limit_s | duration }}. Updates and replacements never finish.
+  {%- if assumed_key %} The startup is assumed; set {{ assumed_key }} if you know it.{% endif %}
+fix_startup_unhealthy: >-
+  Set the health check's start_period to well over {{ startup_s | duration }}.
 update_stuck: >-
   {% if assumed_nodes %}With the {{ assumed_nodes | plural("node") }} that netsim assumes, a
   {%- else %}A{% endif %} start-first update of {{ service }} can never finish. The new task must
