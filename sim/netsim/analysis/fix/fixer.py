@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from netsim.analysis.advice.change import ScenarioChange, add_change, join_changes
@@ -22,7 +22,7 @@ from netsim.analysis.fix.goals import (
     describe_assessment,
 )
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
-from netsim.analysis.fix.verification import Verification
+from netsim.analysis.fix.verification import Verification, count_update_runs
 from netsim.core.criteria import MAX_BASELINE_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.results.schema.failure_matrix import LEADER_TARGET
@@ -125,14 +125,15 @@ class Fixer:
         for aim in self.aims:
             changes = self.changes  # Each goal's steps stand on their own.
             is_minor = aim.name.kind == "node" and aim.before.has_recovered
-            if aim.goal is None or is_minor:
+            if (goal := aim.goal) is None or is_minor:
                 continue
             search.admits = lambda _, new, aim=aim: aim.is_required or new.cost != "hardware"  # type: ignore[misc]
             for _ in range(MAX_MANUAL_STEPS_PER_GOAL):
-                extended = search.improve(aim.goal, changes, 1, [self._thresholds])
+                extended = search.improve(goal, changes, 1, [self._thresholds])
                 if not (added := [each for each in extended if each not in changes]):
                     break
-                before, after = (search.assess(aim.goal, each) for each in (changes, extended))
+                goal = self._rule_out_luck(goal, extended) if aim.is_required else goal
+                before, after = (search.assess(goal, each) for each in (changes, extended))
                 step, changes = join_changes(added), extended
                 yield ManualStep(
                     **dict(self.describe_change(step, aim.name)),
@@ -140,6 +141,16 @@ class Fixer:
                     before=describe_assessment(before),
                     after=describe_assessment(after),
                 )
+
+    def _rule_out_luck(self, goal: Goal[Any], changes: Changes) -> Goal[Any]:
+        """Return the goal, with more runs if these show that an update met it only by chance."""
+        search = self._search
+        if isinstance(goal, CaseGoal) and (first := search.assess(goal, changes)) and first.is_met:
+            runs = count_update_runs(search.apply(changes), goal.case.subject)
+            longer = replace(goal, runs=runs) if runs > goal.runs else goal
+            if (repeated := search.assess(longer, changes)) and not repeated.is_met:
+                return longer
+        return goal
 
     def describe_change(self, change: ScenarioChange, goal: GoalName | None = None) -> FixChange:
         """Describe a change. By default, its goal is the one for which the search added it."""

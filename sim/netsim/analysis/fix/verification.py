@@ -127,7 +127,7 @@ class Verification:
     def _check_case(self, goal: CaseGoal, *, is_required: bool) -> tuple[Goal[Any], GoalFigures]:
         """Use the row of the matrix for an update, unless it shows no failure in its few runs."""
         scenario = self.search.apply(self.changes)
-        runs = max(goal.runs, _count_update_runs(scenario, goal.case.subject) if is_required else 1)
+        runs = max(goal.runs, count_update_runs(scenario, goal.case.subject) if is_required else 1)
         searched, goal = goal, replace(goal, runner=self.runner, runs=runs)
         if (trial := self._trial) and not isinstance(self.threshold_goal, ScenarioGoal):
             goal = replace(goal, healthy=trial)  # Its first runs then repeat those of the matrix.
@@ -141,7 +141,7 @@ class Verification:
         return replace(goal, runs=MAX_RUNS), figures
 
 
-def _count_update_runs(scenario: Scenario, service: str) -> int:
+def count_update_runs(scenario: Scenario, service: str) -> int:
     """Return how many updates of a service must fail no request.
 
     Docker takes a task out of its VIP before stopping it. A caller that bypasses the VIP finds out
