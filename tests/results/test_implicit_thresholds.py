@@ -200,6 +200,33 @@ def test_errors_of_an_unfinished_update_do_not_make_an_earlier_event_final(tmp_p
     assert list_unmet(run(tmp_path, THREE_NODES, settings))["users.recovers"] == "inconclusive"
 
 
+def test_unrelated_operations_do_not_shorten_an_outage(tmp_path: Path) -> None:
+    text = THREE_NODES.replace("load:", "  other: {}\nload:")
+    kill = {
+        "services.web.replicas": 1,
+        "faults": "[{at: 5s, kill_task: web.1}]",
+        "thresholds": "[failover.outage < 4s]",
+    }
+    scaling = {"operations": "[{at: 7s, scale: {other: 2}}, {at: 9s, scale: {other: 3}}]"}
+
+    alone, split = (run(tmp_path, text, each).thresholds[0] for each in (kill, kill | scaling))
+
+    assert alone.value > 5  # The default restart delay.
+    assert (split.status, split.value) == ("fail", pytest.approx(alone.value, rel=0.2))
+
+
+@pytest.mark.parametrize(("at", "is_superseded"), [("3s", True), ("60s", False)])
+def test_update_that_a_rollback_cancels_is_not_called_complete(
+    tmp_path: Path, at: str, *, is_superseded: bool
+) -> None:
+    operations = [{"at": "2s", "update": {"web": {"force": True}}}, {"at": at, "rollback": "web"}]
+
+    result = run(tmp_path, THREE_NODES, {"operations": operations, "duration": "120s"})
+
+    assert [each.superseded for each in result.failovers] == [is_superseded, False]
+    assert ("services.web.updated" in {x.metric for x in result.thresholds}) != is_superseded
+
+
 @pytest.mark.slow
 def test_no_recovery_is_claimed_while_a_fault_causes_errors(tmp_path: Path) -> None:
     settings = {"faults": "[{at: 1s, link: node-1, delay: 3s}]"}

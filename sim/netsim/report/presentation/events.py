@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import combinations
+
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
@@ -158,6 +160,11 @@ def describe_events(result: ResultData) -> EventsView | None:
         for event in events
         if (effects := describe_job_and_session_effects(event))
     ]
+    if any(_overlaps(*pair) for pair in combinations(result.failovers, 2)):
+        notes.append(
+            "Some events overlap. Errors count toward the latest event before them, even if an "
+            "earlier one caused them."
+        )
     notes += map(render, list_bugs_fixed_in_later_releases(result.setup.docker))
     runs = result.manifest.runs
     scope = f"mean of {runs} runs" if runs > 1 else "1 run"
@@ -165,6 +172,13 @@ def describe_events(result: ResultData) -> EventsView | None:
     return EventsView(
         scope, rows, notes, [format_event(each, in_sentence=False) for each in result.failovers]
     )
+
+
+def _overlaps(earlier: FailoverMetrics, later: FailoverMetrics) -> bool:
+    """Return whether requests fail after an event that began before another was over."""
+    times_s = earlier.recovered_s.samples
+    is_open = any(each is None or earlier.at_s + each >= later.at_s for each in times_s)
+    return is_open and earlier.at_s < later.at_s and later.failed_requests > 0
 
 
 def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
@@ -179,6 +193,8 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     samples = event.recovered_s.samples
     if event.outcome == "recovered" and recovered_s is not None and None in samples:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
+    if event.outcome == "recovered" and event.superseded:
+        text = "superseded before it completed"
     if event.outcome == "degraded" and event.rolled_back:
         text = "rolled back, all replicas running"
     if event.outcome == "degraded" and event.jobs and event.jobs.lost:

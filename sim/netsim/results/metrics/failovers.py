@@ -5,6 +5,7 @@ An event is a fault or an operation. `RunRecord.failovers` has one entry for eac
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -92,6 +93,7 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         **milestones,
         outcome=outcome,
         rolled_back=any(impact.outcome.is_rolled_back for impact in impacts),
+        superseded=any(is_superseded(run, index) for run in runs),
         # A cause that cost neither the recovery nor a request is not worth reporting.
         **dict(
             _explain(runs, index, None if outcome == "recovered" and not failed_requests else cause)
@@ -200,13 +202,36 @@ def collect_longest_recovery_step_times_s(
     worst_s = []
     for record in records:
         times_s = [
-            _get_recovery_step_time_s(event, measure_client_impact(record, index), milestone)
+            _measure_whole_outage_s(record, index)
+            if milestone == "outage_s"
+            else _get_recovery_step_time_s(event, measure_client_impact(record, index), milestone)
             for index, event in enumerate(record.failovers)
             if event["fault"] in relevant_faults
         ]
         reached_s = [time_s for time_s in times_s if time_s is not None]
         worst_s.append(max(reached_s, default=None) if reached_s == times_s else None)
     return worst_s
+
+
+def _measure_whole_outage_s(record: RunRecord, index: int) -> float | None:
+    """Return the outage after an event, including the rest of one that outlasts the next event."""
+    start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
+    until_ps = record.duration_ps if next_ps is None else next_ps
+    clients = (WorkloadRecovery(record, name) for name in record.workloads)
+    outages = (each.list_outages_ps(start_ps, record.duration_ps) for each in clients)
+    totals_ps = [sum(end - begin for begin, end in each if begin < until_ps) for each in outages]
+    return max(totals_ps) / PS_PER_S if totals_ps else None
+
+
+def is_superseded(record: RunRecord, index: int) -> bool:
+    """Return whether a later command of the same kind replaced an unfinished update or scaling."""
+    event = record.failovers[index]
+    kinds = ("scale",) if event["kind"] == "scale" else ("update", "rollback")
+    done_at_s = event["at_s"] + (get_milestone_s(event, "replaced_s") or math.inf)
+    return event["kind"] in kinds and any(
+        later["kind"] in kinds and later["target"] == event["target"] and later["at_s"] < done_at_s
+        for later in record.failovers[index + 1 :]
+    )
 
 
 def _get_recovery_step_time_s(

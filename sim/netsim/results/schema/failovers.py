@@ -72,6 +72,8 @@ class FailoverMetrics(ExplainedEvent):
     more after all tasks run. Null if recovery was still in progress."""
     rolled_back: bool = False
     """Whether the event is an update that failed and was rolled back in any run."""
+    superseded: bool = False
+    """Whether, in any run, a later command replaced this update or scaling before it was done."""
     failed_requests: RoundedFloat
     """The number of requests per run that failed because of the event: the failures until the
     next event, minus those expected at the earlier error rate, plus requests that never get a

@@ -19,6 +19,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
 from netsim.results.findings import collect_findings
 from netsim.results.measured_load import explain_possible_overload
+from netsim.results.metrics.failovers import is_superseded
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.accounts import Place
@@ -186,15 +187,18 @@ def _judge_rollouts(scenario: Scenario, records: Sequence[RunRecord]) -> Iterato
         for service in services or ()
     )
     for verb, service in dict.fromkeys(rollouts):
-        outcomes = [
-            outcome
+        events = [
+            (record, index)
             for record in records
-            for event, outcome in zip(record.failovers, record.outcomes, strict=False)
+            for index, event in enumerate(record.failovers[: len(record.outcomes)])
             if (event["kind"], event["target"]) == (verb, service)
         ]
+        outcomes = [record.outcomes[index] for record, index in events]
         failed = (each for each in outcomes if each.state == "not_recovered" or each.is_rolled_back)
         cause = next((each.cause.message for each in failed if each.cause), None)
         is_running = any("replaced_s" in each.missed_milestones for each in outcomes)
+        if events and not (cause or is_running) and all(is_superseded(*each) for each in events):
+            continue  # The scenario itself cancels it.
         yield build_condition_verdict(
             f"services.{service}.{verb}d",
             message("implicit.rollout", verb=verb, service=service),
