@@ -74,6 +74,7 @@ def _list_failure_cases(result: ResultData) -> Rows:
         yield {
             "kind": row.kind,
             "target": row.target,
+            "equivalent": ", ".join(row.equivalent),
             "outcome": row.outcome,
             **_split_estimate("failed_requests", row.failed_requests),
             **_split_estimate("errors_for_s", row.errors_for_s),

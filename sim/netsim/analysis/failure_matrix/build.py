@@ -54,6 +54,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.summary import Recommendation, Summary
 from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.failure_matrix import does_threshold_cover_case
 from netsim.results.thresholds.judge import judge
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.problems import ScenarioError
@@ -318,10 +319,10 @@ class _FailureMatrixBuilder:
         cases += list_zone_failures(model) + list_drains(model)
         predictions = {case: self._screener.predict(case) for case in cases}
         thresholds = (parse_scenario_threshold(scenario, text) for text in scenario.thresholds)
-        wanted = [each for each in thresholds if each.kind == "failure_matrix"]
+        self._thresholds = [each for each in thresholds if each.kind == "failure_matrix"]
         self._before_s = estimate_settling_ps(scenario) / PS_PER_S
         self._before_s += self.observer.estimate_pool_cycle_s(scenario)
-        ranked = [(case, predictions[case]) for case in rank_cases(predictions, wanted)]
+        ranked = [(case, predictions[case]) for case in rank_cases(predictions, self._thresholds)]
         if sum(self._estimate_work(*each) for each in ranked) > self.first_runs_budget:
             reach = WorkloadReach(model, self._screener.traffic.requests_by_workload)
             ranked = [(self._leave_out_workloads(*each, reach), each[1]) for each in ranked]
@@ -558,21 +559,22 @@ class _FailureMatrixBuilder:
     def list_rows_worst_first(self) -> list[tuple[FailureImpact, CaseSeries]]:
         """Return the row and the runs of each case, worst first.
 
-        If several managers can be the failing Raft leader, only the worst one is kept. One that is
-        merely expected to recover gives way to one that was simulated.
+        Of the crashes of the Raft leader, it keeps the one with the worst outcome, the one that
+        fails the most requests, and all that a threshold covers. One that is merely expected to
+        recover gives way to one that was simulated.
         """
         rows = [(add_thresholds(each.row, each.checks), each) for each in self.series]
         rows.sort(key=lambda pair: pair[0].severity, reverse=True)
-        leader = min(
-            (row for row, _ in rows if row.kind == "node" and row.target == LEADER_TARGET),
-            key=lambda row: (row.method, row.outcome) == ("screened", "recovered"),
-            default=None,
-        )
-        return [
-            (row, series)
-            for row, series in rows
-            if row is leader or (row.kind, row.target) != ("node", LEADER_TARGET)
-        ]
+        leaders = [row for row, _ in rows if (row.kind, row.target) == ("node", LEADER_TARGET)]
+        leaders.sort(key=lambda row: (row.method, row.outcome) == ("screened", "recovered"))
+        most_harmful = max(leaders, key=lambda row: row.harm_to_clients, default=None)
+        hidden = {
+            id(row)
+            for row in leaders[1:]
+            if row is not most_harmful
+            and not any(does_threshold_cover_case(each, row) for each in self._thresholds)
+        }
+        return [pair for pair in rows if id(pair[0]) not in hidden]
 
     def add_typical_run(self, row: FailureImpact, series: CaseSeries) -> FailureImpact:
         """Return a copy of a row that says how to repeat it as a plain run."""

@@ -281,12 +281,17 @@ class FailureCaseSimulator:
             return watch(run, is_changing=operator is not None and not operator(run))
 
         if operator:  # Only the run itself shows when the last node is active again.
-            longest_s = 2 * len(case.drained) * (operator.patience_s + 2)
-            return simulate(longest_s + horizon_s + cycle_s, have_clients_recovered)
+            settled_s = 2 * len(case.drained) * (operator.patience_s + 2)
         horizon_s += cycle_s
         run = simulate(settled_s + horizon_s, have_clients_recovered)
+        if run and operator:  # A longer run repeats its commands.
+            variant, settled_s = run.scenario, run.case.steps[-1][0] // PS_PER_S - 1
         is_unclear = run and (run.impact.problem or run.impact.outcome.state is None)
-        if run and is_unclear and run.record.duration_ps < run.scenario.duration:
+        if (
+            run
+            and is_unclear
+            and run.record.duration_ps / PS_PER_S < lead_s + settled_s + horizon_s
+        ):
             return simulate(settled_s + horizon_s)
         return run
 

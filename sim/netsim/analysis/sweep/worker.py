@@ -125,15 +125,18 @@ def _flatten_capacity(model: Model, result: ResultData) -> MetricValues:
 
 
 def _flatten_failure_matrix(summary: Summary) -> MetricValues:
-    """Return the figures of the worst row, and the number of cases that were left out."""
+    """Return the row that harms clients most, the worst outcome, and the cases left out."""
     if not summary.failure_matrix:
         return {}
     # A drain adds up the losses of all nodes, so it would hide the worst single event.
-    worst = min(summary.failure_matrix, key=lambda x: (x.kind, x.outcome) == ("drain", "recovered"))
+    worst = max(
+        summary.failure_matrix, key=lambda x: (x.is_ongoing, x.kind != "drain", x.harm_to_clients)
+    )
     figures = {"errors_for": worst.errors_for_s, "failed_requests": worst.failed_requests}
     return {
         "failure_matrix.worst": f"{worst.kind} {worst.target}",
-        "failure_matrix.outcome": worst.outcome,
+        "failure_matrix.outcome": summary.failure_matrix[0].outcome,
+        "failure_matrix.ongoing": int(worst.is_ongoing),
         "failure_matrix.skipped": len(summary.failure_matrix_skipped),
         **flatten_estimates("failure_matrix", figures),
     }

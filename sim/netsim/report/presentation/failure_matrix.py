@@ -118,7 +118,7 @@ def _list_rows_with_known_impact(result: ResultData) -> list[FailureImpact]:
 def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
     """Return the simulated node failure that harms clients most, or None if none was simulated."""
     rows = (row for row in _list_rows_with_known_impact(result) if row.kind == "node")
-    return max(rows, key=_rank_by_client_impact, default=None)
+    return max(rows, key=lambda row: row.harm_to_clients, default=None)
 
 
 def describe_worst_case(result: ResultData) -> str | None:
@@ -128,7 +128,7 @@ def describe_worst_case(result: ResultData) -> str | None:
     # A zone or a drain adds up many nodes, so it is named only for an outage that no node causes.
     if not any(each.is_ongoing for each in rows):
         rows += (each for each in known if each.is_ongoing)
-    row = max(rows, key=_rank_by_client_impact, default=None)
+    row = max(rows, key=lambda row: row.harm_to_clients, default=None)
     for each in rows if row and not row.is_ongoing else ():
         if each.outcome == "not_recovered" and each.sessions and each.sessions.still_disconnected:
             return to_sentence(f"{format_failure_condition(each)}, sessions stay disconnected")
@@ -198,10 +198,6 @@ def round_to_row_precision(row: FailureImpact, value: float) -> float:
     (see `_has_too_few_runs_for_interval`). Otherwise it is returned unchanged.
     """
     return float(f"{value:.2g}") if _has_too_few_runs_for_interval(row) else value
-
-
-def _rank_by_client_impact(row: FailureImpact) -> tuple[bool, float]:
-    return row.is_ongoing, row.failed_requests.value or 0
 
 
 def describe_client_impact(row: FailureImpact) -> str:

@@ -236,11 +236,16 @@ def format_point_metric(point: SweepPoint, metric: str) -> str:
         low, high = (point.get_number(f"{metric}.{end}") for end in ("low", "high"))
         return format_max_load(Estimate(value, low, high))
     if metric == "failure_matrix.failed_requests" and metric in point.metrics:
-        is_lasting = point.metrics["failure_matrix.outcome"] == "not_recovered"
+        is_lasting = point.metrics["failure_matrix.ongoing"]
         effect = "no recovery" if is_lasting else f"{round(value or 0):,} failed"
         effect = "screened" if value is None and not is_lasting else effect
         skipped = point.metrics["failure_matrix.skipped"]
         note = f"; {skipped} not simulated" if skipped else ""
+        if not is_lasting and point.metrics["failure_matrix.outcome"] in (
+            "not_recovered",
+            "degraded",
+        ):
+            note += "; not every case recovers fully"
         return f"{effect} ({point.metrics['failure_matrix.worst']}{note})"
     return format_metric(metric, value)
 

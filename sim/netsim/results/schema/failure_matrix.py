@@ -143,6 +143,11 @@ class FailureImpact(ExplainedEvent, FailureCase):
     """The error rate of all workloads and runs in equal steps, from the event to `observed_s`."""
 
     @property
+    def harm_to_clients(self) -> tuple[bool, float]:
+        """A sort key that grows with the failed requests, whatever state the swarm is left in."""
+        return self.is_ongoing, self.failed_requests.value or 0
+
+    @property
     def severity(self) -> tuple[int, bool, bool, float, float, float]:
         """A sort key that grows with the harm. Within an outcome, screened rows come last."""
         # Errors that never end grow with the length of the run, so their rate is compared.
