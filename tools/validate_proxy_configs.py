@@ -163,6 +163,8 @@ def build_scenario(row: Row, folder: Path) -> Scenario:
     load, proxy = row.load, imported["services"]["proxy"]
     work = {"io_wait": f"{load.get('service_ms', load.get('query_ms', 50))}ms"}
     app = {"work": work | ({"workers": load["workers"]} if "workers" in load else {})}
+    # The lab ran no containers, so the startup that an unknown image gets does not apply.
+    app["image"] = {"name": "example/app", "startup_time": "0s", "startup_cpu": "0s"}
     workloads = {"users": _describe_users(load)} if "client_timeout" in load else {}
     actions = {action: (at, numbers) for at, action, numbers in load.get("events", ())}
     long_s = [left + STOP_DELAY_S for left in load.get("stop_with_seconds_left", ())]

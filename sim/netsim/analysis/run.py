@@ -320,8 +320,7 @@ def _complete_result(
     scenario = model.scenario
     measured_model = add_response_time_to_think_time(model, result.workload_metrics)
     checks = reevaluate_matrix_thresholds(scenario, result.thresholds, summary)
-    if result.status == "pass":
-        checks = [*checks, *judge_peak_load(scenario, summary)]
+    checks = [*checks, *judge_peak_load(scenario, summary, result.status)]
     warnings = [*warnings, *list_placement_warnings(summary)]
     update = {
         "findings": collect_findings(measured_model, [*warnings, *result.warnings]),

@@ -46,7 +46,8 @@ def test_headroom_threshold_limits_the_load() -> None:
 def test_long_run_passes_at_the_lower_end_and_fails_well_above(name: str) -> None:
     factor = search(name).factor
 
-    assert run_long(name, factor.low).status == "pass"
+    # Next to a collapse, the estimate itself has to be safe.
+    assert run_long(name, factor.low if name == "other-workload" else factor.value).status == "pass"
     assert run_long(name, 1.25 * factor.high).status == "fail"
 
 
@@ -77,6 +78,16 @@ def test_intervals_overlap_if_a_threshold_is_barely_met_without_load() -> None:
     intervals = [search("borderline", seed, thresholds=threshold).rps for seed in (1, 6)]
 
     assert max(each.low or 0 for each in intervals) < min(each.high for each in intervals)
+    assert intervals[1].value is None  # No load passes with this seed, and few fail.
+
+
+def test_undecided_run_fails_if_the_search_fails_a_lower_load() -> None:
+    """In 1 s, there are too few requests for a p99, but it is far above the limit."""
+    overrides = {"duration": "1s", "thresholds": "[users.latency.p99 < 100ms]"}
+    scenario = netsim.load(CASES / "borderline.yaml", overrides=overrides)
+
+    assert netsim.run(scenario, runs=2, advice="none").status == "inconclusive"
+    assert netsim.run(scenario, runs=2, advice="quick", failure_matrix=False).status == "fail"
 
 
 def test_no_resource_is_blamed_for_a_latency_that_does_not_depend_on_load() -> None:

@@ -70,7 +70,8 @@ class CapacitySearchResult:
 
     Attributes:
         max_load_factor: The maximum load with its 95% confidence interval. The value is 0 if every
-            load failed. It is None if no load failed; `low` is then the highest load tried.
+            load failed. It is None if no load failed; `low` is then the highest load tried. It is
+            also None if the loads below `high` stayed undecided.
         bracket: The loads between which the verdict changes.
         run_length: How long each load was simulated.
         outcome_by_load_factor: The verdict and measurements for each load that was simulated.
@@ -380,6 +381,14 @@ class _LoadSearch:
             may_fail_in_bursts(self.scenario, each) for each in (trial.records if trial else ())
         )
 
+    def _has_collapsed(self, factor: float) -> bool:
+        """Return whether a load failed in a feedback loop, a cliff that cannot be interpolated."""
+        outcome = self.outcomes[factor]
+        records = outcome.trial.records if outcome.trial else ()
+        return any(
+            each.status != "pass" and each.metric.endswith(ERROR_CHECKS) for each in outcome.checks
+        ) and any(find_feedback_period_ps(self.scenario, each) for each in records)
+
     def _estimate(self, bracket: SearchResult, guess: float) -> Estimate:
         low, high = bracket.passing_bound, bracket.failing_bound
         if high and self.outcomes[high].status != "fail":  # It only saturates a resource.
@@ -392,9 +401,14 @@ class _LoadSearch:
             return Estimate(self.bound, low, self.bound)
         if bracket.end_reason == "all_fail":
             return Estimate(0.0, None, high)
-        if high is None or (low is None and not bracket.crossing):
+        # Among loads that are all undecided, a crossing is only noise.
+        if high is None or low is None:
             return Estimate(None, low, high or (self.bound if self.bound < math.inf else None))
-        return Estimate(bracket.crossing or min(max(guess, low or 0.0), high), low or 0.0, high)
+        if bracket.failing_bound and self._has_collapsed(bracket.failing_bound):
+            passing = bracket.passing_bound or low
+            # A current load that passed must not be called too high.
+            return Estimate(max(math.sqrt(low * passing), float(passing >= 1)), low, high)
+        return Estimate(bracket.crossing or min(max(guess, low), high), low, high)
 
 
 def list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterator[Message]:

@@ -170,7 +170,7 @@ def _describe_row(row: FailureImpact) -> GoalFigures:
     return GoalFigures(
         status="pass" if is_met else "fail",
         failed_requests=row.failed_requests.value,
-        has_recovered=row.outcome != "not_recovered",
+        has_recovered=row.outcome != "not_recovered" and not row.is_ongoing,
         reason=cause.message if cause and not is_met else None,
         services=tuple(each.where for each in row.causes),
         runs=len(row.failed_requests.samples),

@@ -19,7 +19,7 @@ peak: the peak load can be sustained
 
 # Why they are not met.
 fails_if_lasting: >-
-  these runs passed, but the capacity search found that this load fails if it lasts
+  these runs did not fail, but the capacity search found that this load fails if it lasts
   {%- if reason %}: {{ reason }}{% endif %}
 still_failing: >-
   {% if error_rate %}{{ error_rate | percent }} of the requests still fail

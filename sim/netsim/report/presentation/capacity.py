@@ -72,6 +72,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         return KeyFigure("Max load", "not searched", "(--advice none)" if is_skipped else "")
     factor, rps, spread = summary.capacity.factor.value, summary.capacity.rps, summary.range_per_s
     value = format_max_load(rps, choose_max_load_significant_digits(summary))
+    if factor is None and not rps.low:
+        return KeyFigure("Max load", value, "no simulated load clearly passed")
     if factor is None:
         return KeyFigure("Max load", value, "the search ended without reaching the limit")
     if factor == 0:

@@ -180,9 +180,11 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         if is_unchecked or result.status != "pass" or not result.failovers:
             yield f"{failed}, but no threshold limits that." if is_surprising else f"{failed}."
     if summary.load_status == "overloaded":
-        yield "The current load exceeds the capacity of the swarm."
+        may_suffice = summary.capacity and (summary.capacity.factor.high or 0) > 1
+        verb = "may exceed" if may_suffice and result.status != "fail" else "exceeds"
+        yield f"The current load {verb} the capacity of the swarm."
     if summary.load_status == "failing":
-        yield "The swarm cannot handle the current load."
+        yield "The swarm misses its thresholds at the current load."
     for event in result.failovers:
         if event.outcome == "degraded":
             name, effects = refer_to_event(result, event), describe_job_and_session_effects(event)

@@ -43,7 +43,11 @@ def find_typical_run(impacts: Sequence[ClientImpact]) -> int:
     """Return the run that stands for all: it has the worst outcome, and is nearest to the mean."""
     mean = fmean(each.failed_requests for each in impacts)
     ranks = [
-        (RECOVERY_STATES_WORST_FIRST.index(each.outcome.state), abs(each.failed_requests - mean))
+        (
+            RECOVERY_STATES_WORST_FIRST.index(each.outcome.state),
+            not each.failed_requests,  # A lucky run cannot show what the others lost.
+            abs(each.failed_requests - mean),
+        )
         for each in impacts
     ]
     return ranks.index(min(ranks))

@@ -123,21 +123,32 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                 break
 
 
-def judge_peak_load(scenario: Scenario, summary: Summary) -> Iterator[ThresholdResult]:
-    """Yield an inconclusive verdict if the capacity search found that the current load fails.
+def judge_peak_load(scenario: Scenario, summary: Summary, status: str) -> Iterator[ThresholdResult]:
+    """Yield a verdict if the capacity search found that the current load fails.
 
     The runs may then have passed by being too short or too few. A peak that ends may leave a
     backlog and slow requests behind without harm, but errors can be a collapse that only some runs
     show. The max load says nothing about a swarm that operations change.
+
+    If the `status` of the runs is a pass, the evidence conflicts and the verdict is inconclusive.
+    If they are undecided, it fails, provided that nothing changes and even a lower load failed.
     """
     unmet = summary.capacity.unmet_at_peak if summary.capacity else ()
     rates = [load.rate for load in scenario.load.values() if load.rate]
     if any(rate.points[-1][1] < rate.peak_per_s for rate in rates):
         unmet = tuple(each for each in unmet if each.endswith((".errors", "healthy")))
     is_judged = scenario.has_implicit_thresholds and not scenario.is_load_assumed
-    if unmet and is_judged and not any(each.scale or each.update for each in scenario.operations):
-        reason = message("implicit.fails_if_lasting", reason=summary.overload_reason)
+    if not (is_judged and summary.capacity) or any(
+        x.scale or x.update for x in scenario.operations
+    ):
+        return
+    reason = message("implicit.fails_if_lasting", reason=summary.overload_reason)
+    if unmet and status == "pass":
         yield build_condition_verdict("peak", message("implicit.peak"), reason, "inconclusive")
+    is_constant = all(rps == rate.peak_per_s for rate in rates for _, rps in rate.points)
+    is_steady = is_constant and len(rates) == len(scenario.load) and not scenario.has_task_changes
+    if status == "inconclusive" and is_steady and (summary.capacity.factor.high or 1) < 1:
+        yield build_condition_verdict("peak", message("implicit.peak"), reason)
 
 
 def judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
