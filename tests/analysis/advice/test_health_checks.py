@@ -92,7 +92,11 @@ def test_the_check_is_the_bottleneck_if_it_fails_before_the_workers_are_full() -
     assert summary["capacity"]["rps"]["value"] < 0.35
     fix = summary["recommendations"][0]
     assert "services.web.healthcheck.timeout" in fix["set"]
-    assert 0.4 < fix["after"]["rps"]["value"] < 0.55
+    for factor, status in ((1, "pass"), (1.25, "fail")):
+        rate = f"{factor * fix['after']['rps']['value']:.2f}/s"
+        changes = fix["set"] | {"load.users.rate": rate, "duration": "4h"}
+        long = netsim.run(loads(SLOW_REQUESTS, overrides=changes), advice="none", seed=9, runs=5)
+        assert long.status == status
 
 
 @pytest.mark.slow

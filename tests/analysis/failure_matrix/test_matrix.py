@@ -202,7 +202,9 @@ def test_only_the_worst_leader_crash_is_repeated(monkeypatch: pytest.MonkeyPatch
         simulate_matrix(on_manager | GRACEFUL_WEB | each) for each in ({}, threshold)
     )
 
-    assert get_row(quick, "leader") == get_row(thorough, "leader")
+    worst, other = (row for row in thorough.failure_matrix if row.target == "leader")
+    assert get_row(quick, "leader") == worst
+    assert other.equivalent == ("manager-2", "manager-3")  # The threshold covers it too.
     assert get_row(quick, "leader").equivalent == ("manager-1",)
     # The other leader crash and the update of web each get one run instead of three.
     assert thorough.trials - quick.trials == 2 * 2
