@@ -320,7 +320,8 @@ def _complete_result(
     scenario = model.scenario
     measured_model = add_response_time_to_think_time(model, result.workload_metrics)
     checks = reevaluate_matrix_thresholds(scenario, result.thresholds, summary)
-    checks = [*checks, *judge_peak_load(scenario, summary, result.status)]
+    is_constant = has_constant_load(scenario)
+    checks = [*checks, *judge_peak_load(scenario, summary, result.status, is_constant=is_constant)]
     warnings = [*warnings, *list_placement_warnings(summary)]
     update = {
         "findings": collect_findings(measured_model, [*warnings, *result.warnings]),

@@ -123,7 +123,9 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                 break
 
 
-def judge_peak_load(scenario: Scenario, summary: Summary, status: str) -> Iterator[ThresholdResult]:
+def judge_peak_load(
+    scenario: Scenario, summary: Summary, status: str, *, is_constant: bool
+) -> Iterator[ThresholdResult]:
     """Yield a verdict if the capacity search found that the current load fails.
 
     The runs may then have passed by being too short or too few. A peak that ends may leave a
@@ -131,7 +133,7 @@ def judge_peak_load(scenario: Scenario, summary: Summary, status: str) -> Iterat
     show. The max load says nothing about a swarm that operations change.
 
     If the `status` of the runs is a pass, the evidence conflicts and the verdict is inconclusive.
-    If they are undecided, it fails, provided that nothing changes and even a lower load failed.
+    If they are undecided, it fails, provided that the load `is_constant` and a lower one failed.
     """
     unmet = summary.capacity.unmet_at_peak if summary.capacity else ()
     rates = [load.rate for load in scenario.load.values() if load.rate]
@@ -145,7 +147,6 @@ def judge_peak_load(scenario: Scenario, summary: Summary, status: str) -> Iterat
     reason = message("implicit.fails_if_lasting", reason=summary.overload_reason)
     if unmet and status == "pass":
         yield build_condition_verdict("peak", message("implicit.peak"), reason, "inconclusive")
-    is_constant = all(rps == rate.peak_per_s for rate in rates for _, rps in rate.points)
     is_steady = is_constant and len(rates) == len(scenario.load) and not scenario.has_task_changes
     if status == "inconclusive" and is_steady and (summary.capacity.factor.high or 1) < 1:
         yield build_condition_verdict("peak", message("implicit.peak"), reason)
