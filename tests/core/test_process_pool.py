@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import multiprocessing
 import os
+import subprocess
 import sys
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 
@@ -58,3 +60,30 @@ def test_parent_makes_the_calls_if_no_worker_can_start(monkeypatch: pytest.Monke
 
     with fork_background_workers(lambda _: os.getpid(), 1, lambda: False) as call:
         assert call() == os.getpid()
+
+
+#: Runs the command, and prints the number of threads at each fork.
+COMMAND_THAT_COUNTS_THREADS = """
+import os, sys, threading
+import netsim.analysis.run, netsim.cli.progress
+from netsim.cli.main import main
+
+netsim.analysis.run.count_useful_worker_processes = lambda *_: 2
+netsim.cli.progress.is_interactive = lambda: True
+os.register_at_fork(before=lambda: os.write(1, b"%d " % threading.active_count()))
+sys.exit(main())
+"""
+
+
+def test_command_has_one_thread_when_it_forks(tmp_path: Path) -> None:
+    (tmp_path / "s.yaml").write_text(
+        "netsim: 1\nduration: 2s\nnodes: {node: {role: manager}}\n"
+        "services: {web: {ports: ['80:80']}}\n"
+        "load: {users: {from: outside, to: 'web:80', rate: 10/s}}\n"
+    )
+    arguments = ["run", "s.yaml", "--runs", "2", "--advice", "none", "--failure-matrix"]
+    command = [sys.executable, "-c", COMMAND_THAT_COUNTS_THREADS, *arguments]
+
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+
+    assert done.stdout.split()[:2] == ["1", "1"]

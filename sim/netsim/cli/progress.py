@@ -16,6 +16,7 @@ import typer
 
 from netsim.cli.errors import print_stderr
 from netsim.core.formatting import format_number
+from netsim.core.ticker import Ticker
 
 if TYPE_CHECKING:
     from netsim.analysis.first_estimate import FirstEstimate
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 #: In the estimate of the time left, the forecast weighs as much as this fraction of observed work.
 INITIAL_TIME_FORECAST_WEIGHT = 0.1
+REFRESH_INTERVAL_S = 0.1
 
 
 def is_interactive() -> bool:
@@ -149,8 +151,9 @@ def show_progress(
         return line
 
     console = Console(stderr=True)
-    live = Live(console=console, transient=True, get_renderable=build_line, refresh_per_second=10)
-    with live:
+    live = Live(console=console, transient=True, get_renderable=build_line, auto_refresh=False)
+    # Rich's own refresh thread could not be paused while the failure matrix forks its workers.
+    with live, Ticker(live.refresh, REFRESH_INTERVAL_S):
         yield replace(callbacks, on_progress=estimator.update, on_forecast=estimator.set_forecast)
 
 

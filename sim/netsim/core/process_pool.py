@@ -17,6 +17,7 @@ from functools import partial
 from multiprocessing.context import SpawnContext, SpawnProcess
 from typing import Any
 
+from netsim.core.ticker import pause_tickers
 from netsim.core.watchdog import start_watchdog
 
 #: Arguments for `gc.set_threshold` in processes that netsim owns: the command and its workers. A
@@ -81,7 +82,7 @@ def fork_background_workers(
     """Fork low-priority processes that call `function`, with a copy of all the data that it uses.
 
     They start within milliseconds and have their own GIL. Use this only on Linux, and only while
-    no other thread can hold a lock that `function` needs.
+    the process has no other threads than those of tickers, which are paused for the fork.
 
     Args:
         function: Its first argument is a function that returns True if the call should end early.
@@ -111,7 +112,8 @@ def fork_background_workers(
     other_children = set(multiprocessing.active_children())
     try:
         executor = ProcessPoolExecutor(count, context, _init_worker, inherited)
-        executor.submit(int)  # The first task forks all workers, before any more threads start.
+        with pause_tickers():
+            executor.submit(int)  # The first task forks all workers, before more threads start.
     except (OSError, NotImplementedError):  # A container may lack semaphores or limit processes.
         for child in set(multiprocessing.active_children()) - other_children:
             child.kill()
@@ -126,7 +128,7 @@ def _init_forked_worker(function: Callable[..., Any]) -> None:
     _inherited_function = function
     os.nice(FORKED_WORKER_NICE_INCREMENT)
     gc.freeze()  # A collection would copy every page that has an inherited object.
-    # A worker flushes these when it exits, but the parent's progress bar may have locked them.
+    # A worker flushes these when it exits, which would repeat the parent's buffered output.
     sys.stdout = sys.stderr = None
 
 
