@@ -16,6 +16,7 @@ from pydantic import BaseModel
 
 from netsim.analysis.experiment.run_length import MIN_WARMUP_TO_P99_RATIO, count_needed_requests
 from netsim.analysis.experiment.steady_state import get_peak_rates
+from netsim.core.stats.sequential import INITIAL_REPLICATIONS
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.entities import Model
@@ -79,10 +80,13 @@ class VerdictRule(StoppingRule):
         model: The model to simulate. For short runs, its scenario has their duration and warm-up.
         is_short: Whether the runs are shorter than the scenario asks for. The caller must discard
             them unless they end with a `stop_reason`.
+        usual_runs: Without a `target_precision`, the number of runs from which the missing ones
+            are estimated. Fewer predict too poorly, so they are first completed to this number.
     """
 
     model: Model
     is_short: bool = False
+    usual_runs: int = 0
 
     def plan_more_runs_if_needed(self, scenario: Scenario, records: Sequence[RunRecord]) -> bool:
         """Check the finished runs in `records`, and return whether this rule needs more."""
@@ -94,7 +98,9 @@ class VerdictRule(StoppingRule):
         if not self.target_precision:
             # A failure is final, and a value at its limit stays undecided.
             is_open = combine_statuses(each.status for each in checks) == "inconclusive"
-            if is_open and runs == scenario.runs and max(needed) <= self.max_runs:
+            if is_open and runs < self.usual_runs:
+                self.planned_runs = max(runs, min(self.max_runs, self.usual_runs))
+            elif is_open and runs == self.usual_runs and max(needed) <= self.max_runs:
                 self.planned_runs = min(self.max_runs, math.ceil(SPARE_RUNS_FACTOR * max(needed)))
             return self.planned_runs > runs
         busiest = max(scenario.load, key=lambda name: metrics.workloads[name].sent, default="")
@@ -121,13 +127,20 @@ def build_verdict_rules(model: Model, *, may_add_runs: bool) -> list[VerdictRule
         return []
     events = estimate_workload_size(model)["event"]
     if events * scenario.runs < MIN_EVENTS_FOR_EARLY_STOP:
-        most = min(MAX_RUNS_FACTOR * scenario.runs, int(MIN_EVENTS_FOR_EARLY_STOP / (events or 1)))
-        return [VerdictRule(scenario.runs, max_runs=most, model=model)] if may_add_runs else []
+        return [build_rule_that_adds_runs(model, scenario.runs)] if may_add_runs else []
     # The timing of events varies from run to run, and sessions need the whole warm-up to connect.
     if scenario.has_task_changes or scenario.sessions:
         return []
     full = VerdictRule(MIN_FULL_RUNS_BEFORE_EARLY_STOP, EARLY_STOP_PRECISION, 0, model=model)
     return [*(_iter_short_rules(model, events) if _is_time_invariant(scenario) else ()), full]
+
+
+def build_rule_that_adds_runs(model: Model, min_runs: int) -> VerdictRule:
+    """Return a rule with `min_runs` full runs, and more if they are cheap and likely to decide."""
+    usual = max(min_runs, INITIAL_REPLICATIONS)
+    affordable = int(MIN_EVENTS_FOR_EARLY_STOP / (estimate_workload_size(model)["event"] or 1))
+    most = min(MAX_RUNS_FACTOR * usual, affordable)
+    return VerdictRule(min_runs, max_runs=most, model=model, usual_runs=usual)
 
 
 def _iter_short_rules(model: Model, events_per_run: float) -> Iterator[VerdictRule]:

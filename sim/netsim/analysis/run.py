@@ -17,7 +17,7 @@ from netsim.analysis.advice.advise import (
     build_capacity_and_advice_summary,
 )
 from netsim.analysis.advice.placement_range import list_placement_warnings
-from netsim.analysis.early_stopping import build_verdict_rules
+from netsim.analysis.early_stopping import build_rule_that_adds_runs, build_verdict_rules
 from netsim.analysis.experiment.run_length import find_feedback_period_ps
 from netsim.analysis.experiment.steady_state import has_constant_load
 from netsim.analysis.failure_matrix.build import count_useful_worker_processes, start_failure_matrix
@@ -65,12 +65,15 @@ class Stopping:
         max_time_s: The wall-clock time after which no more runs are started.
         allow_early_stop: Whether a scenario may get fewer, shorter or more runs to decide its
             thresholds. This never happens if the number of runs, a precision or a baseline is set.
+        until_decided: Whether the number of runs is only a minimum. An inconclusive verdict then
+            gets more or longer runs, as far as these are cheap, at any advice level.
     """
 
     precision: float | None = None
     max_runs: int | None = None
     max_time_s: float | None = None
     allow_early_stop: bool = True
+    until_decided: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -174,6 +177,8 @@ def run(
     is_fixed = runs or stopping.precision or baseline or not stopping.allow_early_stop
     is_fixed = is_fixed or work.engine == "flow"
     rules = [] if is_fixed else build_verdict_rules(model, may_add_runs=level != "none")
+    if stopping.until_decided and not rule.target_precision and work.engine != "flow":
+        rules = [build_rule_that_adds_runs(model, rule.planned_runs)]
     attempts: list[tuple[Model, StoppingRule]] = [(each.model, each) for each in rules]
     attempts = attempts or [(model, rule)]
     has_matrix = level != "none" if failure_matrix is None else failure_matrix
@@ -214,7 +219,7 @@ def run(
     @cache  # The first call takes a while, so it comes after the failure matrix has started.
     def get_result() -> ResultData:
         result = build_result(model, records, work.engine, wall_s, baseline=baseline)
-        if level != "none" and not interrupted:
+        if (level != "none" or stopping.until_decided) and not interrupted:
             result = follow_up(result, completed, pool, first_run)
         return result.model_copy(update={"manifest": result.manifest.model_copy(update=update)})
 

@@ -108,7 +108,8 @@ def sweep(
         file: The path of the sweep file.
         overrides: Values to change in the scenario at every point, as for `netsim.load`.
         seed: The random seed, which all points share. Defaults to the scenario's seed.
-        runs: Runs per point. Defaults to the setting in the sweep file, then in the scenario.
+        runs: The exact number of runs per point. By default, a point starts with the runs of the
+            sweep file or the scenario, and gets more if it is inconclusive.
         engine: The simulation engine, as for `netsim.run`.
         cache: Whether to store the results of points on disk and reuse them.
         sensitivity: A sensitivity analysis to perform instead of the file's design.

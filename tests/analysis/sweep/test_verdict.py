@@ -8,6 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.sweep.cache import get_cache_file
+from netsim.analysis.sweep.spec import PointSettings
 from tests.helpers import load_scenario_text
 
 CASES = Path(__file__).with_name("cases")
@@ -32,4 +33,29 @@ def test_turning_the_defaults_off_does_not_reuse_cached_verdicts(tmp_path: Path)
     text = (CASES / "queue.yaml").read_text().partition("thresholds")[0]
     scenarios = (load_scenario_text(text + end, tmp_path) for end in ("", "thresholds: []"))
 
-    assert len({get_cache_file(each, 1, 2, "fast") for each in scenarios}) == 2
+    assert len({get_cache_file(each, PointSettings(1, 2, "fast")) for each in scenarios}) == 2
+
+
+@pytest.mark.parametrize(
+    ("runs", "expected"),
+    [(None, [("pass", 5), ("fail", 1)]), (1, [("inconclusive", 1), ("fail", 1)])],
+)
+def test_only_inconclusive_points_get_more_runs(
+    tmp_path: Path, runs: int | None, expected: list[tuple[str, int]]
+) -> None:
+    """M/M/1 at 50 of 100 req/s has a p99 of ln(100) / 50 = 92 ms. At 200 req/s it is overloaded."""
+    (tmp_path / "queue.yaml").write_text(
+        "netsim: 1\nduration: 10s\nnodes: {node: {role: manager}}\n"
+        "services: {web: {ports: ['80:80'], work: {io_wait: {exponential: {mean: 10ms}}, "
+        "workers: 1}}}\n"
+        "load: {users: {from: outside, to: 'web:80', rate: 50/s}}\n"
+        "thresholds: [users.latency.p99 < 400ms]\n"
+    )
+    file = tmp_path / "sweep.yaml"
+    file.write_text(
+        "sweep: {scenario: queue.yaml, runs: 1, vary: {load.users.rate: [50/s, 200/s]}}"
+    )
+
+    sweep = netsim.sweep(file, runs=runs, cache=False)
+
+    assert [(point.result, point.runs) for point in sweep.points] == expected

@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from netsim.analysis.sweep.result import SweepPoint
+from netsim.analysis.sweep.spec import PointSettings
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.cache_dir import get_cache_root
 from netsim.scenario.schema.root import Scenario
@@ -18,19 +19,17 @@ def get_cache_directory() -> Path:
     return Path(get_cache_root()) / "points"
 
 
-def get_cache_file(
-    scenario: Scenario, seed: int, runs: int, engine: str, measure: tuple[str, ...] = ()
-) -> Path:
+def get_cache_file(scenario: Scenario, settings: PointSettings) -> Path:
     """Return the path of the file that caches the results of one sweep point.
 
     The file name is a hash of the arguments, the host profiles and netsim's code.
     """
     digest = hashlib.blake2b(scenario.model_dump_json(by_alias=True).encode(), digest_size=20)
     files = f"{hash_installation()} {hash_profile_files(scenario)}"
-    digest.update(f"{seed} {runs} {engine} {files} {scenario.ignores_limits}".encode())
+    digest.update(f"{settings} {files} {scenario.ignores_limits}".encode())
     # These change the verdict, but are not part of the dump.
     rules = scenario.has_implicit_thresholds, scenario.assumptions, scenario.ignore_rules
-    digest.update(repr((rules, measure)).encode())
+    digest.update(repr(rules).encode())
     key = digest.hexdigest()
     return get_cache_directory() / key[:2] / f"{key}.json"
 

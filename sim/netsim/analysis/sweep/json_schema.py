@@ -84,7 +84,9 @@ def build_sweep_schema() -> dict[str, Any]:
             "services.web.replicas * 2 >= services.db.replicas.",
         },
         "runs": _build_integer_schema(
-            1, MAX_RUNS, "Runs per point. Default: the scenario's setting."
+            1,
+            MAX_RUNS,
+            "Runs per point. An inconclusive point gets more. Default: the scenario's setting.",
         ),
     }
     needs_points = {"anyOf": [{"required": ["vary"]}, {"required": ["variants"]}]}

@@ -32,6 +32,7 @@ class SweepPoint(AnalysisModel):
         status: "ok" (simulated), "invalid" (not a valid scenario), "limit" (exceeds a hard
             limit), "error" (the simulation failed) or "not run" (the sweep was interrupted).
         reason: Why the point is invalid, exceeds a limit or failed.
+        runs: The number of runs that were simulated.
         thresholds: "pass", "fail" or "inconclusive" for each threshold that `netsim run` lists
             for this point, including the implicit ones.
         unmet: The thresholds that fail or are inconclusive, with their measurements and reasons.
@@ -46,6 +47,7 @@ class SweepPoint(AnalysisModel):
     values: dict[str, str]
     status: PointStatus = "not run"
     reason: Message | None = None
+    runs: int = 0
     thresholds: dict[str, Status] = {}
     unmet: tuple[ThresholdResult, ...] = ()
     sustained: bool | None = None

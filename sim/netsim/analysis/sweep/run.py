@@ -20,7 +20,7 @@ from netsim.analysis.sweep.sensitivity import (
     rank_parameters_by_influence,
     sample_unit_cube,
 )
-from netsim.analysis.sweep.spec import SweepSpec, read_sweep_file
+from netsim.analysis.sweep.spec import PointSettings, SweepSpec, read_sweep_file
 from netsim.analysis.sweep.worker import simulate_point
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
@@ -42,10 +42,7 @@ class _PointSimulationArgs(NamedTuple):
 
     point: SweepPoint
     scenario: Scenario
-    seed: int
-    runs: int
-    engine: str
-    measure: tuple[str, ...]
+    settings: PointSettings
 
 
 def sweep(
@@ -80,13 +77,19 @@ def sweep(
             reason = describe_invalid_scenario(error)
             points[index] = point.model_copy(update={"status": "invalid", "reason": reason})
             continue
-        settings = scenario.seed if seed is None else seed, runs or spec.runs or scenario.runs
-        cache_files[index] = get_cache_file(scenario, *settings, engine, spec.measure)
+        settings = PointSettings(
+            scenario.seed if seed is None else seed,
+            runs or spec.runs or scenario.runs,
+            engine,
+            spec.measure,
+            until_decided=runs is None and sensitivity is None,
+        )
+        cache_files[index] = get_cache_file(scenario, settings)
         if cache and (stored := read_cached_point(cache_files[index])):
             update = {"point": index, "values": point.values, "cached": True}
             points[index] = stored.model_copy(update=update)
         else:
-            tasks[index] = _PointSimulationArgs(point, scenario, *settings, engine, spec.measure)
+            tasks[index] = _PointSimulationArgs(point, scenario, settings)
 
     with catch_first_ctrl_c() as interrupt:
         execution = execution or Execution(jobs=1)

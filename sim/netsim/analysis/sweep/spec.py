@@ -7,7 +7,7 @@ import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.analysis.loading import load
 from netsim.analysis.sweep.axes import (
@@ -50,6 +50,24 @@ MAX_RUNS = 10_000
 MAX_SEED = 2**31 - 1
 
 
+class PointSettings(NamedTuple):
+    """How one point is simulated.
+
+    Attributes:
+        seed: The seed, which all points share.
+        runs: The number of runs.
+        engine: The simulation engine.
+        measure: The optional measurements. A threshold on the failure matrix turns that one on.
+        until_decided: Whether `runs` is only a minimum; see `Stopping`.
+    """
+
+    seed: int
+    runs: int
+    engine: str
+    measure: tuple[str, ...] = ()
+    until_decided: bool = False
+
+
 @dataclass(frozen=True, slots=True)
 class SweepSpec:
     """The content of a sweep file.
@@ -61,7 +79,7 @@ class SweepSpec:
         sample_count: Number of points to sample. A grid ignores it.
         seed: Random seed for sampling points. It does not affect the simulation.
         constraints: Conditions that every point must satisfy.
-        runs: Runs per point, or None for the scenario's setting.
+        runs: The minimum number of runs per point, or None for the scenario's setting.
         variants: The values that each named variant sets, by path, as YAML text.
         measure: The optional measurements: "max_load" and "failure_matrix".
     """

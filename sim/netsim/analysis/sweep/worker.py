@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from netsim.analysis.rejections import describe_first_exceeded_hard_limit
-from netsim.analysis.run import Execution, run
+from netsim.analysis.run import Execution, Stopping, run
 from netsim.analysis.sweep.result import MAX_LOAD_METRIC, PRICE_METRIC, MetricValues, SweepPoint
+from netsim.analysis.sweep.spec import PointSettings
 from netsim.core.cause import CauseCode
 from netsim.core.errors import Interrupted
 from netsim.core.messages import message
@@ -30,19 +31,12 @@ _METRIC_NAME_BY_RESULT_PATH = {metric.path: metric.name for metric in WORKLOAD_M
 _CPU_BOTTLENECKS = (CauseCode.CPU, CauseCode.CPU_LIMIT, CauseCode.THREADS, CauseCode.RECEIVE_QUEUE)
 
 
-def simulate_point(
-    point: SweepPoint,
-    scenario: Scenario,
-    seed: int,
-    runs: int,
-    engine: str,
-    measure: tuple[str, ...],
-) -> SweepPoint:
+def simulate_point(point: SweepPoint, scenario: Scenario, settings: PointSettings) -> SweepPoint:
     """Simulate one sweep point and return it with its results or its error, without raising.
 
-    `measure` lists the optional measurements. A threshold on the failure matrix turns that one on.
     After Ctrl-C, the point is returned unchanged.
     """
+    seed, runs, engine, measure, until_decided = settings
     has_matrix = "failure_matrix" in measure or any(
         text.lstrip().startswith("failure_matrix.") for text in scenario.thresholds
     )
@@ -57,6 +51,7 @@ def simulate_point(
             engine=engine,
             advice="quick" if measure or has_matrix else "none",
             failure_matrix=has_matrix,
+            stopping=Stopping(until_decided=until_decided),
             execution=Execution(jobs=1),
         )
     except Interrupted:
@@ -72,6 +67,7 @@ def simulate_point(
         point=point.point,
         values=point.values,
         status="ok",
+        runs=result.manifest.runs,
         thresholds={each.text: each.status for each in result.thresholds},
         unmet=tuple(each for each in result.thresholds if each.status != "pass"),
         sustained=not any(each.implicit and each.status == "fail" for each in result.thresholds),
