@@ -21,6 +21,8 @@ from netsim.scenario.schema.root import Scenario
 # next one does not yet. An earlier trial in the range below is reused.
 BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.2
 MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR, MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.05, 1.4
+# If that load passes in a single run, it is raised in steps of this factor.
+CONTROL_LOAD_STEP_FACTOR, MAX_CONTROL_RUNS = 1.1, 5
 # A relieved trial that passes by this margin ends the search.
 MIN_MARGIN_FOR_CLEAR_PASS = 0.1
 # One that still fails must come this many times closer to its limit, or the gain may be noise.
@@ -51,6 +53,7 @@ BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
     "health_check",
     "mtu",
     "dns",
+    "retry_storm",
     "timeout",
 )
 
@@ -121,11 +124,29 @@ def find_bottleneck(
         if not reusable and factor not in search.outcome_by_load_factor:
             search.outcome_by_load_factor[factor] = tester.evaluate(scenario, factor)
     before = tester.reevaluate_thresholds(search.outcome_by_load_factor[factor])
+    needs_control = capacity and before.runs > 1
+    if needs_control and (control := _find_load_that_fails_in_one_run(tester, scenario, factor)):
+        factor, before = control
     cause = find_bottleneck_by_enlarging_resources(tester, scenario, factor, before, max_candidates)
     if rivals[1:] and not (cause and cause.is_sufficient):
         cause = _find_joint_bottleneck(tester, scenario, factor, rivals) or cause
     # No enlargement helps if the tested overload also saturates the next resource.
     return cause or saturated
+
+
+def _find_load_that_fails_in_one_run(
+    tester: LoadTester, scenario: Scenario, factor: float
+) -> tuple[float, TrialOutcome] | None:
+    """Return the first load from `factor` up that fails in the tester's run, and its outcome.
+
+    A collapse may show only in longer or further runs. A relieved trial has neither, so without
+    this control it would pass whichever resource is enlarged.
+    """
+    for step in range(MAX_CONTROL_RUNS):
+        load = factor * CONTROL_LOAD_STEP_FACTOR**step
+        if (outcome := tester.evaluate(scenario, load)).status == "fail":
+            return load, outcome
+    return None
 
 
 def _find_saturated_hardware(

@@ -33,6 +33,7 @@ conntrack: conntrack table of {{ node }}
 cpu_baseline: CPU baseline of {{ node }} ({{ baseline | percent }} without CPU credits)
 burst_baseline: baseline network bandwidth of {{ node }} (without burst credit)
 receive_queues: NIC receive queues of {{ node }}
+retry_storm: retries of {{ clients | listed }}, which turn a burst of timeouts into a lasting overload
 timeout: >-
   {{ timeout_s | duration }} timeout {% if callee %}from {{ client }} to {{ callee }}{% else %}of workload "{{ client }}"{% endif %}
 dns: lost DNS queries of {{ services | listed }}

@@ -28,6 +28,7 @@ _PER_REPLICA_CAUSES = ("cpu_limit", "threads", "workers")
 _CAUSES_DETECTED_BY_ERRORS = (
     "backlog",
     "timeout",
+    "retry_storm",
     "dns",
     "mtu",
     "blocked",

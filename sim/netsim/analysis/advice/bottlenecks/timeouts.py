@@ -1,4 +1,4 @@
-"""Causes of errors without saturation: short timeouts, lost DNS queries and oversized packets."""
+"""Causes of errors without saturation: timeouts, retries, lost DNS queries and large packets."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from netsim.analysis.advice.bottlenecks.base import (
     TrialMeasurements,
 )
 from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.remedies.callers import propose_no_retries
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -53,6 +54,23 @@ def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
                 if call.timeout is not None and not call.optional:
                     path = ("services", name, *call_path, "timeout")
                     yield _build_timeout_bottleneck_candidate(path, call.timeout, call.to.label)
+
+
+def find_retry_storm_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the retries as a bottleneck candidate if requests time out.
+
+    The server still works on an attempt that has timed out, so each retry adds to its load.
+    """
+    for change in propose_no_retries(trial.scenario) if has_errors(trial, "timeout") else ():
+        clients = list(dict.fromkeys(str(path[1]) for path in change.values_by_key_path))
+        yield BottleneckCandidate(
+            "retry_storm",
+            clients[0],
+            message("bottleneck.retry_storm", clients=clients),
+            PLACEHOLDER_UTILIZATION_FOR_RANKING,
+            change.values_by_key_path,
+            [change],
+        )
 
 
 def _build_timeout_bottleneck_candidate(
