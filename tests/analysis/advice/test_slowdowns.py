@@ -133,6 +133,18 @@ def test_latency_is_not_blamed_on_jobs_and_celery_has_processes() -> None:
     assert [note.code for note in change.notes] == ["change.processes_need_memory"]
 
 
+@pytest.mark.slow
+def test_plan_names_the_latency_limit_before_that_of_the_jobs() -> None:
+    """The p99 reaches its limit at about 160 req/s, and the jobs saturate at 8 / 48 ms = 167."""
+    options = netsim.SearchOptions(tolerance=0.1)
+
+    plan = netsim.plan(CASES / "saas" / "swarm.yaml", max_load="users", search=options)
+
+    assert plan.limited_by.worst_threshold.metric == "users.latency.p99"
+    assert Path(plan.limited_by.bottleneck).match("web.*/cpu_limit")
+    assert "analysis.next_limit" in [note.code for note in plan.notes]
+
+
 def test_busiest_service_of_a_node_includes_the_work_of_routes() -> None:
     api = {"routes": {"/report": {"work": {"cpu": "100ms"}}}}
     web = {"ports": ["80:80"], "work": {"cpu": "5ms"}, "calls": [{"to": "api"}]}

@@ -206,6 +206,7 @@ class CapacityPlanner:
         self.limiting_point = next(
             (point for point in self.evaluated_points if point.at == edge.failing_bound), None
         )
+        self._prefer_earlier_limit(edge)
         if edge.end_reason == "all_fail":
             self.status = "impossible"
         elif edge.end_reason == "found":
@@ -217,6 +218,22 @@ class CapacityPlanner:
         ):
             self.notes.append(message("analysis.too_few_runs", runs=self.options.max_runs))
         self._add_notes_about_points(edge.passing_bound)
+
+    def _prefer_earlier_limit(self, edge: SearchResult) -> None:
+        """Name a threshold that ends the passing range before the failing point's limit does."""
+        failing = self.limiting_point
+        if not (failing and failing.reason and edge.passing_bound and edge.failing_bound):
+            return
+        low, high = sorted((edge.passing_bound, edge.failing_bound))
+        undecided = [
+            (each.worst_threshold.margin or 0, each)
+            for each in self.evaluated_points
+            if each.status == "inconclusive" and low < (each.at or 0) < high
+            if each.reason is None and each.worst_threshold
+        ]
+        if undecided:
+            _, self.limiting_point = min(undecided, key=lambda pair: pair[0])
+            self.notes.append(message("analysis.next_limit", reason=failing.reason))
 
     def _add_notes_about_points(self, answer: float | None) -> None:
         """Add notes to the plan about lasting effects of crashes and inconclusive simulations.

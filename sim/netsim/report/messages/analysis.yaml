@@ -55,6 +55,7 @@ not_monotone: >-
 too_few_runs: >-
   {{ runs | plural("run") }} per point did not reach the requested precision. Increase --max-runs
   or the scenario's duration.
+next_limit: "A second limit is close: {{ reason }}."
 undecided_point: "Some points are inconclusive: {{ reason }}."
 
 # Notes on a comparison
