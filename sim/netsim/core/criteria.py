@@ -21,3 +21,5 @@ MAX_BACKLOG_GROWTH_FRACTION = 0.01
 MIN_SIGNIFICANT_Z_SCORE = 3.0
 #: Fewer runs show too little of their spread for a useful t interval.
 MIN_RUNS_FOR_T_INTERVAL = 3
+#: Many clean runs of an event do not make up for one that fails more requests than this.
+MAX_NEGLIGIBLE_FAILURES = 5

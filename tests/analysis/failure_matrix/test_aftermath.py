@@ -10,9 +10,10 @@ import netsim
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.aftermath import simulate_aftermath
 from netsim.analysis.loading import loads
+from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.schema.failure_matrix import FailureImpact
-from tests.analysis.failure_matrix.scenarios import SHOP, run_without_advice
+from tests.analysis.failure_matrix.scenarios import RPS, SHOP, run_without_advice, simulate_matrix
 from tests.analysis.failure_matrix.test_steady_state import observe
 
 EXAMPLES = Path(__file__).parent / "examples"
@@ -40,13 +41,16 @@ def test_row_is_degraded_if_the_remaining_node_is_too_slow() -> None:
 @SLOW
 def test_crash_hits_the_only_channel_in_some_runs() -> None:
     """The channel goes to any of four tasks. Its loss fails 30 req/s until Swarm detects it."""
-    rows = simulate_rows("matrix-channel").values()
+    result = netsim.run(EXAMPLES / "matrix-channel.yaml", advice="quick")
+    rows, shown = result.summary.failure_matrix, describe_failure_matrix(result).rows
     crashes = [row for row in rows if row.kind == "node" and "api" in row.services]
 
     failed = [count for row in crashes for count in row.failed_requests.samples]
     assert sum(1 + len(row.equivalent) for row in crashes) == 4
     assert crashes[0].outcome == "recovered"
     assert min(failed) == 0 < 30 * 3 < max(failed)
+    worst_run = round(max(crashes[0].failed_requests.samples))
+    assert any(f" {worst_run} " in row.other_effects for row in shown)
 
 
 @SLOW
@@ -66,6 +70,17 @@ def test_crash_that_can_hang_asynchronous_calls_is_degraded() -> None:
 
     crashes = (x for x in result.summary.failure_matrix if x.kind == "node" and "db" in x.services)
     assert {row.outcome for row in crashes} == {"degraded"}
+
+
+@SLOW
+def test_update_that_fails_asynchronous_calls_has_an_impact() -> None:
+    """The only task of db is away for at least its startup of 3 s."""
+    changes = {"services.web.calls[0].wait": False, "services.db.image.startup_time": "3s"}
+
+    rows = {row.target: row for row in simulate_matrix(changes).failure_matrix}
+
+    assert (rows["db"].outcome, rows["db"].failed_requests.value) == ("recovered", 0)
+    assert 0.7 * 3 * RPS < rows["db"].failed_async_calls < 8 * RPS
 
 
 def test_kills_during_the_outage_do_not_count_against_the_time_after_it() -> None:

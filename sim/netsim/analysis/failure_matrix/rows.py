@@ -14,13 +14,14 @@ from netsim.analysis.failure_matrix.cases import Case
 from netsim.analysis.failure_matrix.observation import FailureCaseRun
 from netsim.analysis.failure_matrix.screening import Prediction
 from netsim.core.cause import Cause, CauseCode
-from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
+from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES, MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.messages import message
 from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.outage import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, ServedRequestHistory
 from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
+from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import EventCauses
 from netsim.results.schema.failure_matrix import (
@@ -32,8 +33,6 @@ from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 
 ERROR_RATE_TIMELINE_STEP_COUNT = 40
-#: Many clean runs do not make up for one that fails more requests than this.
-MAX_NEGLIGIBLE_FAILURES = 5
 #: With too few runs for a t interval, one run is assumed to be within this factor of the mean.
 #: "Failure matrix" in docs/validation.md says how often that holds.
 SINGLE_RUN_ERROR_FACTOR = 3.0
@@ -51,10 +50,11 @@ def build_failure_matrix_row(
     failed, fraction = [run.impact.failed_requests for run in runs], runs[0].simulated_fraction
     outcome: MatrixOutcome = event.outcome or "degraded"
     explained = {name: getattr(event, name) for name in EventCauses.model_fields}
+    async_calls = fmean(map(_count_failed_async_calls, records)) / fraction
     if outcome == "recovered" and fmean(failed) < 0.5 and max(failed) <= MAX_NEGLIGIBLE_FAILURES:
         explained = dict(EventCauses.without_failures(next(iter(event.other_causes), None), None))
         is_in_doubt = event.jobs or event.sessions or len(runs) < required_runs
-        outcome = "recovered" if is_in_doubt else "unaffected"
+        outcome = "recovered" if is_in_doubt or round(async_calls) else "unaffected"
     outages_s = [each or 0.0 for each in event.outage_s.samples]
     problems = [run.impact.problem for run in runs]
     # One failure makes a whole window an outage.
@@ -68,6 +68,7 @@ def build_failure_matrix_row(
         outcome=outcome,
         errors_for_s=_estimate([x / fraction for x in outages_s], sum(failed), window_s / fraction),
         failed_requests=_estimate([x / fraction for x in failed], sum(failed), 1 / fraction),
+        failed_async_calls=async_calls,
         simulated_fraction=fraction,
         workloads_left_out=case.left_out,
         phases=event.phases,
@@ -80,6 +81,17 @@ def build_failure_matrix_row(
         **explained,
         error_rates=_compute_error_rates(runs),
     )
+
+
+def _count_failed_async_calls(record: RunRecord) -> float:
+    """Count the asynchronous calls that failed after the event, beyond the earlier error rate."""
+    at_ps, total = get_fault_and_next_fault_times_ps(record, 0)[0], 0.0
+    for account in (each for place, each in record.accounts.items() if place.kind == "async_call"):
+        before = max(0, int(np.searchsorted(account.times_ps, at_ps)) - 1)
+        ended = account.completed + account.failed
+        usual_rate = account.failed[before] / max(1, ended[before])
+        total += max(0.0, account.failed[-1] - usual_rate * ended[-1])
+    return total
 
 
 def build_screened_row(case: Case, prediction: Prediction) -> FailureImpact:

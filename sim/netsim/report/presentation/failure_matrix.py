@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+from collections.abc import Container, Iterator, Sequence
 
-from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
+from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES, MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.formatting import (
     format_count,
     format_number,
@@ -394,10 +394,24 @@ def _describe_cause(row: FailureImpact) -> str:
     return to_sentence(f"{format_failure_condition(row, in_past=True)}, {text}")
 
 
+def _list_effects(row: FailureImpact) -> Iterator[str]:
+    """Yield a clause, or "", for each effect that the mean of the failed requests does not show."""
+    yield describe_job_and_session_effects(row)
+    if calls := round(row.failed_async_calls):
+        yield f"{format_count(calls, 'asynchronous call')} failed"
+    failed = [round(each or 0) for each in row.failed_requests.samples]
+    hit = [each for each in failed if each > MAX_NEGLIGIBLE_FAILURES]
+    if hit and 0 in failed and 2 * len(hit) <= len(failed):
+        yield (
+            f"the harm depended on chance: {len(hit)} of {len(failed)} runs lost "
+            f"{'up to ' * (len(hit) > 1)}{format_count(max(hit), 'request')}"
+        )
+
+
 def _describe_row(
     result: ResultData, row: FailureImpact, leaders: Container[str]
 ) -> FailureMatrixRow:
-    if effects := describe_job_and_session_effects(row):
+    if effects := "; ".join(filter(None, _list_effects(row))):
         effects = to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}")
     outcome, tone = describe_outcome(row)
     if row.outcome == "unaffected" and {*row.services} & {*result.summary.unreached_services}:

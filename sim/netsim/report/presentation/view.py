@@ -55,7 +55,7 @@ class EventRow(NamedTuple):
         cause: A sentence that explains the result, or an empty string.
         tone: How to color the result.
         impact: The measurements, for the event's timeline.
-        other_effects: The effect on jobs and sessions, or an empty string.
+        other_effects: The effects that the figures do not show, such as lost jobs, or "".
     """
 
     event: str

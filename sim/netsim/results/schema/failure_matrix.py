@@ -114,14 +114,17 @@ class FailureImpact(ExplainedEvent, FailureCase):
     touches or, if `is_ongoing` is set, none that it takes down."""
     outcome: MatrixOutcome
     """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
-    and the failed requests per run round to 0. A row that recovers is `degraded` if a threshold
-    that held before the event no longer holds. `not_simulated` means that no request reaches the
-    updated service, so the figures say nothing about its real clients. A screened row is never
-    `unaffected`."""
+    and the failed requests and asynchronous calls per run round to 0. A row that recovers is
+    `degraded` if a threshold that held before the event no longer holds. `not_simulated` means that
+    no request reaches the updated service, so the figures say nothing about its real clients. A
+    screened row is never `unaffected`."""
     errors_for_s: SampledEstimate
     """How long more than 1% of the requests of a workload failed or got no response."""
     failed_requests: SampledEstimate
     """The requests that failed, never got a response, or were not sent by blocked users."""
+    failed_async_calls: RoundedFloat = 0.0
+    """The calls with `wait: false` that failed, beyond the usual ones, as a mean over the runs.
+    No request waits for them, so `failed_requests` does not include them."""
     jobs: JobImpact | None = None
     """The effect on the jobs of message queues. Null if there was none."""
     sessions: SessionImpact | None = None
