@@ -145,6 +145,14 @@ def test_plan_names_the_latency_limit_before_that_of_the_jobs() -> None:
     assert "analysis.next_limit" in [note.code for note in plan.notes]
 
 
+def test_core_that_one_thread_keeps_busy_is_not_blamed_on_packets() -> None:
+    work = {"services.web.work.threads": 1, "load.users.rate": "49/s"}
+    outcome = evaluate(loads(WEB, overrides=work))
+
+    assert outcome.trial.busiest_resource.cause_code == "threads"
+    assert "receive_queue" not in [each.cause_code for each in outcome.trial.bottleneck_candidates]
+
+
 def test_busiest_service_of_a_node_includes_the_work_of_routes() -> None:
     api = {"routes": {"/report": {"work": {"cpu": "100ms"}}}}
     web = {"ports": ["80:80"], "work": {"cpu": "5ms"}, "calls": [{"to": "api"}]}

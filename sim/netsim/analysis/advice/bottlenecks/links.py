@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
+from itertools import product
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
@@ -178,7 +179,7 @@ def _measure_receive_cpu_utilization(
     """Return the utilization of the busiest CPU that processes a node's NIC receive queues.
 
     Return 1 if a receive queue dropped packets. Return 0 if packet processing is not the problem,
-    because the other CPUs are busy too or because one of `tasks` accounts for the CPU usage.
+    because the other CPUs are busy too or because `tasks` account for the CPU usage.
     """
     resources = trial.metrics.resources
     queues = (f"{node.name}/{node.nic.name}.rx{queue}" for queue in range(node.rx_queues))
@@ -194,10 +195,15 @@ def _measure_receive_cpu_utilization(
     is_balanced = highest < MIN_SOFTIRQ_CPU_IMBALANCE_RATIO * (math.fsum(busy) - highest) / (
         len(busy) - 1
     )
-    if is_balanced or any(
-        task.spec.work.workers < len(busy)
-        and resources.get_utilization(f"{task.name}/workers") > highest / 2
-        for task in tasks
-    ):
-        return 0.0
-    return highest
+    outside_tasks = math.fsum(busy) - _measure_cpus_used(trial, tasks)
+    return 0.0 if is_balanced or outside_tasks < highest / 2 else highest
+
+
+def _measure_cpus_used(trial: TrialMeasurements, tasks: Sequence[Task]) -> float:
+    """Return the number of CPUs that some tasks keep busy, as a mean over the runs."""
+    cpu_ps = sum(
+        endpoint.tasks[task.name].cpu_ps
+        for task, record in product(tasks, trial.records)
+        if (endpoint := record.endpoints.get(task.endpoint)) and task.name in endpoint.tasks
+    )
+    return cpu_ps / sum(record.duration_ps for record in trial.records)
