@@ -34,6 +34,7 @@ from netsim.analysis.experiment.steady_state import (
     get_peak_rates,
     list_workloads_counted_in_total_rps,
     measure_rps,
+    to_steady_state,
 )
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
@@ -415,7 +416,8 @@ def list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterato
     """Yield notes that qualify the reported maximum load.
 
     A note says that the maximum load refers to the peak rate of a varying workload, or to the
-    replica count before a scaling operation, or how far it lies beyond the measured load.
+    replica count before a scaling operation, or to fewer replicas than an autoscaler allows, or how
+    far it lies beyond the measured load.
     """
     ratio = max_load_factor * max(
         compute_peak_to_measured_rate_ratios(scenario).values(), default=0
@@ -426,6 +428,11 @@ def list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterato
         rate = scenario.load[name].rate
         if rate and any(rps != peak_rps for _, rps in rate.points):
             yield message("summary.at_peak", workload=name, peak_rps=peak_rps)
+    for name, steady in to_steady_state(scenario).services.items():
+        if (autoscale := scenario.services[name].autoscale) and steady.replicas < autoscale.max:
+            yield message(
+                "summary.replicas_that_fit", service=name, fit=steady.replicas, max=autoscale.max
+            )
     for operation in scenario.operations:
         for name, replicas in (operation.scale or {}).items():
             yield message("summary.before_scaling", service=name, replicas=replicas)

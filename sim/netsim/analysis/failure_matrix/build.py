@@ -236,7 +236,7 @@ def _create_failure_case_simulator(
         short = scenario.model_copy(update={"duration": duration_ps})
         try:
             model, baseline = build_model(scenario), runner.simulate(short, "fast", 0)
-        except ScenarioError:  # For example, the most replicas of an autoscaler do not fit.
+        except ScenarioError:  # For example, the replicas of an autoscaler fill a subnet.
             return message("matrix.already_failing")
     if baseline is None:
         return message("matrix.interrupted")

@@ -90,7 +90,10 @@ def _list_steady_state_overrides(original: Scenario, steady: Scenario) -> Iterat
     for name, service in original.services.items():
         if service.autoscale:
             yield format_key_path(("services", name, "autoscale")), "null"
-            yield format_key_path(("services", name, "replicas")), str(service.autoscale.max)
+            yield (
+                format_key_path(("services", name, "replicas")),
+                str(steady.services[name].replicas),
+            )
 
 
 def _to_yaml(value: object) -> str:
