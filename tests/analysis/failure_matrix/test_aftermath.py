@@ -39,6 +39,18 @@ def test_row_is_degraded_if_the_remaining_node_is_too_slow() -> None:
 
 
 @SLOW
+@pytest.mark.parametrize(("rps", "status"), [(104, "fail"), (80, "pass")])
+def test_gate_fails_if_a_crash_leaves_a_slight_overload(rps: int, status: str) -> None:
+    """Two of three cores serve 100 req/s. At 104, timeouts begin only after four minutes."""
+    scenario = netsim.load(EXAMPLES / "matrix-overload.yaml", {"load.users.rate": f"{rps}/s"})
+
+    result = netsim.run(scenario, advice="none", failure_matrix=True)
+
+    assert [each.status for each in result.thresholds if not each.implicit] == [status] * 2
+    assert result.summary.failure_matrix[0].is_ongoing == (status == "fail")
+
+
+@SLOW
 def test_crash_hits_the_only_channel_in_some_runs() -> None:
     """The channel goes to any of four tasks. Its loss fails 30 req/s until Swarm detects it."""
     result = netsim.run(EXAMPLES / "matrix-channel.yaml", advice="quick")

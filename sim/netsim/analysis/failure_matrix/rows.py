@@ -29,6 +29,7 @@ from netsim.results.schema.failure_matrix import (
     MatrixOutcome,
 )
 from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.failure_matrix import judge_backlog_after_event
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 
@@ -137,12 +138,13 @@ def add_thresholds(row: FailureImpact, checks: Sequence[ThresholdResult]) -> Fai
     update: dict[str, object] = {"thresholds": tuple(checks)}
     if missed := [each for each in checks if is_missed(each)]:
         # The reason of an undecided value is about its precision, and not about the swarm.
-        is_imprecise = missed[0].status == "inconclusive" and missed[0].value is not None
+        first = min(missed, key=lambda each: each.status != "fail")
+        is_imprecise = first.status == "inconclusive" and first.value is not None
         text = message(
             "matrix.thresholds_unmet",
             thresholds=[each.text for each in missed],
-            is_certain=any(each.status == "fail" for each in missed),
-            reason=None if is_imprecise else missed[0].reason,
+            is_certain=first.status == "fail",
+            reason=None if is_imprecise else first.reason,
         )
         if cause := row.outcome_cause:
             text = message("cause.several", causes=[cause.message, text])
@@ -152,6 +154,8 @@ def add_thresholds(row: FailureImpact, checks: Sequence[ThresholdResult]) -> Fai
             cause = cause if cause and cause.code == CauseCode.HEALTH_CHECK else None
         code, where = (cause.code, cause.where) if cause else (CauseCode.THRESHOLD, row.target)
         update["outcome_cause"] = cause = Cause(code=code, where=where, message=text)
+        # A slight overload takes minutes to cause timeouts, but they do not end after that.
+        update["is_ongoing"] = row.is_ongoing or judge_backlog_after_event(checks) == "fail"
         if not row.errors_by_cause:
             update |= dict(EventCauses.without_failures(cause, cause))
     return row.model_copy(update=update)

@@ -132,7 +132,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     typical_run: TypicalRun | None = None
     """The run that `phases` describes, and how to repeat it."""
     is_ongoing: bool = False
-    """Whether requests still failed at the end of a run. Both figures are then lower bounds."""
+    """Whether requests still failed at the end of a run, or the event leaves an overload in which
+    they pile up. Both figures are then lower bounds."""
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0
