@@ -60,6 +60,48 @@ def test_full_queue_is_blamed_on_what_holds_it(overrides: dict[str, Any], expect
     assert get_shares(run_chain(overrides).summary.causes)[expected] > 0.95
 
 
+@pytest.mark.parametrize(
+    ("node", "overrides"),
+    [
+        ("front-1", {}),
+        ("back-1", {}),
+        ("back-1", {f"{CALL}.connection": "new"}),
+        ("back-1", {"outside.load_balancer.nodes": "[back-1]", "services.web.calls": "[]"}),
+    ],
+    ids=["caller", "server", "server-of-new-connections", "entry-node"],
+)
+def test_timeouts_at_a_frozen_node_are_blamed_on_its_cpu(
+    node: str, overrides: dict[str, Any]
+) -> None:
+    freeze = {"faults": f"[{{at: 2s, steal: {node}, share: 100%, for: 3s}}]"}
+
+    (event,) = run_chain(overrides | freeze).failovers
+
+    # A few requests fail in the burst that follows the freeze.
+    assert get_shares(event.causes)[f"cpu {node}"] > 0.95
+    assert event.cause.message.code == "impact.frozen"
+
+
+def test_cpu_shortage_names_the_stolen_share() -> None:
+    steal = {"faults": "[{at: 2s, steal: back-1, share: 90%}]", "nodes.back.cores": 1}
+
+    (event,) = run_chain(steal | {f"{DB}.work.cpu": "10ms"}).failovers
+
+    assert (event.cause.code, event.cause.where) == ("cpu", "back-1")
+    assert event.cause.message.params["fraction"] == 0.9
+
+
+@pytest.mark.parametrize(
+    "steal", ["front-1, share: 30%", "back-1, share: 100%"], ids=["partial", "off-the-path"]
+)
+def test_slow_network_is_not_blamed_on_unrelated_steal(steal: str) -> None:
+    distant = {"outside.rtt": "1500ms", "services.web.calls": "[]"}
+
+    result = run_chain(distant | {"faults": f"[{{at: 2s, steal: {steal}}}]"})
+
+    assert get_shares(result.summary.causes) == {"timeout web": 1}
+
+
 def test_requests_that_never_finish_have_a_cause() -> None:
     result = run_chain(
         {f"{DB}.work.io_wait": "10h", "load.users.timeout": "null", "duration": "1s"}

@@ -50,6 +50,8 @@ retry_storm: >-
   the retries of {{ clients | listed }} keep the swarm overloaded after the trigger is gone (a retry
   storm), and {{ error_rate | percent }} of the requests still fail at the end
 cpu: the CPUs of {{ node }} were all busy
+cpu_steal: "{{ node }} was short of CPU time while {{ fraction | percent }} of it was stolen"
+frozen: "{{ node }} was frozen because its CPU time was stolen"
 cpu_limit: "{{ service }} was throttled by its CPU limit"
 threads: all threads of {{ service }} were busy
 workers: all workers of {{ service }} were busy{% if callee %} waiting for {{ callee }}{% endif %}

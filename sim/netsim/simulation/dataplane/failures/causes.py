@@ -9,6 +9,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import find_connection_cap
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.services import EndpointSpec, estimate_startup_ps
@@ -33,6 +34,8 @@ _NODE_REASONS = (
 _LINK_REASONS = (Reason.LINK_DOWN, Reason.PACKET_LOSS, Reason.LINK_FULL, Reason.LINK_DELAY)
 _TASK_CAPACITY_REASONS = (Reason.CPU_LIMIT, Reason.THREADS, Reason.WORKERS, Reason.BACKLOG)
 _MISSING_TASK_REASONS = (Reason.NODE_DOWN, Reason.TASK_GONE, Reason.NO_BACKEND, Reason.PORT_CLOSED)
+#: A frozen node drops nothing at first, so to its peers it looks like one of these.
+_FREEZE_SYMPTOMS = (Reason.SLOW_NETWORK, Reason.DNS, Reason.RING_FULL, Reason.CPU)
 _CLIENT_KEY_BY_MESSAGE = {
     "impact.stale_dns": "dns",
     "impact.stale_task_list": "discovery",
@@ -88,6 +91,7 @@ class Failure:
             request can start earlier.
         node: The node at which it happened, if the reason has one.
         link: The link, likewise.
+        frozen_node: The node that held the call up because it got no CPU time, or "".
     """
 
     def __init__(
@@ -106,6 +110,9 @@ class Failure:
         self.link = names.links[row.place_id] if row.reason in _LINK_REASONS else ""
         if self.link:
             self.node = topology.resources.by_name[self.link].node or self.link
+        self._waiting_since_ps = time_ps
+        self.frozen_node = self._find_frozen_node()
+        self.node = self.node or self.frozen_node
         self.task = call.server.name if call.server else history.find_last_lost(call.callee)
         self.life = life = history.lives[self.task] if self.task else TaskLife()
         self.time_ps = max(time_ps, life.stopped_ps) if life.stopped_ps < NEVER else time_ps
@@ -126,6 +133,8 @@ class Failure:
         """Return the cause of the failure."""
         row, call = self.row, self.call
         queue = None if row.queue_reason in (Reason.NONE, row.reason) else self._describe_queue()
+        if self.frozen_node:
+            return NamedFailure(self.workload, self._explain_cpu(), queue)
         if self._is_task_missing():
             cause = self._explain_missing_task()
             setting = self._find_client_setting(cause)
@@ -136,13 +145,17 @@ class Failure:
         cause = self._explain_shortage() or self._explain_network() or self._explain_call()
         nodes: tuple[str, ...] = ()
         if row.reason == Reason.BLOCKED:
-            ends = (
-                self.node,
-                call.entry_node or call.client.node,
-                call.server and call.server.node,
-            )
-            nodes = tuple(each for each in ends if each)
+            nodes = tuple(each for each in (self.node, *call.nodes) if each)
         return NamedFailure(self.workload, cause, queue, nodes=nodes)
+
+    def _find_frozen_node(self) -> str:
+        if self.row.reason not in _FREEZE_SYMPTOMS:
+            return ""
+        return next(filter(self._was_frozen, [self.node] if self.node else self.call.nodes), "")
+
+    def _was_frozen(self, node: str) -> bool:
+        stolen = self.history.find_peak_steal(node, self._waiting_since_ps)
+        return bool(stolen) and load_swarm_constants().is_machine_frozen(stolen)
 
     def _get_call_of(self, client_id: int) -> Call:
         return self.names.get_call(self.run, self.workload, client_id, NULL_ROW_INDEX)
@@ -281,7 +294,7 @@ class Failure:
         row, call = self.row, self.call
         if row.reason == Reason.CPU:
             service = call.callee if call.server and call.server.node == self.node else call.caller
-            cause = _cause(CauseCode.CPU, self.node, message("impact.cpu", node=self.node))
+            cause = self._explain_cpu()
         elif row.reason in _TASK_CAPACITY_REASONS:
             service = self.names.get_server(row.place_id).task.endpoint
             callee = None if call.callee == service else call.callee
@@ -306,6 +319,16 @@ class Failure:
             text = message("impact.overload", service=service, shortage=cause.message)
             return _cause(CauseCode.OVERLOAD, service, text)
         return cause
+
+    def _explain_cpu(self) -> Cause:
+        node = self.node
+        if self.frozen_node:
+            text = message("impact.frozen", node=node)
+        elif stolen := self.history.find_peak_steal(node, self._waiting_since_ps):
+            text = message("impact.cpu_steal", node=node, fraction=stolen)
+        else:
+            text = message("impact.cpu", node=node)
+        return _cause(CauseCode.CPU, node, text)
 
     def _explain_network(self) -> Cause | None:
         """Explain packets that a link or a node's kernel dropped or delayed."""
@@ -346,8 +369,7 @@ class Failure:
 
     def _find_cut_off_side(self) -> tuple[str, ...]:
         """Return the smaller of the two sides of the partition that the call had to cross."""
-        call, sides = self.call, self.history.partition
-        ends = {self.node, call.entry_node or call.client.node, call.server and call.server.node}
+        ends, sides = {self.node, *self.call.nodes}, self.history.partition
         crossed = [side for side in sides if not ends.isdisjoint(side)]
         return min(crossed if len(crossed) > 1 else sides, key=len)
 

@@ -56,6 +56,7 @@ class TaskHistory:
         self.out_of_rotation_ps: dict[str, int] = {}
         self.partition: tuple[tuple[str, ...], ...] = ()
         self._primaries = {name: [(int(-NEVER), task)] for name, task in topology.primaries.items()}
+        self._steals: dict[str, list[tuple[int, float]]] = defaultdict(lambda: [(-NEVER, 0.0)])
         self._tasks_by_endpoint: dict[str, list[str]] = defaultdict(list)
         self._indexed_count = 0
         # Valid until the next change.
@@ -97,6 +98,8 @@ class TaskHistory:
                 self.out_of_rotation_ps.pop(name, None)
             case CommandKind.PARTITION if command.groups:
                 self.partition = command.groups
+            case CommandKind.CPU_STEAL:
+                self._steals[name].append((now_ps, command.value / 1e6))
             case CommandKind.PRIMARY_CHANGED:
                 self._primaries[command.groups[0][0]].append(
                     (now_ps, name if command.value else None)
@@ -141,3 +144,9 @@ class TaskHistory:
         """Return whether a replica set had a running primary at that time."""
         task = [task for at_ps, task in self._primaries[replica_set] if at_ps <= time_ps][-1]
         return task is not None and self.lives[task].serves_at(time_ps)
+
+    def find_peak_steal(self, node: str, since_ps: int) -> float:
+        """Return the largest fraction of a node's CPU time that has been stolen since that time."""
+        steals = self._steals[node]
+        first = bisect_right(steals, since_ps, key=lambda each: each[0]) - 1
+        return max(fraction for _, fraction in steals[first:])

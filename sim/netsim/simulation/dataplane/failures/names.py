@@ -36,6 +36,12 @@ class Call(NamedTuple):
     server: SimulatedServer | None
     entry_node: str | None
 
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The node at which the call starts or enters the swarm, and that of its server."""
+        first = self.entry_node or self.client.node
+        return (first, self.server.node) if self.server else (first,)
+
 
 class RowNames:
     """Finds the object behind a row ID."""
