@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -9,7 +10,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.core.cause import Cause
-from tests.helpers import REPO_ROOT
+from tests.helpers import REPO_ROOT, load_scenario_text
 
 CASES = REPO_ROOT / "tests" / "data" / "causes"
 CHAIN = """netsim: 1
@@ -224,3 +225,30 @@ load: {users: {from: outside, to: "web:80", rate: 5/s, timeout: 1s, connection: 
     result = netsim.run(loads(text.replace("WAIT", io_wait)), runs=1)
 
     assert result.summary.causes[0].code == code
+
+
+@pytest.mark.parametrize(
+    ("source", "target", "where", "code"),
+    [
+        ("box-1", "localhost", "box-1", "impact.proxy_ports"),
+        ("other-1", "box-1", "client", "impact.ports"),
+    ],
+)
+def test_exhausted_ports_are_blamed_on_their_owner(
+    source: str, target: str, where: str, code: str, tmp_path: Path
+) -> None:
+    text = """
+netsim: 1
+duration: 4s
+nodes: {box: {role: manager, profile: ports.yml}, other: {profile: ports.yml}}
+containers: {redis: {node: box-1, ports: ["6379:6379"]}}
+load: {client: {from: SOURCE, to: "TARGET:6379", rate: 100/s, connection: new, timeout: 1s}}
+"""
+    kernel = "{net.ipv4.ip_local_port_range: 40000 40099}"
+    (tmp_path / "ports.yml").write_text(f"name: ports\nbase: stock\nkernel: {kernel}\n")
+    text = text.replace("SOURCE", source).replace("TARGET", target)
+    scenario = load_scenario_text(text, tmp_path)
+
+    cause = netsim.run(scenario, runs=1, advice="none").summary.causes[0]
+
+    assert (cause.code, cause.where, cause.message.code) == ("ports", where, code)

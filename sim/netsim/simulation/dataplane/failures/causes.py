@@ -373,6 +373,16 @@ class Failure:
         crossed = [side for side in sides if not ends.isdisjoint(side)]
         return min(crossed if len(crossed) > 1 else sides, key=len)
 
+    def _explain_ports(self) -> Cause:
+        client, caller, service, _, _ = self.call
+        is_nat = self.row.reason == Reason.NO_NAT_PORT
+        # On loopback, the scarce ports are those of docker-proxy's own connection to the container.
+        if not is_nat and client.get_reachability(client.networks[0]).kind == "proxy":
+            text = message("impact.proxy_ports", node=client.node, service=service)
+            return _cause(CauseCode.PORTS, client.node, text)
+        text = message("impact.ports", caller=caller, service=service, is_nat=is_nat)
+        return _cause(CauseCode.PORTS, caller, text)
+
     def _explain_call(self) -> Cause:
         """Explain a failure at one of the two ends of a call."""
         is_at_caller = self.row.reason in (Reason.POOL, Reason.RATE_LIMIT, Reason.CONCURRENCY_LIMIT)
@@ -397,13 +407,7 @@ class Failure:
                 )
                 return _cause(CauseCode(cap.cause_code), service, text)
             case Reason.NO_PORT | Reason.NO_NAT_PORT:
-                text = message(
-                    "impact.ports",
-                    caller=caller,
-                    service=service,
-                    is_nat=self.row.reason == Reason.NO_NAT_PORT,
-                )
-                return _cause(CauseCode.PORTS, caller, text)
+                return self._explain_ports()
             case Reason.RATE_LIMIT:
                 return _cause(
                     CauseCode.RATE_LIMIT,
