@@ -8,6 +8,8 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.report.messages import render
+from netsim.report.presentation.verdict import describe_verdict
 
 # One user sends 4 req/s through a pool without a timeout. Its connections lead to the dead node.
 POOL_TO_DEAD_NODE = """
@@ -41,6 +43,18 @@ services:
     placement: {constraints: [node.role == worker]}
     work: {cpu: 40ms, workers: 2}
 faults: [{at: 10s, crash: w-1}]
+"""
+# 30 jobs arrive per second, and each of the two workers finishes 5.
+OVERLOADED_QUEUE = """
+netsim: 1
+runs: 2
+nodes: {manager: {role: manager, cores: 8}}
+queues: {jobs: {at: broker}}
+services:
+  web: {ports: ["80:80"], calls: [{publish: jobs}]}
+  broker: {}
+  worker: {replicas: 2, consume: jobs, work: {io_wait: 200ms, workers: 1}}
+load: {users: {from: outside, to: "web:80", rate: 30/s}}
 """
 
 
@@ -95,3 +109,24 @@ def test_message_queue_that_does_not_drain_is_degraded(rps: int, outcome: str) -
         "backlog",
         "jobs",
     )
+
+
+def run_overloaded_queue(operation: str) -> netsim.Result:
+    scenario = loads(OVERLOADED_QUEUE, overrides={"operations": f"[{{{operation}}}]"})
+    return netsim.run(scenario, advice="none")
+
+
+@pytest.mark.parametrize("at", ["5s", "45s"])
+def test_backlog_that_was_already_growing_fails_the_run_but_not_the_event(at: str) -> None:
+    result = run_overloaded_queue(f"at: {at}, scale: {{web: 2}}")
+
+    (failed,) = (each for each in result.thresholds if each.status == "fail")
+    assert (result.failovers[0].outcome, result.failovers[0].cause) == ("recovered", None)
+    assert failed.text == "queues.jobs.sustained"
+    assert render(failed.reason) in describe_verdict(result).sentence.lower()
+
+
+def test_backlog_that_grows_faster_after_an_event_counts_against_it() -> None:
+    (event,) = run_overloaded_queue("at: 30s, scale: {worker: 1}").failovers
+
+    assert (event.outcome, event.cause.code, event.cause.where) == ("degraded", "backlog", "jobs")

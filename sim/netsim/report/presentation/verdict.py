@@ -21,7 +21,7 @@ from netsim.report.presentation.events import (
     refer_to_event,
 )
 from netsim.report.presentation.failure_matrix import describe_worst_case
-from netsim.report.presentation.phrases import join_range
+from netsim.report.presentation.phrases import join_range, to_sentence
 from netsim.report.presentation.view import Verdict
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
@@ -179,13 +179,25 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         # A threshold that allows for the errors of a planned fault needs no warning.
         if is_unchecked or result.status != "pass" or not result.failovers:
             yield f"{failed}, but no threshold limits that." if is_surprising else f"{failed}."
+    backlogs = _describe_growing_queues(result)
     if summary.load_status == "overloaded":
         may_suffice = summary.capacity and (summary.capacity.factor.high or 0) > 1
         verb = "may exceed" if may_suffice and result.status != "fail" else "exceeds"
-        yield f"The current load {verb} the capacity of the swarm."
+        yield " ".join([f"The current load {verb} the capacity of the swarm.", *backlogs[:1]])
     if summary.load_status == "failing":
         yield "The swarm misses its thresholds at the current load."
     for event in result.failovers:
         if event.outcome == "degraded":
             name, effects = refer_to_event(result, event), describe_job_and_session_effects(event)
             yield f"After {name}, {effects or 'the swarm only partly recovered'}."
+    yield from backlogs
+
+
+def _describe_growing_queues(result: ResultData) -> list[str]:
+    """Return a sentence for each queue whose jobs pile up, which no figure of a workload shows."""
+    reasons = (each.reason for each in result.thresholds if each.status == "fail" and each.reason)
+    return [
+        to_sentence(render(reason))
+        for reason in reasons
+        if reason.code == "implicit.piles_up" and reason.params["kind"] == "queue"
+    ]

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Sequence
 from statistics import fmean
 
+import numpy as np
+
+from netsim.core.arrays import Float64Array
 from netsim.core.cause import Cause, CauseCode
+from netsim.core.criteria import MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
+from netsim.results.records.accounts import Account
 from netsim.results.records.run_record import JobInterruption, RunRecord
 from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.services import QueueMetrics
@@ -46,6 +52,33 @@ def compute_queue_metrics(name: str, records: Sequence[RunRecord]) -> QueueMetri
             or [0.0] * len(exits)
         ),
     )
+
+
+def is_backlog_unaffected(account: Account, event_ps: int, max_depth: float) -> bool:
+    """Return whether a queue had a backlog before an event, which did not make it grow faster.
+
+    It had one if it held more than `max_depth` messages, or had grown by more than a random walk
+    of its arrivals and departures explains. The two are then compared separately, so that the
+    noise of many arrivals does not hide the loss of a slow consumer.
+    """
+    times_ps = np.array([0, event_ps, account.times_ps[-1]])
+    before_ps, after_ps = np.diff(times_ps)
+    if min(before_ps, after_ps) <= 0:
+        return False
+    started, depth = (
+        np.interp(times_ps, account.times_ps, x) for x in (account.started, account.in_progress)
+    )
+    arrived, left, ratio = np.diff(started), np.diff(started - depth), after_ps / before_ps
+    was_growing = depth[1] - depth[0] > MIN_SIGNIFICANT_Z_SCORE * math.sqrt(2 * arrived[0])
+    had_backlog = was_growing or np.interp(event_ps, account.times_ps, account.waiting) > max_depth
+    z_score = max(_compute_rise_z_score(arrived, ratio), -_compute_rise_z_score(left, ratio))
+    return bool(had_backlog and z_score <= MIN_SIGNIFICANT_Z_SCORE)
+
+
+def _compute_rise_z_score(counts: Float64Array, duration_ratio: float) -> float:
+    """Return by how many standard deviations the rate rose between two Poisson counts."""
+    before, after = map(float, counts)
+    return (after - before * duration_ratio) / math.sqrt(max(1.0, before + after) * duration_ratio)
 
 
 def find_longest_redelivery_s(interruptions: Iterable[JobInterruption]) -> float:

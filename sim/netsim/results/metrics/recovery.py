@@ -25,12 +25,13 @@ from netsim.results.metrics.outage import (
     MIN_STALL_TO_LATENCY_RATIO,
     ServedRequestHistory,
 )
-from netsim.results.metrics.queues import explain_job_interruptions
+from netsim.results.metrics.queues import explain_job_interruptions, is_backlog_unaffected
 from netsim.results.metrics.sessions import (
     SessionDisconnections,
     explain_session_disconnections,
     measure_session_disconnections,
 )
+from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import (
     JobInterruption,
     RecordedEvent,
@@ -253,11 +254,14 @@ def _find_worst_problem(
 
 
 def find_message_backlogs(record: RunRecord) -> Iterator[Cause]:
-    """Yield a cause for each message queue that has a backlog at the end of a run."""
+    """Yield a cause for each message queue whose final backlog the events caused or worsened."""
+    first_ps, _ = get_fault_and_next_fault_times_ps(record, 0)
     for name, queue in record.queues.items():
         rate_per_s = queue.published / (record.duration_ps / PS_PER_S)
-        if queue.depth_at_end_of_run > max(
-            MIN_BACKLOG_REQUESTS, MIN_MESSAGE_BACKLOG_S * rate_per_s
+        limit = max(MIN_BACKLOG_REQUESTS, MIN_MESSAGE_BACKLOG_S * rate_per_s)
+        account = record.accounts.get(Place("queue", name))
+        if queue.depth_at_end_of_run > limit and not (
+            account and is_backlog_unaffected(account, first_ps, limit)
         ):
             text = message("recovery.message_backlog", queue=name, count=queue.depth_at_end_of_run)
             yield Cause(code=CauseCode.BACKLOG, where=name, message=text)
