@@ -252,3 +252,18 @@ load: {client: {from: SOURCE, to: "TARGET:6379", rate: 100/s, connection: new, t
     cause = netsim.run(scenario, runs=1, advice="none").summary.causes[0]
 
     assert (cause.code, cause.where, cause.message.code) == ("ports", where, code)
+
+
+def test_scaling_to_zero_explains_only_the_outage_until_the_next_scaling() -> None:
+    overrides = {
+        f"{DB}.image.shutdown_time": "100ms",
+        f"{CALL}.timeout": "100ms",
+        "operations": "[{at: 1s, scale: {db: 0}}, {at: 8s, scale: {db: 1}}]",
+        "faults": "[{at: 15s, kill_task: db}]",
+        "duration": "25s",
+    }
+
+    scaling, _, kill = run_chain(overrides).failovers
+
+    assert get_shares(scaling.causes)["no_backend db"] > 0.9
+    assert get_shares(kill.causes)["single_replica db"] > 0.9

@@ -130,3 +130,16 @@ def test_backlog_that_grows_faster_after_an_event_counts_against_it() -> None:
     (event,) = run_overloaded_queue("at: 30s, scale: {worker: 1}").failovers
 
     assert (event.outcome, event.cause.code, event.cause.where) == ("degraded", "backlog", "jobs")
+
+
+def test_requests_that_wait_for_a_service_scaled_to_zero_are_not_a_backlog() -> None:
+    retries = "retries: {max: 30, backoff: 10s, max_backoff: 10s}"
+    scalings = "[{at: 5s, scale: {web: 0}}, {at: 60s, scale: {web: 2}}]"
+
+    result = run_two_workers(
+        f"rate: 1/s, timeout: 1s, {retries}", faults="[]", operations=scalings, duration="100s"
+    )
+
+    cause = result.failovers[0].outcome_cause
+    assert (cause.code, cause.where) == ("no_backend", "web")
+    assert cause.message.params["cause"].params["reason"].code == "impact.scaled_to_zero"

@@ -8,6 +8,8 @@ low_throughput: >-
 request_backlog: >-
   all tasks are running again, but {{ count | plural("request") }} of "{{ workload }}" are still
   queued
+waiting_for_task: >-
+  {{ count | plural("request") }} of "{{ workload }}" are still waiting: {{ cause }}
 message_backlog: >-
   all tasks are running again, but {{ count | plural("message") }} are still waiting in the queue
   "{{ queue }}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
@@ -90,6 +91,17 @@ def measure_causes(records: Sequence[RunRecord]) -> list[Cause]:
     return list(
         rank_causes(x for run in records for name in run.workloads for x in list_losses(run, name))
     )
+
+
+def find_cause_of_waiting(record: RunRecord, workload: str, at_ps: int) -> Cause | None:
+    """Return what held up most of the requests of a workload that were stalled at that time."""
+    bucket = at_ps // record.workloads[workload].outage_bucket_duration_ps
+    stalled: Counter[Cause] = Counter()
+    for failure in record.failures:
+        if failure.workload == workload:
+            earlier = (counts for each, counts in failure.counts.items() if each < bucket)
+            stalled[failure.cause] += sum(hung + stalls for _, hung, stalls, _ in earlier)
+    return next((cause for cause, count in stalled.most_common(1) if count > 0), None)
 
 
 def _sum(losses: Iterable[Loss]) -> float:

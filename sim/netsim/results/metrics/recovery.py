@@ -18,7 +18,7 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_ERROR_RATE, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.causes import Loss, list_losses, rank_causes
+from netsim.results.metrics.causes import Loss, find_cause_of_waiting, list_losses, rank_causes
 from netsim.results.metrics.health_checks import is_health_check_cause
 from netsim.results.metrics.latency import measure_max_latency_ps
 from netsim.results.metrics.outage import (
@@ -87,12 +87,14 @@ class ClientProblem(NamedTuple):
         message: The explanation.
         error_rate: The fraction of the requests that are not served, if that is the problem.
         persists: False if the errors have just ended or the backlog is shrinking.
+        cause: What the requests of a backlog wait for, if that is not a lack of capacity.
     """
 
     code: CauseCode
     message: Message
     error_rate: float = 0.0
     persists: bool = True
+    cause: Cause | None = None
 
 
 class ClientImpact(NamedTuple):
@@ -185,7 +187,9 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
         if is_observed and not _find_worst_problem(clients, last_ps, record.duration_ps):
             worst = None
     backlog = next(find_message_backlogs(record), None) if next_ps is None else None
-    problem = Cause(code=worst.code, where=where, message=worst.message) if worst else backlog
+    problem = backlog
+    if worst:
+        problem = worst.cause or Cause(code=worst.code, where=where, message=worst.message)
 
     outcome = of_swarm = (
         record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
@@ -339,9 +343,19 @@ class WorkloadRecovery:
             return None
         if problem.code == CauseCode.BACKLOG:
             earlier = self._measure(0, until_ps - half.duration_ps)
-            return problem._replace(persists=final.waiting > earlier.waiting)
+            cause = self._explain_wait_for_task(final.waiting, until_ps)
+            return problem._replace(persists=final.waiting > earlier.waiting, cause=cause)
         last = self._measure(until_ps - window_ps // 2, until_ps)
         return problem._replace(persists=bool(self.compare(last, z_score=0)))
+
+    def _explain_wait_for_task(self, count: float, at_ps: int) -> Cause | None:
+        """Return the cause of a backlog whose requests wait for a service without tasks."""
+        name = self.workload.name
+        cause = find_cause_of_waiting(self.record, name, at_ps)
+        if cause is None or cause.code != CauseCode.NO_BACKEND:
+            return None
+        text = message("recovery.waiting_for_task", workload=name, count=count, cause=cause.message)
+        return Cause(code=cause.code, where=cause.where, message=text)
 
     def compare(
         self, period: ServicePeriod, z_score: float = MIN_SIGNIFICANT_Z_SCORE

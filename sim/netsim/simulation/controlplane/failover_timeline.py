@@ -33,6 +33,7 @@ class FailoverRecord:
         took_down_leader: Whether the Raft leader is among the failed nodes.
         drained_nodes: Nodes whose tasks do not count as replicas although they are running.
         detail: What the label adds to the target, such as `to 6` for `scale web to 6`.
+        replicas: The number of replicas that a scaling asks for.
         labeled_node: The node that a label selector took down, if it was only one.
         waits_for_job_completion: Whether a job's tasks must complete, rather than only start.
         is_waiting_for_kv_store: Whether the operation is waiting for the key-value store.
@@ -58,6 +59,7 @@ class FailoverRecord:
     took_down_leader: bool = False
     drained_nodes: frozenset[int] = frozenset()
     detail: str = ""
+    replicas: int | None = None
     labeled_node: str = ""
     waits_for_job_completion: bool = False
     is_waiting_for_kv_store: bool = False

@@ -31,19 +31,15 @@ class CauseRefiner:
         self._last_failures = swarm.blockers.last_failures if swarm else {}
         # By service or replica set: since when it has been incomplete, and why.
         self._blocked: dict[str, tuple[int, Cause]] = {}
+        self._scalings_to_zero: list[tuple[str, int]] = []
         self._rules: list[tuple[Collection[str], Cause]] = []
         if swarm is None:
             return
         for record in swarm.failovers.records:
             for name, cause in find_blocked_services(swarm, record).items():
                 self._blocked.setdefault(name, (record.at_ps, cause))
-            for name in record.affected_services if record.verb == "scale" else ():
-                if swarm.store.services[name].replicas == 0:
-                    text = message("impact.scaled_to_zero")
-                    self._blocked[name] = (
-                        record.at_ps,
-                        Cause(code=CauseCode.NO_BACKEND, where=name, message=text),
-                    )
+            if record.replicas == 0:
+                self._scalings_to_zero.append((record.target, record.at_ps))
             if rule := record.blocked_traffic_cause:
                 nodes = rule.message.params.get("nodes")
                 self._rules.append(
@@ -72,8 +68,7 @@ class CauseRefiner:
             cause.code not in _NO_TASK_CODES or (fact and fact.code == CauseCode.GRACE_PERIOD)
         ):
             fact = None
-        since_ps, blocker = self._blocked.get(cause.where, (0, None))
-        if blocker and life.stopped_ps >= since_ps:
+        if blocker := self._find_blocker(history, cause.where, life.stopped_ps):
             if cause.code == CauseCode.FAILOVER:
                 return blocker
             if cause.code in _NO_TASK_CODES and not (fact and fact.code == CauseCode.MEMORY):
@@ -84,6 +79,18 @@ class CauseRefiner:
             return cause
         text = message("cause.because", consequence=cause.message, reason=fact.message)
         return Cause(code=fact.code, where=fact.where, message=text)
+
+    def _find_blocker(self, history: TaskHistory, name: str, stopped_ps: int) -> Cause | None:
+        """Return why nothing replaced a task that stopped at that time."""
+        for service, at_ps in self._scalings_to_zero:
+            if service == name and at_ps <= stopped_ps:
+                # A task that started in between shows that the service was scaled up again.
+                starts_ps = (history.lives[task].listening_ps for task in history.list_tasks(name))
+                if not any(at_ps < start_ps < stopped_ps for start_ps in starts_ps):
+                    text = message("impact.scaled_to_zero")
+                    return Cause(code=CauseCode.NO_BACKEND, where=name, message=text)
+        since_ps, blocker = self._blocked.get(name, (0, None))
+        return blocker if stopped_ps >= since_ps else None
 
     def _find_failed_pull(self, history: TaskHistory, service: str, since_ps: int) -> Cause | None:
         """Return the failed pull that prolonged a service's outage, even if a later one worked."""

@@ -44,7 +44,8 @@ class OperationRunner(SwarmComponent):
                 return
             case "scale":
                 for name, replicas in argument.items():
-                    self._start_rollout_failover_record(verb, name, f"to {replicas}")
+                    record = self._start_rollout_failover_record(verb, name, f"to {replicas}")
+                    record.replicas = replicas
                     self._set_replicas(name, replicas)
             case "update":
                 for name, changes in argument.items():
