@@ -187,7 +187,9 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     if summary.load_status == "failing":
         yield "The swarm misses its thresholds at the current load."
     for event in result.failovers:
-        if event.outcome == "degraded":
+        if event.outcome == "degraded" and event.rolled_back:
+            yield to_sentence(f"{refer_to_event(result, event)} was rolled back")
+        elif event.outcome == "degraded":
             name, effects = refer_to_event(result, event), describe_job_and_session_effects(event)
             yield f"After {name}, {effects or 'the swarm only partly recovered'}."
     yield from backlogs
