@@ -51,6 +51,15 @@ def test_gate_fails_if_a_crash_leaves_a_slight_overload(rps: int, status: str) -
 
 
 @SLOW
+def test_crash_that_leaves_too_few_consumers_misses_the_thresholds() -> None:
+    """Two tasks with four workers of 200 ms process 40 of 42 jobs per second."""
+    row = simulate_rows("matrix-consumers")["worker-1"]
+
+    assert "capacity" in [each.metric for each in row.thresholds if each.status == "fail"]
+    assert not row.is_ongoing  # No request waits for a job.
+
+
+@SLOW
 def test_crash_hits_the_only_channel_in_some_runs() -> None:
     """The channel goes to any of four tasks. Its loss fails 30 req/s until Swarm detects it."""
     result = netsim.run(EXAMPLES / "matrix-channel.yaml", advice="quick")

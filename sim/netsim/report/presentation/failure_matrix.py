@@ -331,6 +331,8 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
         return "is rolled back", "warning"
     if cause and cause.code in _LASTING_EFFECT_BY_CAUSE_CODE:
         return _LASTING_EFFECT_BY_CAUSE_CODE[cause.code], "warning"
+    if any(each.status == "fail" for each in row.thresholds):
+        return _LASTING_EFFECT_BY_CAUSE_CODE["threshold"], "warning"
     if is_final or (cause and _mentions(cause.message, "cause.member_lost")):
         return "recovers with fewer replicas", "warning"
     return "stays degraded", "warning"
