@@ -71,7 +71,7 @@ class Case:
     @cached_property
     def steady(self) -> netsim.Scenario:
         """The scenario at its peak load without events, to which the max load refers."""
-        return to_steady_state(self.scenario)
+        return to_steady_state(self.scenario, may_grow=True)
 
     @property
     def is_steady(self) -> bool:

@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 from netsim.analysis.experiment.steady_state import (
     list_workloads_counted_in_total_rps,
-    to_steady_state,
 )
 from netsim.analysis.result_base import get_hostnames
 from netsim.network.demand import ResourceDemand, compute_demand
@@ -34,7 +33,7 @@ def estimate_capacity(model: Model) -> FirstEstimate | None:
     """Return the estimate, or None if the load is not a request rate on a fixed set of tasks."""
     scenario = model.scenario
     is_open = all(load.rate for load in scenario.load.values())
-    if not is_open or to_steady_state(scenario).services != scenario.services:
+    if not is_open or any(spec.autoscale for spec in scenario.services.values()):
         return None
     demand = compute_demand(model)
     rps = sum(demand.rps_by_workload[k] for k in list_workloads_counted_in_total_rps(scenario))

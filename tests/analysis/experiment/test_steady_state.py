@@ -1,4 +1,4 @@
-"""The steady state of an autoscaled service has the replicas that Swarm can place."""
+"""The steady state of an autoscaled service follows its rule and the room on the nodes."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_autoscaler_stops_at_its_maximum_or_when_the_nodes_are_full(
 ) -> None:
     scenario = loads(AUTOSCALED, overrides={"services.web.autoscale.max": most})
 
-    assert to_steady_state(scenario).services["web"].replicas == replicas
+    assert to_steady_state(scenario, may_grow=True).services["web"].replicas == replicas
 
 
 @pytest.mark.slow
@@ -37,4 +37,47 @@ def test_max_load_is_that_of_the_replicas_that_fit() -> None:
     summary = netsim.run(loads(AUTOSCALED), advice="quick", failure_matrix=False).summary
 
     assert 0.85 * 4 * 50 < summary.capacity.rps.value < 4 * 50
-    assert "summary.replicas_that_fit" in [note.code for note in summary.notes]
+    assert "summary.below_autoscale_max" in [note.code for note in summary.notes]
+
+
+@pytest.mark.parametrize(
+    ("target", "rps", "replicas"),
+    [
+        ("{requests: 30/s}", 20, 1),
+        ("{requests: 30/s}", 70, 3),
+        ("{requests: 30/s}", 200, 4),  # Seven are wanted.
+        ("{workers: 50%}", 70, 3),  # 70 req/s x 20 ms keep 1.4 workers busy.
+    ],
+)
+def test_replicas_follow_the_current_load(target: str, rps: int, replicas: int) -> None:
+    changes = {"services.web.autoscale.target": target, "load.users.rate": f"{rps}/s"}
+
+    assert (
+        to_steady_state(loads(AUTOSCALED, overrides=changes)).services["web"].replicas == replicas
+    )
+
+
+@pytest.mark.slow
+def test_target_beyond_the_capacity_of_a_task_does_not_pass() -> None:
+    """After the run, the rule goes down to two tasks, which serve 100 of 130 req/s."""
+    changes = {
+        "services.web.replicas": 4,
+        "services.web.autoscale": "{max: 4, target: {requests: 70/s}, interval: 2m}",
+        "load.users.rate": "130/s",
+    }
+
+    result = netsim.run(loads(AUTOSCALED, overrides=changes), advice="quick", failure_matrix=False)
+
+    assert result.status != "pass"
+    assert result.summary.capacity.rps.value < 100
+
+
+@pytest.mark.slow
+def test_update_at_a_low_load_stops_the_only_task() -> None:
+    scenario = loads(AUTOSCALED, overrides={"services.web.image.startup_time": "5s"})
+
+    rows = netsim.run(scenario, advice="none", failure_matrix=True).summary.failure_matrix
+
+    (update,) = (row for row in rows if row.kind == "update")
+    assert update.cause.code == "single_replica"
+    assert update.failed_requests.value > 5 * 20

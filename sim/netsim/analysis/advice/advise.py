@@ -327,7 +327,8 @@ class _SummaryBuilder:
                 "summary.no_think_time", workload=workload, resource=resource, is_delayed=is_delayed
             )
             return replace(findings, load_status="ok", notes=(note,))
-        objectives, steady = select_load_sensitive_objectives(scenario), to_steady_state(scenario)
+        objectives = select_load_sensitive_objectives(scenario)
+        steady = to_steady_state(scenario, may_grow=True)
         is_stable = self._is_original_scenario_with_stable_tasks(scenario)
         current = self._trial_from_original_runs if is_stable else None
         if self.level != "none":
@@ -354,7 +355,8 @@ class _SummaryBuilder:
         the maximum load depends on inputs that netsim had to assume.
         """
         scenario, records = findings.scenario, self.run.records
-        objectives, steady = select_load_sensitive_objectives(scenario), to_steady_state(scenario)
+        objectives = select_load_sensitive_objectives(scenario)
+        steady = to_steady_state(scenario, may_grow=True)
         user_objectives = select_load_sensitive_objectives(scenario, user_facing=True)
         user_tester = LoadTester(self.runner, user_objectives, search.run_length)
         bottleneck = find_bottleneck(
@@ -561,7 +563,7 @@ class _SummaryBuilder:
                 warm = replace(length, min_warmup_ps=max(length.min_warmup_ps, opening_ps / factor))
                 tester = LoadTester(self.runner, objectives, warm)
                 search.outcome_by_load_factor[factor] = tester.evaluate(
-                    to_steady_state(scenario), factor
+                    to_steady_state(scenario, may_grow=True), factor
                 )
 
     def _build_load_curve(self, findings: _SteadyStateFindings) -> Iterator[CurvePoint]:

@@ -428,10 +428,13 @@ def list_capacity_caveats(scenario: Scenario, max_load_factor: float) -> Iterato
         rate = scenario.load[name].rate
         if rate and any(rps != peak_rps for _, rps in rate.points):
             yield message("summary.at_peak", workload=name, peak_rps=peak_rps)
-    for name, steady in to_steady_state(scenario).services.items():
+    for name, steady in to_steady_state(scenario, may_grow=True).services.items():
         if (autoscale := scenario.services[name].autoscale) and steady.replicas < autoscale.max:
             yield message(
-                "summary.replicas_that_fit", service=name, fit=steady.replicas, max=autoscale.max
+                "summary.below_autoscale_max",
+                service=name,
+                replicas=steady.replicas,
+                max=autoscale.max,
             )
     for operation in scenario.operations:
         for name, replicas in (operation.scale or {}).items():

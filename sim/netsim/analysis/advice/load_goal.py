@@ -180,7 +180,7 @@ class LoadGoal(Goal[LoadAssessment]):
 
     def assess(self, scenario: Scenario) -> LoadAssessment | None:
         """Check the hard limits, and simulate the scenario if it can be deployed."""
-        steady = self.objectives.apply_to(to_steady_state(scenario))
+        steady = self.objectives.apply_to(to_steady_state(scenario, may_grow=self.factor > 1))
         if blocked := assess_deployment(steady):
             return blocked
         if self.run_length is None:

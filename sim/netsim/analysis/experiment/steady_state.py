@@ -2,31 +2,25 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import replace
 from statistics import fmean
 
+from netsim.analysis.experiment.autoscaling import settle_autoscalers
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
-from netsim.network.model.nodes import build_nodes
-from netsim.network.model.placement import choose_placement
-from netsim.network.model.problems import ModelProblems
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 
 
-def to_steady_state(scenario: Scenario) -> Scenario:
+def to_steady_state(scenario: Scenario, *, may_grow: bool = False) -> Scenario:
     """Return a copy of the scenario in which nothing changes over time.
 
-    Workloads run at their peak rate, autoscaled services have as many replicas as their maximum
-    and the nodes allow, and there are no faults or operations.
+    Workloads run at their peak rate, autoscalers have settled, and there are no faults or
+    operations. A search that raises the load sets `may_grow`; see `settle_autoscalers`.
     """
     steady = _to_peak_load(scenario).model_copy(update={"faults": (), "operations": ()})
-    for name, service in scenario.services.items():
-        if service.autoscale is not None:
-            steady = _scale_out(steady, name, service.autoscale.max)
-    return steady
+    return settle_autoscalers(steady, may_grow=may_grow)
 
 
 def _to_peak_load(scenario: Scenario) -> Scenario:
@@ -37,25 +31,6 @@ def _to_peak_load(scenario: Scenario) -> Scenario:
             update["rate"] = replace(workload.rate, points=((0, workload.rate.peak_per_s),))
         load[name] = workload.model_copy(update=update)
     return scenario.with_workloads(load)
-
-
-def _scale_out(scenario: Scenario, name: str, max_replicas: int) -> Scenario:
-    """Give a service the most replicas that can be placed. Swarm leaves the others pending."""
-
-    def scale(replicas: int) -> Scenario:
-        spec = scenario.services[name].model_copy(update={"replicas": replicas, "autoscale": None})
-        return scenario.model_copy(update={"services": {**scenario.services, name: spec}})
-
-    def has_pending_tasks(replicas: int) -> bool:
-        problems = ModelProblems(variant := scale(replicas))
-        choose_placement(variant, build_nodes(variant, problems), problems)
-        return bool(problems.problems)
-
-    if not has_pending_tasks(max_replicas):
-        return scale(max_replicas)
-    current = min(scenario.services[name].replicas, max_replicas)
-    more = range(current + 1, max_replicas)
-    return scale(current + bisect_left(more, x=True, key=has_pending_tasks))
 
 
 def list_non_bulk_transfer_workloads(scenario: Scenario) -> list[str]:

@@ -41,6 +41,7 @@ from netsim.analysis.failure_matrix.rows import (
 from netsim.analysis.failure_matrix.screening import Prediction, Screener
 from netsim.analysis.failure_matrix.selection import WorkloadReach, rank_cases
 from netsim.analysis.failure_matrix.series import CaseSeries
+from netsim.core.cause import CauseCode
 from netsim.core.criteria import MAX_BASELINE_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.core.process_pool import count_usable_cores, fork_background_workers
@@ -57,7 +58,7 @@ from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.failure_matrix import does_threshold_cover_case
 from netsim.results.thresholds.judge import judge
 from netsim.scenario.fan_out import list_unreached_services
-from netsim.scenario.problems import ScenarioError
+from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.threads import PendingCall, collect_results
 
@@ -194,7 +195,7 @@ def _add_to_summary(
     scenario = builder.observer.model.scenario
     rows = builder.list_rows_worst_first()
     recommendations = list(summary.recommendations)
-    for fix in fixes:
+    for fix in filter(builder.is_applicable, fixes):
         if not stop() and all(fix.set != other.set for other in recommendations):
             recommendations.append(fix)
     screened = [series for _, series in rows if not series.runs]
@@ -415,6 +416,11 @@ class _FailureMatrixBuilder:
         finder = FixFinder(self.observer, self.first_runs_budget)
         return list(finder.find(self.list_rows_worst_first(), level))
 
+    def is_applicable(self, fix: Recommendation) -> bool:
+        """Return False for a fix that sets replicas which an autoscaler would change back."""
+        autoscaled = (name for name, spec in self._original.services.items() if spec.autoscale)
+        return not any(format_key_path(("services", x, "replicas")) in fix.set for x in autoscaled)
+
     def _simulate_cases(self) -> None:
         """Simulate each case once, then repeat them while the budget lasts."""
         observer = self.observer
@@ -466,9 +472,10 @@ class _FailureMatrixBuilder:
         """Judge the state after `runs` runs of each case, as far as a budget in events allows."""
         observer, batch, planned_work = self.observer, [], self.observer.work
         for series in cases:
-            has_recovered = not any(run.impact.problem for run in series.runs)
+            # Only the aftermath shows whether a backlog shrinks or keeps growing.
+            problems = {run.impact.problem.code for run in series.runs if run.impact.problem}
             if (
-                has_recovered
+                problems <= {CauseCode.BACKLOG}
                 and not series.case.left_out
                 and len(series.aftermaths) < runs <= len(series.runs)
             ):

@@ -79,7 +79,7 @@ def plan(
     for name in question.accept:
         require_known_name("service", name, original.services)
     objectives = parse_objectives(original, thresholds, question.max_load)
-    scenario = to_steady_state(objectives.apply_to(original))
+    scenario = to_steady_state(objectives.apply_to(original), may_grow=True)
     try:
         build_model(original, audit=True)
     except ScenarioError as error:  # It is an error, not an answer, unless other nodes can help.

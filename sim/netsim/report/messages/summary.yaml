@@ -1,9 +1,9 @@
 # Conditions under which the maximum load holds: complete sentences.
 coarse_search: To save time, few loads were tested; --advice full narrows the interval.
 at_peak: Workload "{{ workload }}" varies over time and is counted at its peak of {{ peak_rps | rps }}.
-replicas_that_fit: >-
-  These figures apply to {{ fit | plural("replica") }} of {{ service }}. Its autoscaler allows {{ max }}, but no
-  node can run the others.
+below_autoscale_max: >-
+  These figures apply to {{ replicas | plural("replica") }} of {{ service }}. Its autoscaler does not reach {{ max }},
+  because no node can run more, or because a task is saturated before it reaches the target.
 before_scaling: These figures apply before {{ service }} is scaled to {{ replicas | plural("replica") }}.
 extrapolated: >-
   The max load is extrapolated: it is {{ "%.1f" | format(ratio) }}x the highest load at which the real
