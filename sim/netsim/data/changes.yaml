@@ -92,6 +92,7 @@ change.reuse_connections: {cost: free, bottlenecks: [cpu, cpu_limit, threads], m
 change.max_idle: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}
 change.keep_alive: {cost: free, bottlenecks: [ports, conntrack], manual: application}
 change.pool: {cost: free, bottlenecks: [client_pool], manual: application}
+change.smaller_pools: {cost: free, bottlenecks: [connections], manual: application}
 change.streams: {cost: free, bottlenecks: [client_pool], manual: application}
 change.timeout: {cost: free, bottlenecks: [timeout], manual: application}
 change.dns_cache: {cost: free, bottlenecks: [dns], manual: application}

@@ -235,7 +235,7 @@ limit:
     fix: Use keep-alive connections, set net.ipv4.tcp_tw_reuse=1, or widen net.ipv4.ip_local_port_range.
   connections:
     title: Server runs out of connections
-    why: The pools of all calling tasks add up to more than the server accepts, such as max_connections in PostgreSQL.
+    why: The pools of all calling tasks add up to more than the server accepts, such as max_connections in PostgreSQL. A run fails only if the connections that they hold exceed the limit. A pool holds its min_size, or the most connections that it needs at once within an hour at this load.
     fix: Use smaller pools, add a connection pooler, or raise the server's limit.
   conntrack:
     title: Conntrack table fills up

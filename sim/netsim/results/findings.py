@@ -92,7 +92,7 @@ def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:
     """Convert a limit that is exceeded, nearly reached or at risk to a warning or error."""
     path = limit.key_path
     finding = make_finding(limit.id, scenario.get_location(path), limit.detail, limit.fix)
-    is_over = limit.max is not None and limit.used > limit.max
+    is_over = limit.max is not None and limit.used_at_load > limit.max
     # A count that rests on an assumed pool size is no proof that the limit is exceeded.
     is_certain = not limit.detail.params.get("assumed_pool")
     return finding.model_copy(

@@ -204,13 +204,19 @@ class RequestFanOut:
                 )
         return calls
 
-    def compute_total_work_ps(self) -> float:
-        """Return the mean CPU time plus I/O wait that one request causes across all services."""
+    def compute_total_work_ps(self, cpu_slowdown: float = 1) -> float:
+        """Return the mean CPU time plus I/O wait that one request causes across all services.
+
+        The CPU time is multiplied by `cpu_slowdown`, which can stand for the wait for a CPU.
+        """
         handlers = (
             (self._handlers[name][index], count)
             for (name, index), count in self.requests_by_handler.items()
         )
-        return sum(count * (handler.cpu.mean + handler.io_wait.mean) for handler, count in handlers)
+        return sum(
+            count * (cpu_slowdown * handler.cpu.mean + handler.io_wait.mean)
+            for handler, count in handlers
+        )
 
 
 def count_requests_by_endpoint(

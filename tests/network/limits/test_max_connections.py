@@ -1,5 +1,7 @@
 """Tests of the connection limits of servers: 100 for PostgreSQL and 151 for MySQL by default."""
 
+from pathlib import Path
+
 import pytest
 
 import netsim
@@ -59,3 +61,64 @@ def test_summary_names_the_limit_when_connections_are_refused() -> None:
 
     assert usage(limit) == (210, 100, "risk")
     assert summary.overload_reason.code == "overload.hard_limit"
+
+
+ON_DEMAND = """netsim: 1
+nodes: {node: {count: 3, role: manager, cores: 4}}
+services:
+  web: {ports: ["80:80"], replicas: 3, work: {cpu: 2ms}, calls: [{to: db, connection: {pool: 10}}]}
+  db: {work: {io_wait: 100ms, connections: 20}}
+load:
+  users: {from: outside, to: "web:80", rate: 2/s, timeout: 10s}
+"""
+CALL, RATE = "services.web.calls[0]", "load.users.rate"
+
+
+@pytest.mark.parametrize(
+    ("overrides", "held"),
+    [
+        # Each task makes 2,400 calls per hour, of which 0.067 are in progress. By the Poisson
+        # distribution, 5 of them find 2 others, and 0.1 find 3.
+        ({}, 3 * 3),
+        # Of 48,000 calls with 1.35 in progress, 3 find 8 others, and 0.5 find 9.
+        ({RATE: "40/s"}, 3 * 9),
+        ({RATE: "40/s", "services.web.work": {"workers": 4, "blocking": True}}, 3 * 4),
+        ({f"{CALL}.connection.min_size": 8}, 3 * 8),
+        ({f"{CALL}.count": 3, f"{CALL}.parallel": True}, 3 * 3 * 3),
+    ],
+)
+def test_run_fails_only_if_the_held_connections_exceed_the_limit(
+    overrides: dict[str, object], held: int
+) -> None:
+    scenario = loads(ON_DEMAND, overrides={**overrides, "duration": "5s"})
+
+    result = netsim.run(scenario, runs=1, advice="none", failure_matrix=False)
+
+    (finding,) = (each for each in result.findings if each.code == "connections")
+    failed = [each.metric for each in result.thresholds if each.status == "fail"]
+    assert (finding.detail.params["used"], finding.detail.params["held"]) == (30, held)
+    assert ("limits.connections" in failed) == (held > 20)
+
+
+@pytest.mark.slow
+def test_long_runs_confirm_the_max_load_of_pools_that_open_on_demand() -> None:
+    capacity = netsim.run(loads(ON_DEMAND), advice="quick", failure_matrix=False).summary.capacity
+
+    def count_failures(rps: float) -> int:
+        scenario = loads(ON_DEMAND, overrides={RATE: f"{rps:.1f}/s", "duration": "1h"})
+        result = netsim.run(scenario, runs=1, advice="none", failure_matrix=False)
+        return result.workload_metrics["users"].failed
+
+    assert capacity.cause.code == "connections"
+    assert count_failures(capacity.rps.low) == 0
+    assert count_failures(3 * capacity.rps.value) > 0
+
+
+@pytest.mark.slow
+def test_fix_addresses_the_limit_of_the_server(tmp_path: Path) -> None:
+    (path := tmp_path / "swarm.yaml").write_text(ON_DEMAND.replace("2/s", "40/s"))
+
+    fix = netsim.fix(str(path))
+
+    (step,) = (each for each in (*fix.changes, *fix.manual_steps) if each.goal.kind == "thresholds")
+    assert step.title.code in ("change.connections", "change.smaller_pools")

@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
 from netsim.analysis.advice.objectives import ServiceLevelObjectives, is_threshold_of_workload
 from netsim.analysis.advice.trial import Trial
@@ -13,6 +14,7 @@ from netsim.analysis.experiment.bisection import SearchPointVerdict
 from netsim.core.criteria import MAX_ERROR_RATE, SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.network.limits import connections, dns, max_connections
+from netsim.network.limits.base import LimitCheckFunction
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.judge import judge
 from netsim.results.thresholds.verdict import combine_statuses
@@ -20,14 +22,14 @@ from netsim.results.thresholds.verdict import combine_statuses
 # Above this utilization, latency is mostly queueing, so it predicts when a threshold will fail.
 QUEUEING_ONSET_UTILIZATION = 0.6
 # The hard limits that can explain an error. Utilization does not show them.
-HARD_LIMITS_THAT_EXPLAIN_REQUEST_ERROR = {
+HARD_LIMITS_THAT_EXPLAIN_REQUEST_ERROR: dict[str, tuple[LimitCheckFunction, ...]] = {
     "ports_exhausted": (connections.check_ephemeral_port_exhaustion,),
     "snat_exhausted": (
         connections.check_masquerade_port_exhaustion,
         connections.check_snat_port_exhaustion,
     ),
     "dns": (dns.check_concurrent_dns_query_limit,),
-    "refused": (max_connections.enforced_connection_limits,),
+    "refused": (partial(max_connections.enforced_connection_limits, are_pools_full=True),),
 }
 
 

@@ -52,6 +52,12 @@ class Limit(BaseModel):
         return message("limit.title", id=self.id)
 
     @property
+    def used_at_load(self) -> float:
+        """The part of `used` that the scenario's load needs. It is less if pools are not full."""
+        held = self.detail.params.get("held")
+        return held if isinstance(held, int) else self.used
+
+    @property
     def blocks_simulation(self) -> bool:
         """Whether a hard limit is exceeded from the start, so that the swarm cannot be set up."""
         return self.status == "exceeded" and not self.allows_start

@@ -5,15 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
-from netsim.network.limits.connections import estimate_session_connections
+from netsim.network.limits.connections import (
+    estimate_connection_usage,
+    estimate_session_connections,
+)
 from netsim.network.limits.open_files import check_open_files, open_file_limit
+from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.model.entities import Model, Task, cached_per_model
 from netsim.scenario.call_graph import group_calls_by_pool, iter_calls, resolve_target_to_endpoint
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import UNLIMITED_WORKERS
+from netsim.scenario.schema.work import UNLIMITED_WORKERS, CallSpec
 from netsim.scenario.software_presets import compute_preset_values
 
 #: Pool size assumed for a call that does not set one. This is the default of HikariCP and
@@ -48,6 +54,34 @@ def _estimate_pool_size(scenario: Scenario, caller: str) -> int:
     return min(workers, ASSUMED_CONNECTION_POOL_SIZE)
 
 
+class CallerPool(NamedTuple):
+    """A connection pool that each task of a service or container has.
+
+    Attributes:
+        caller: The service or container.
+        task_count: The number of its tasks.
+        call: The first call that uses the pool.
+        key_paths: The scenario keys of all calls that use it.
+    """
+
+    caller: str
+    task_count: int
+    call: CallSpec
+    key_paths: list[PathTuple]
+
+
+def list_pools_to(model: Model, server: str) -> list[CallerPool]:
+    """Return the pools of the calls to a service or container."""
+    scenario, pools = model.scenario, []
+    for name, spec in scenario.endpoints.items():
+        for calls in group_calls_by_pool(spec):
+            call = next(iter(calls.values()))
+            if resolve_target_to_endpoint(scenario, call.to) == server and model.tasks_of(name):
+                paths = [(*scenario.get_endpoint_path(name), *path) for path in calls]
+                pools.append(CallerPool(name, len(model.tasks_of(name)), call, paths))
+    return pools
+
+
 @limit_rule
 def check_max_connections(model: Model) -> Iterator[Limit]:
     """Check that each server task accepts enough connections for its callers' connection pools."""
@@ -56,24 +90,6 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
         maximum, tasks = _max_connections(scenario, server), len(model.tasks_of(server))
         if maximum is None or not tasks:
             continue
-        connections, calling_tasks, assumed_pool = 0, 0, 0
-        for name, caller in scenario.endpoints.items():
-            calls = [
-                call
-                for call, *_ in map(dict.values, group_calls_by_pool(caller))
-                if resolve_target_to_endpoint(scenario, call.to) == server
-            ]
-            if calls:
-                pools = [
-                    call.connection.max_idle or call.connection.size
-                    for call in calls
-                    if not call.connection.is_pool_assumed
-                ]
-                count = len(model.tasks_of(name))
-                default = _estimate_pool_size(scenario, name)
-                assumed_pool = max(assumed_pool, default * (len(pools) < len(calls)))
-                calling_tasks += count
-                connections += count * (sum(pools) or default)
         sessions = sum(
             demand.keep_alive_connection_count
             for demand in estimate_session_connections(model)
@@ -84,30 +100,51 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
             detail = message("sessions.limit", server=server, used=used, max=maximum)
             path, fix = model.scenario.get_endpoint_path(server), message("sessions.fix_limit")
             yield make_limit("connections", server, used, maximum, path, detail, fix)
-        elif calling_tasks:
-            used = round(connections / tasks)
-            yield make_limit(
-                "connections",
-                server,
-                used,
-                maximum,
-                model.scenario.get_endpoint_path(server),
-                message(
-                    "limit.max_connections",
-                    server=server,
-                    used=used,
-                    max=maximum,
-                    calling_tasks=calling_tasks,
-                    assumed_pool=assumed_pool or None,
-                ),
-                message(
-                    "limit.fix_unknown_pool",
-                    server=server,
-                    max_pool=maximum * tasks // calling_tasks,
-                )
-                if assumed_pool
-                else message("limit.fix_max_connections"),
-            )
+        elif pools := list_pools_to(model, server):
+            yield _check_pools(model, server, maximum, pools)
+
+
+def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool]) -> Limit:
+    """Compare full pools with a server's limit. The detail says what they hold at this load."""
+    scenario, tasks = model.scenario, len(model.tasks_of(server))
+    connections, calling_tasks, assumed_pool = 0, 0, 0
+    for name, own in group_by_key((each.caller, each) for each in pools).items():
+        policies = (each.call.connection for each in own)
+        sizes = [each.max_idle or each.size for each in policies if not each.is_pool_assumed]
+        default = _estimate_pool_size(scenario, name)
+        assumed_pool = max(assumed_pool, default * (len(sizes) < len(own)))
+        calling_tasks += own[0].task_count
+        connections += own[0].task_count * (sum(sizes) or default)
+    used = round(connections / tasks)
+    detail = message(
+        "limit.max_connections",
+        server=server,
+        used=used,
+        held=min(used, round(_count_held_connections(model, pools) / tasks)),
+        max=maximum,
+        calling_tasks=calling_tasks,
+        assumed_pool=assumed_pool or None,
+    )
+    fix = (
+        message("limit.fix_unknown_pool", server=server, max_pool=maximum * tasks // calling_tasks)
+        if assumed_pool
+        else message("limit.fix_max_connections")
+    )
+    path = scenario.get_endpoint_path(server)
+    return make_limit("connections", server, used, maximum, path, detail, fix)
+
+
+def _count_held_connections(model: Model, pools: list[CallerPool]) -> int:
+    """Return the connections that these pools hold at the scenario's load, over all tasks."""
+    demands, total = {each.key_path: each for each in estimate_connection_usage(model)}, 0
+    for pool in pools:
+        if demand := demands.get(pool.key_paths[0]):
+            total += estimate_held_connections(model, demand)
+        else:  # No request reaches it, so it has only what it opens in advance.
+            policy = pool.call.connection
+            eager = policy.size if policy.is_channel else policy.min_size
+            total += pool.task_count * min(eager, policy.max_kept_connections)
+    return total
 
 
 class ConnectionCap(NamedTuple):
@@ -174,11 +211,14 @@ def _find_default_connection_limits(model: Model) -> dict[str, int]:
     }
 
 
-def enforced_connection_limits(model: Model) -> Iterator[Limit]:
-    """Yield the limits on connections and open files that the simulation enforces."""
+def enforced_connection_limits(model: Model, *, are_pools_full: bool = False) -> Iterator[Limit]:
+    """Yield the limits on connections and open files that the simulation enforces.
+
+    Their usage is that at the scenario's load, unless `are_pools_full`, as in an overload.
+    """
     for limit in (*check_max_connections(model), *check_open_files(model)):
         task = model.tasks_of(limit.where)[0]
         if find_connection_cap(model, task) and (
             limit.id == "connections" or _find_open_file_limit(model, task)
         ):
-            yield limit
+            yield limit if are_pools_full else limit.model_copy(update={"used": limit.used_at_load})

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
@@ -14,19 +13,12 @@ from netsim.network.limits.base import (
     limit_rule,
     make_limit,
 )
-from netsim.network.limits.connections import ConnectionUsageEstimate, estimate_connection_usage
+from netsim.network.limits.connections import estimate_connection_usage
+from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.model.entities import Model
 from netsim.scenario.call_graph import get_endpoint_spec, resolve_target_to_endpoint
 from netsim.scenario.engine_versions import get_engine_behavior_value
-from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.programs import identify_endpoint
-
-#: Queueing and the network make a call last longer than its work. This is the factor of an M/M/1
-#: server at 75% utilization, and a generous round trip within a data center.
-_RESPONSE_TO_WORK_RATIO, _ROUND_TRIP_S = 4, 0.001
-#: The concurrent calls are Poisson distributed. A pool grows to about this many standard deviations
-#: above their mean.
-_PEAK_DEVIATIONS = 4
 
 
 def open_connections_per_task(model: Model, *, are_pools_full: bool = False) -> dict[str, float]:
@@ -41,8 +33,8 @@ def open_connections_per_task(model: Model, *, are_pools_full: bool = False) -> 
     """
     counts: dict[str, float] = defaultdict(float)
     for demand in estimate_connection_usage(model):
-        kept: float = demand.keep_alive_connection_count
-        kept = kept if are_pools_full else min(kept, _estimate_peak_connections(model, demand))
+        kept = demand.keep_alive_connection_count
+        kept = kept if are_pools_full else estimate_held_connections(model, demand)
         server = resolve_target_to_endpoint(model.scenario, demand.destination, demand.source)
         spec, tasks = get_endpoint_spec(model.scenario, server), len(model.tasks_of(server))
         if spec is not None and tasks:
@@ -51,20 +43,6 @@ def open_connections_per_task(model: Model, *, are_pools_full: bool = False) -> 
         if get_endpoint_spec(model.scenario, demand.source) is not None:
             counts[demand.source] += kept / demand.client_count
     return counts
-
-
-def _estimate_peak_connections(model: Model, demand: ConnectionUsageEstimate) -> float:
-    """Return the connections that the pools of a call open on demand, by Little's law."""
-    if demand.on_demand is None:
-        return math.inf
-    call, rps = demand.on_demand
-    work_ps = RequestFanOut(
-        model.scenario, call.to, demand.source, call.route
-    ).compute_total_work_ps()
-    response_s = _RESPONSE_TO_WORK_RATIO * work_ps / PS_PER_S + _ROUND_TRIP_S
-    busy = rps / demand.client_count * response_s
-    peak = math.ceil(busy + _PEAK_DEVIATIONS * math.sqrt(busy))
-    return demand.client_count * max(peak, call.connection.min_size)
 
 
 def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str]) -> int:

@@ -22,6 +22,7 @@ cpu_limit: raise the CPU limit of {{ service }} from {{ old | number }} to {{ ne
 add_cpu_limit: set the CPU limit of {{ service }} to {{ cpus | number }}
 memory_limit: >-
   raise the memory limit of {{ service }} from {{ old_bytes | bytes }} to {{ new_bytes | bytes }}
+smaller_pools: limit each connection pool to {{ service }} to {{ new | plural("connection") }}
 pool: >-
   raise the connection pool {% if callee %}from {{ client }} to {{ callee }}{% else %}of load generator "{{ client }}"{% endif %}
   to {{ new | number }} connections instead of {{ old | number }}

@@ -148,8 +148,9 @@ fix_channel_coverage: >-
 fix_round_robin_coverage: >-
   Use more connections, reconnect regularly (requests: 100), or use fewer entry nodes.
 max_connections: >-
-  Callers keep {{ used | plural("connection") }} open to each task of {{ server }}, which accepts
-  {{ max | number }}.
+  {% if held < used %}With full pools, callers{% else %}Callers{% endif %} keep
+  {{ used | plural("connection") }} open to each task of {{ server }}, which accepts {{ max | number }}.
+  {%- if 0 < held < used %} Within an hour at this load, they open about {{ held | number }}.{% endif %}
   {%- if assumed_pool %} This assumes a pool of {{ assumed_pool }} in each calling task
   ({{ calling_tasks | plural("task") }}).{% endif %}
 fix_max_connections: >-

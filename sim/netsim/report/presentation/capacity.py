@@ -193,14 +193,14 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     reason = summary.overload_reason
     # Without faults, the tables of thresholds and workloads already show these two reasons.
     if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
-        yield f"At the current load, {render(reason)}."
+        yield _state_effect("At the current load", render(reason))
     if failures := describe_failures_without_event(result):
         yield failures
     if capacity is not None:
         if capacity.cause and capacity.cause.message.code == "bottleneck.together":
             yield "The bottlenecks appear at about the same load, so you need to fix each of them."
         if capacity.factor.value and (effect := _describe_excess_load(capacity)):
-            yield f"Above the max load, {effect}."
+            yield _state_effect("Above the max load", effect)
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
         for cause in summary.causes:
             is_resource = cause.message.code.startswith(("bottleneck.", "resource."))
@@ -221,6 +221,11 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         names = _quote_all(summary.load_workloads)
         yield f"These loads count the requests of {names}. All request rates scale together."
     yield from map(render, summary.notes)
+
+
+def _state_effect(load: str, effect: str) -> str:
+    """Say what happens at a load. `effect` is a clause, or the complete sentences of a finding."""
+    return f"{load}, a check fails. {effect}" if effect.endswith(".") else f"{load}, {effect}."
 
 
 def _describe_excess_load(capacity: Capacity) -> str | None:

@@ -77,7 +77,7 @@ def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[Th
         yield from judge_backlog(place, metrics)
         yield from () if may_fail else judge_calm_errors(place, metrics)
     yield from judge_cpu_credits(metrics)
-    yield from _list_exceeded_limits(metrics.model, findings)
+    yield from _list_exceeded_limits(metrics.measured_model, findings)
     for name in sorted(split_endpoints_by_load(scenario)[0]):
         yield from judge_backlog(Place("service", name), metrics)
     yield from judge_capacity(metrics)

@@ -28,9 +28,13 @@ from netsim.network.limits.connections import (
     check_snat_port_exhaustion,
 )
 from netsim.network.limits.conntrack import check_conntrack_table_capacity
-from netsim.network.limits.max_connections import find_connection_cap
+from netsim.network.limits.max_connections import (
+    enforced_connection_limits,
+    find_connection_cap,
+    list_pools_to,
+)
 from netsim.network.limits.open_files import open_connections_per_task
-from netsim.network.model.entities import Task
+from netsim.network.model.entities import Model, Task
 from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
@@ -253,12 +257,15 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
 def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield each service's connection or open file limit as a possible bottleneck.
 
-    Nothing is yielded unless the simulation had refused requests.
+    Without refused requests, only a limit that the pools exceed in the long run is yielded.
     """
-    if not has_errors(trial, "refused"):
+    limits = enforced_connection_limits(trial.metrics.measured_model)
+    exceeded = [each.where for each in limits if each.used > (each.max or 0)]
+    names = list(trial.scenario.endpoints) if has_errors(trial, "refused") else exceeded
+    if not names:
         return
     demands = open_connections_per_task(trial.model, are_pools_full=True)
-    for name in trial.scenario.endpoints:
+    for name in dict.fromkeys(names):
         tasks = trial.model.tasks_of(name)
         if not tasks or (cap := find_connection_cap(trial.model, tasks[0])) is None:
             continue
@@ -279,5 +286,31 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
             description,
             1.0 if needed > old else PLACEHOLDER_UTILIZATION_FOR_RANKING,
             {path: MAX_POOL_SIZE},
-            [ScenarioChange.from_keys_and_value([path], new, step)],
+            [
+                ScenarioChange.from_keys_and_value([path], new, step),
+                *_propose_smaller_pools(trial.model, name, old),
+            ],
         )
+
+
+def _propose_smaller_pools(model: Model, server: str, limit: int) -> Iterator[ScenarioChange]:
+    """Propose a pool size with which the full pools of all callers fit a server's limit."""
+    pools = [each for each in list_pools_to(model, server) if each.call.connection.kind == "pool"]
+    size = limit * len(model.tasks_of(server)) // max(1, sum(each.task_count for each in pools))
+    step = message("change.smaller_pools", service=server, new=size)
+    changes = [
+        change_connection(
+            [(*path, "connection") for path in each.key_paths],
+            _shrink_pool(each.call.connection, size),
+            step,
+        )
+        for each in pools
+        if 0 < size < each.call.connection.size
+    ]
+    if changes:
+        yield reduce(ScenarioChange.combine, changes)._replace(instructions=(step,), parts=())
+
+
+def _shrink_pool(pool: ConnectionPolicy, size: int) -> ConnectionPolicy:
+    larger = [key for key in ("pool", "min_size", "max_idle") if (getattr(pool, key) or 0) > size]
+    return pool.replace(**dict.fromkeys(larger, size))

@@ -1,0 +1,62 @@
+"""The connections that pools hold at a given load.
+
+A pool opens a connection only if all others are busy, and then keeps it. Its size is therefore the
+highest number of concurrent calls so far, which is the high-water mark of an M/G/infinity queue.
+"""
+
+from __future__ import annotations
+
+import math
+
+from netsim.core.time_units import PS_PER_S
+from netsim.network.limits.connections import ConnectionUsageEstimate
+from netsim.network.model.entities import Model
+from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.schema.connection import ConnectionPolicy
+
+#: How long the load is assumed to last: the busy hour of traffic engineering (ITU-T E.500). The
+#: high-water mark grows more slowly than the logarithm of this time.
+POOL_GROWTH_HORIZON_S = 3600
+#: Queueing and the network make a call last longer than its work. This is the factor of an M/M/1
+#: CPU at 75% utilization, and a generous round trip within a data center.
+_RESPONSE_TO_CPU_RATIO, _ROUND_TRIP_S = 4, 0.001
+
+
+def estimate_held_connections(model: Model, demand: ConnectionUsageEstimate) -> int:
+    """Return the connections that all clients of a workload or call keep open at their load."""
+    if demand.on_demand is None:
+        return demand.keep_alive_connection_count
+    call, rps = demand.on_demand
+    fan_out = RequestFanOut(model.scenario, call.to, demand.source, call.route)
+    response_s = fan_out.compute_total_work_ps(_RESPONSE_TO_CPU_RATIO) / PS_PER_S + _ROUND_TRIP_S
+    batch = call.count if call.parallel else 1
+    peak = _estimate_high_water_mark(
+        rps / batch / demand.client_count, response_s, _get_growth_time_s(call.connection)
+    )
+    work = model.scenario.endpoints[demand.source].work
+    if work.blocking and call.wait:
+        peak = min(peak, work.workers)
+    held = demand.client_count * max(batch * peak, call.connection.min_size)
+    return min(held, demand.keep_alive_connection_count)
+
+
+def _get_growth_time_s(pool: ConnectionPolicy) -> float:
+    """Return for how long a pool keeps the connections that it opened in a burst."""
+    # A FIFO pool uses its connections in turn, which keeps them from reaching the idle timeout.
+    lifetimes_ps = (pool.max_age, pool.idle if pool.order == "lifo" else None)
+    return min([POOL_GROWTH_HORIZON_S, *(each / PS_PER_S for each in lifetimes_ps if each)])
+
+
+def _estimate_high_water_mark(rps: float, response_s: float, duration_s: float) -> int:
+    """Return the number of concurrent calls that is expected to be exceeded less than once.
+
+    An arrival finds a Poisson distributed number of calls in progress, whose mean follows from
+    Little's law. Each arrival that finds exactly `peak` of them exceeds `peak`.
+    """
+    if not rps:
+        return 0
+    busy, log_arrivals = rps * response_s, math.log(rps * duration_s)
+    peak = math.ceil(busy)
+    while log_arrivals + peak * math.log(busy) - busy - math.lgamma(peak + 1) >= 0:
+        peak += 1
+    return peak
