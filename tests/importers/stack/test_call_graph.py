@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from netsim.importers.stack.call_graph import infer_calls
 from tests.helpers import REPO_ROOT
 from tests.importers.stack.helpers import read_stack
@@ -55,3 +57,19 @@ def test_addresses_in_mounted_config_files_become_calls(tmp_path: Path) -> None:
     assert actual["front", "shop"].port == 8080
     assert actual["shop", "mq"].kind == "queue"
     assert "secret" not in actual["shop", "mq"].evidence
+
+
+HOST_VARIABLES = "PGHOST PGHOSTADDR MYSQLHOST REDISHOST DBHOST APP_DBHOSTNAME dbserver STOREHOST"
+OTHER_VARIABLES = "PGDATABASE PGUSER PGSERVICE RABBITMQ_VHOST GHOST LOCALHOST DBHOSTING"
+
+
+@pytest.mark.parametrize("key", [*HOST_VARIABLES.split(), *OTHER_VARIABLES.split()])
+def test_host_variable_needs_no_separator(tmp_path: Path, key: str) -> None:
+    path = tmp_path / "stack.yml"
+    path.write_text(
+        f"services: {{api: {{image: a, environment: [{key}=store]}}, store: {{image: b}}}}"
+    )
+
+    calls = [(c.source, c.to, c.confidence) for c in infer_calls(read_stack([str(path)], {}))]
+
+    assert calls == [("api", "store", "explicit")] * (key in HOST_VARIABLES.split())

@@ -26,13 +26,19 @@ _HOST_LIST_PATTERN = re.compile(
 )
 #: Names of variables and options that hold an address: DB_HOST, --redis.server, ELASTIC_NODES.
 _ADDRESS_VARIABLE_NAME_PATTERN = re.compile(
-    r"(?:^|[_.\s-])(?:HOSTS?|HOSTNAME|SERVERS?|ADDR|ADDRESS(?:ES)?|URLS?|URIS?|ENDPOINTS?|"
-    r"BROKERS?|NODES?|BACKENDS?|UPSTREAMS?|TARGETS?|PEERS?|SEEDS?|MASTER|PRIMARY|LEADER|DSN|"
-    r"CONNECT|DISCOVERY|BOOTSTRAP|GATEWAY|PROXY|SERVICE|H)\d*"
+    r"(?:^|[_.\s-])(?:HOST(?:S|NAME|ADDR)?|SERVERS?|ADDR|ADDRESS(?:ES)?|URLS?|URIS?|"
+    r"ENDPOINTS?|BROKERS?|NODES?|BACKENDS?|UPSTREAMS?|TARGETS?|PEERS?|SEEDS?|MASTER|PRIMARY|"
+    r"LEADER|DSN|CONNECT|DISCOVERY|BOOTSTRAP|GATEWAY|PROXY|SERVICE|H)\d*"
     r"(?:$|[_.\s-](?:NAME|ADDR|HOST|URL|TCP|IP|API|INTERNAL|\d+)$)",
     re.IGNORECASE,
 )
 _CAMEL_CASE_BOUNDARY_PATTERN = re.compile(r"(?<=[a-z])(?=[A-Z])")
+#: Names of backends that variables join to HOST without a separator, as libpq's PGHOST does. Not
+#: every prefix will do, because VHOST, GHOST and LOCALHOST name no callee.
+_BACKEND_WORDS_PATTERN = (
+    "PG|POSTGRES|DB|DATABASE|SQL|MONGO|ORACLE|REDIS|VALKEY|CACHED?|MQ|AMQP|MQTT|RABBIT|KAFKA|NATS|"
+    "BROKER|QUEUE|ELASTIC|SEARCH|SOLR|SMTP|MAIL|LDAP|API|BACKEND"
+)
 #: Names of variables that hold the address of a client or of the service itself, not of a callee.
 _OWN_OR_CLIENT_ADDRESS_VARIABLE_PATTERN = re.compile(
     r"ALLOWED|TRUSTED|CORS|ORIGIN|ADVERTISE|CALLBACK|REDIRECT|NO_PROXY|VIRTUAL_HOST|COOKIE|CSRF|"
@@ -51,11 +57,7 @@ def find_hosts_and_ports_in_setting(text: str, key: str = "") -> Iterator[tuple[
     if _OWN_OR_CLIENT_ADDRESS_VARIABLE_PATTERN.search(key):
         return
     plain = text.strip().strip("\"'")
-    if (
-        key
-        and _ADDRESS_VARIABLE_NAME_PATTERN.search(_CAMEL_CASE_BOUNDARY_PATTERN.sub("_", key))
-        and _HOST_LIST_PATTERN.fullmatch(plain)
-    ):
+    if key and _HOST_LIST_PATTERN.fullmatch(plain) and _is_address_name(key, plain):
         for part in re.split(r"[,;\s]+", plain):
             yield _split_host_port(part)
     for match in _URL_PATTERN.finditer(text):
@@ -71,6 +73,18 @@ def find_hosts_and_ports_in_setting(text: str, key: str = "") -> Iterator[tuple[
         yield match[1], None
     for match in _NUMERIC_ID_AND_HOST_PATTERN.finditer(text):
         yield match[1], None
+
+
+def _is_address_name(key: str, value: str) -> bool:
+    """Return whether the name of a variable or option says that its value is an address.
+
+    A name without a separator must start with a kind of backend or with the host itself, as in
+    `MYSQLHOST=db` and `AUTHHOST=auth`.
+    """
+    host = re.escape(_split_host_port(value)[0])
+    joined = rf"(?i)({_BACKEND_WORDS_PATTERN}|^{host})(?=HOST|SERVER|ADDR|UR[LI])"
+    names = (_CAMEL_CASE_BOUNDARY_PATTERN.sub("_", key), re.sub(joined, r"\1_", key))
+    return any(map(_ADDRESS_VARIABLE_NAME_PATTERN.search, names))
 
 
 def _split_host_port(text: str) -> tuple[str, int | None]:
