@@ -209,3 +209,33 @@ def test_lossless_update_without_a_health_check_gets_a_note(*, has_check: bool) 
     note = warn_of_unchecked_starts([goal], scenario)
 
     assert (note and note.params["services"]) == (None if has_check else ("web",))
+
+
+@pytest.mark.slow
+def test_update_of_overloaded_original_files_has_no_figures() -> None:
+    """At 80 req/s, web needs 1.6 CPUs and has 1."""
+    overrides = {"load.users.rate": "80/s"}
+
+    fix = netsim.fix("swarm.yaml", zero_downtime=True, accept=["db"], overrides=overrides)
+
+    (update,) = (each for each in fix.goals if each.kind == "update")
+    assert (update.before.status, update.before.failed_requests) == ("inconclusive", None)
+    assert update.after.failed_requests is not None
+
+
+@pytest.mark.slow
+def test_figures_before_the_patch_exclude_the_changes_for_the_thresholds() -> None:
+    """The threshold needs more replicas, but the original files still have only one to update."""
+    Path("stack.yml").write_text(STACK.replace("replicas: 2", "replicas: 1"))
+    serial = SCENARIO.replace("cpu: 20ms", "cpu: 1ms, io_wait: 30ms, workers: 1")
+    Path("swarm.yaml").write_text(serial.replace("p95 < 1s", "p95 < 120ms"))
+    options = {"zero_downtime": True, "accept": ["db"]}
+
+    fix = netsim.fix("swarm.yaml", **options)
+    lenient = netsim.fix("swarm.yaml", overrides={"thresholds": ["users.errors < 5%"]}, **options)
+
+    assert [each.goals[0].before.status for each in (fix, lenient)] == ["fail", "pass"]
+    assert fix.goals[1].before.failed_requests == pytest.approx(
+        lenient.goals[1].before.failed_requests,
+        rel=0.2,  # The runs may differ in length.
+    )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Any, NamedTuple
 
 from netsim.analysis.advice.change import ScenarioChange, add_change, join_changes
@@ -47,7 +48,7 @@ class FixGoals(NamedTuple):
 
 @dataclass
 class Aim:
-    """A goal of the search, with its name and its figures before any change for it.
+    """A goal of the search, with its name and its figures when the search turned to it.
 
     `goal` is None if it cannot be simulated, because the swarm fails even without the event.
     `is_out_of_reach` says that it is missed, and that no edit of the files addresses its causes, as
@@ -91,12 +92,14 @@ class Fixer:
         )
         original = self.patcher.apply(())
         self._thresholds = create_threshold_goal(original, self._runner)
+        self._changes_for_thresholds: Changes = ()
 
     def find_patch(self) -> Verification:
         """Search for the changes, and return their last verification."""
         self._pursue(self._add_aim(GoalName(kind="thresholds"), self._thresholds, is_required=True))
         self.changes = self._search.prune([self._thresholds], self.changes)
-        for name, goal, is_required in list(self._list_event_goals()):
+        self._changes_for_thresholds = self.changes
+        for name, goal, is_required in list(self._list_event_goals(self.changes)):
             self._add_aim(name, goal, is_required=is_required)
         unmet = self.aims[1:]
         for _ in range(MAX_PASSES):
@@ -118,6 +121,21 @@ class Fixer:
             if self.changes == verification.changes:
                 break
         return verification
+
+    def describe_original(self, aim: Aim) -> GoalFigures:
+        """Return the figures of a goal for the unpatched files.
+
+        The search measures events on top of the changes for the thresholds, which may already
+        remove their harm. Unpatched files that fail even without an event have no figures.
+        """
+        goal = aim.goal
+        if self._changes_for_thresholds and aim.name.kind != "thresholds":
+            goal = self._original_event_goals.get(aim.name)
+        return describe_assessment(self._search.assess(goal) if goal else None)
+
+    @cached_property
+    def _original_event_goals(self) -> dict[GoalName, Goal[Any] | None]:
+        return {name: goal for name, goal, _ in self._list_event_goals(())}
 
     def find_manual_steps(self) -> Iterator[ManualStep]:
         """Yield changes that the patch cannot make, and that bring an unmet goal closer."""
@@ -214,9 +232,11 @@ class Fixer:
                     aim.before = figures if aim.before.status == "pass" else aim.before
                     yield aim
 
-    def _list_event_goals(self) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
+    def _list_event_goals(
+        self, changes: Changes
+    ) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
         """Yield the name of each goal on crashes and updates, the goal, and if it is required."""
-        options, runner, healthy = self.options, self._runner, self._get_healthy_trial()
+        options, runner, healthy = self.options, self._runner, self._get_healthy_trial(changes)
         if options.n_plus:
             goal = RedundancyGoal(runner, options.n_plus, 1, options.accept) if healthy else None
             yield GoalName(kind="n_plus", target=str(options.n_plus)), goal, True
@@ -244,12 +264,12 @@ class Fixer:
                 if not is_repeated and ignored.isdisjoint(case.services_only_on_this_node):
                     yield GoalName(kind="node", target=case.subject), case_goal, False
 
-    def _get_healthy_trial(self) -> Trial | None:
+    def _get_healthy_trial(self, changes: Changes) -> Trial | None:
         """Return a run of the steady state, unless the impact of events cannot be measured."""
-        scenario, goal = self.patcher.apply(self.changes), self._thresholds
+        scenario, goal = self.patcher.apply(changes), self._thresholds
         if isinstance(goal, ScenarioGoal):
             goal = LoadGoal(self._runner, select_load_sensitive_objectives(scenario))
-        load = self._search.assess(goal, self.changes)
+        load = self._search.assess(goal, changes)
         if load is None or (trial := load.outcome.trial) is None or explain_unsupported(scenario):
             return None
         errors = (each.error_rate.value or 0.0 for each in trial.metrics.workloads.values())

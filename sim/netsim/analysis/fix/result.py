@@ -51,14 +51,19 @@ class GoalFigures(AnalysisModel):
     services: tuple[str, ...] = ()
     runs: int = 0
 
+    @property
+    def is_measured(self) -> bool:
+        """Whether the experiment could be simulated."""
+        return self.reason is None or self.reason.code != "fix.not_simulated"
+
 
 class GoalResult(GoalName):
     """A goal before and after the patch.
 
     Attributes:
         is_required: Whether it decides the status. The others are improved only at no cost.
-        before: The figures before the first change for this goal. For all but "thresholds", that
-            is after the changes that the thresholds need.
+        before: The figures of the original files. A crash or an update is not measured if these
+            fail at this load even without it.
         after: The figures of the patched files with new seeds, without the manual steps.
         remedy: What else could meet the goal. It was not simulated.
     """

@@ -72,7 +72,7 @@ def fix(
         changes = tuple(map(fixer.describe_change, fixer.changes))
         patched, changed_goals = patcher.apply(fixer.changes), [each.goal for each in changes]
         results = [
-            _describe_goal(aim, verification, patched)
+            _describe_goal(aim, fixer.describe_original(aim), verification, patched)
             for aim in fixer.aims
             if aim.is_required or aim.name in changed_goals
         ]
@@ -124,7 +124,9 @@ def _validate(scenario: Scenario, files: list[str], goals: FixGoals) -> None:
         raise EngineError(f"--n-plus cannot be negative, got {goals.n_plus}")
 
 
-def _describe_goal(aim: Aim, verification: Verification, patched: Scenario) -> GoalResult:
+def _describe_goal(
+    aim: Aim, before: GoalFigures, verification: Verification, patched: Scenario
+) -> GoalResult:
     after = verification.check(aim.goal, is_required=aim.is_required)[1] if aim.goal else aim.before
     if aim.name.kind == "thresholds" and (checks := verification.list_matrix_checks()):
         status = combine_statuses([after.status, *(each.status for each in checks)])
@@ -132,7 +134,7 @@ def _describe_goal(aim: Aim, verification: Verification, patched: Scenario) -> G
     return GoalResult(
         **dict(aim.name),
         is_required=aim.is_required,
-        before=aim.before,
+        before=before,
         after=after,
         remedy=_suggest_remedy(aim.name, after, patched) if after.status == "fail" else None,
     )

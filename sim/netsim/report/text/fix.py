@@ -117,6 +117,8 @@ def _format_check(check: ThresholdResult | None) -> str:
 
 
 def _format_figure(figures: GoalFigures) -> str:
+    if not figures.is_measured:
+        return "not measured"
     if figures.failed_requests == 0 and figures.status == "fail":
         return "incomplete"  # An update that is stuck or rolled back fails no request.
     if figures.failed_requests is not None:
@@ -167,6 +169,11 @@ def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
 def _list_notes(fix: FixData) -> Iterator[str]:
     if fix.accepted:
         yield f"Outages of {join_with_conjunction(fix.accepted)} are accepted, and are not a goal."
+    if any(each.after.is_measured and not each.before.is_measured for each in fix.goals):
+        yield (
+            "Crashes and updates were not measured before the patch, because the original files "
+            "fail at this load even without them."
+        )
     yield from map(render, fix.notes)
 
 
