@@ -228,3 +228,22 @@ def test_trial_without_any_request_is_inconclusive() -> None:
         outcome = runner.evaluate(objectives.apply_to(scenario), objectives)
 
     assert outcome.status == "inconclusive"
+
+
+@pytest.mark.slow
+def test_overload_counts_the_requests_that_never_reach_the_bottleneck() -> None:
+    """90 req/s of 10 ms need 1.8 times the limit, but the full pool holds many of them back."""
+    text = (
+        ONE_NODE % 4
+        + """duration: 10s
+services:
+  api: {ports: ["80:80"], work: {cpu: 10ms}, resources: {limits: {cpus: 0.5}}}
+load:
+  users: {from: outside, to: "api:80", rate: 90/s, connection: {pool: 20}, timeout: 10s}
+"""
+    )
+
+    capacity = summarize(text).capacity
+
+    assert capacity.cause.code == "cpu_limit"
+    assert capacity.utilization == pytest.approx(1.8, rel=0.03)  # The kernel's work comes on top.

@@ -479,7 +479,8 @@ class _SummaryBuilder:
                 baseline.bottleneck_candidates if baseline else ()
             )
             cause = (now or bottleneck.bottleneck).to_cause()
-            utilization = now.utilization if now and not now.is_detected_by_errors else None
+            if baseline and now and not now.is_detected_by_errors:
+                utilization = baseline.estimate_offered_utilization(now)
         return Capacity(
             factor=search.max_load_factor,
             rps=search.compute_capacity_rps(load_rps),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import partial
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
 from netsim.analysis.advice.capacity import limit_users
@@ -22,7 +22,6 @@ from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.rejections import describe_invalid_scenario
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.network.build import build_model
-from netsim.network.demand import compute_demand
 from netsim.network.limits import check_limits
 from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.problems import ScenarioError
@@ -35,8 +34,6 @@ MIN_CHECK_GAIN, MIN_DEMAND_GAIN = 1.2, 1.05
 MAX_MISS_FACTOR = 1e4
 #: One run that is this far from the limits needs no repetition.
 CLEAR_MARGIN = 0.25
-#: The kind of bottleneck for each kind of resource in the demand model, where the names differ.
-_BOTTLENECK_BY_RESOURCE_KIND = {"nic_tx": "link", "switch": "link"}
 
 
 @dataclass
@@ -102,7 +99,7 @@ class LoadAssessment(Assessment):
         """
         measured = suspect.find_candidate_for_same_resource(trial.bottleneck_candidates) or suspect
         utilization = min(1.0, measured.utilization) or 1.0
-        demand = self._demands.get((measured.cause_code, measured.owner_name), 0.0)
+        demand = trial.get_demand(measured)
         missed = (c for c in self.outcome.checks if c.status != "pass" and not c.implicit)
         limits = [c.limit for c in missed if c.metric.endswith("utilization") and c.limit]
         # A threshold on utilization gets the same relative margin as 100% does otherwise.
@@ -123,22 +120,10 @@ class LoadAssessment(Assessment):
         candidates = self.outcome.trial.bottleneck_candidates if self.outcome.trial else ()
         return [c for c in candidates if c.is_utilization_analytical_estimate and c.utilization > 1]
 
-    @cached_property
-    def _demands(self) -> dict[tuple[str, str], float]:
-        """The highest expected utilization of each kind of resource of each service or group."""
-        assert self.outcome.trial is not None
-        model, demands = self.outcome.trial.model, dict[tuple[str, str], float]()
-        owners = {name: task.endpoint for name, task in model.tasks.items()}
-        for name, node in model.nodes.items():
-            owners |= dict.fromkeys((name, *node.switch_port_names_per_link), node.group)
-        for name, kind, utilization in compute_demand(model).resources:
-            owner = owners.get(name) or owners.get(name.partition("/")[0], name)
-            demands.setdefault((_BOTTLENECK_BY_RESOURCE_KIND.get(kind, kind), owner), utilization)
-        return demands
-
     @property
     def _overload(self) -> float:
-        return math.prod(max(1.0, each) for each in self._demands.values())
+        assert self.outcome.trial is not None
+        return math.prod(max(1.0, each) for each in self.outcome.trial.demands.values())
 
 
 @dataclass(eq=False)

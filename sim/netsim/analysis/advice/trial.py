@@ -9,7 +9,12 @@ from functools import cached_property
 from netsim.analysis.advice.bottlenecks import find_bottleneck_candidates
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 from netsim.analysis.experiment.run_length import find_feedback_period_ps
+from netsim.core.criteria import BUSY_UTILIZATION
+from netsim.network.demand import compute_demand
 from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
+
+#: The kind of bottleneck for each kind of resource in the demand model, where the names differ.
+_BOTTLENECK_BY_RESOURCE_KIND = {"nic_tx": "link", "switch": "link"}
 
 
 @dataclass
@@ -30,6 +35,33 @@ class Trial(TrialMeasurements):
             if not (each.is_utilization_analytical_estimate or each.is_detected_by_errors)
         )
         return next(measured, None)
+
+    @cached_property
+    def demands(self) -> dict[tuple[str, str], float]:
+        """The highest expected utilization of each kind of resource of each service or group."""
+        model, demands = self.model, dict[tuple[str, str], float]()
+        owners = {name: task.endpoint for name, task in model.tasks.items()}
+        for name, node in model.nodes.items():
+            owners |= dict.fromkeys((name, *node.switch_port_names_per_link), node.group)
+        for name, kind, utilization in compute_demand(model).resources:
+            owner = owners.get(name) or owners.get(name.partition("/")[0], name)
+            demands.setdefault((_BOTTLENECK_BY_RESOURCE_KIND.get(kind, kind), owner), utilization)
+        return demands
+
+    def get_demand(self, candidate: BottleneckCandidate) -> float:
+        """Return a resource's utilization if all offered requests reached it, or 0 if unknown."""
+        return self.demands.get((candidate.cause_code, candidate.owner_name), 0.0)
+
+    def estimate_offered_utilization(self, candidate: BottleneckCandidate) -> float:
+        """Return a resource's measured utilization, or its demand if the load exceeds it.
+
+        In an overload, some requests time out or wait before they reach the resource. A fixed
+        number of users slows down instead, so their demand cannot exceed what was measured.
+        """
+        is_open = all(load.users is None for load in self.scenario.load.values())
+        demand = self.get_demand(candidate) if is_open else 0.0
+        is_overloaded = demand > 1 and candidate.utilization >= BUSY_UTILIZATION
+        return max(candidate.utilization, demand) if is_overloaded else candidate.utilization
 
     @property
     def may_throttle_on_port_search(self) -> bool:
