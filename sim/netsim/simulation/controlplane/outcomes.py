@@ -81,7 +81,7 @@ def collect_final_services(
 ) -> dict[str, PlacedService]:
     """Return the services as the events with these outcomes left them, if that state is final."""
     is_decided = outcomes and all(each.state for each in outcomes)
-    if not (is_decided and _has_no_upcoming_swarm_changes(swarm)):
+    if not (is_decided and _has_no_upcoming_swarm_changes(swarm)) or _has_returning_node(swarm):
         return {}
     names = swarm.underlay.names
     return {
@@ -91,6 +91,17 @@ def collect_final_services(
         )
         for name, service in swarm.store.services.items()
     }
+
+
+def _has_returning_node(swarm: SwarmCluster) -> bool:
+    """Return whether a healthy node is marked as down only until its agent has reconnected."""
+    leader, underlay = swarm.raft.leader_with_quorum, swarm.underlay
+    return leader is not None and any(
+        node.state == "down"
+        and underlay.is_daemon_active_in_swarm(index)
+        and underlay.can_connect(index, leader)
+        for index, node in enumerate(swarm.store.nodes)
+    )
 
 
 def _classify_recovery(
