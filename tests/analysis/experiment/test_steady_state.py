@@ -72,6 +72,12 @@ def test_target_beyond_the_capacity_of_a_task_does_not_pass() -> None:
     assert result.summary.capacity.rps.value < 100
 
 
+def test_removed_tasks_are_not_an_imbalance() -> None:
+    scenario = loads(AUTOSCALED, overrides={"services.web.replicas": 4, "duration": "120s"})
+
+    assert not netsim.run(scenario, runs=1, advice="none").summary.slowdowns
+
+
 @pytest.mark.slow
 def test_update_at_a_low_load_stops_the_only_task() -> None:
     scenario = loads(AUTOSCALED, overrides={"services.web.image.startup_time": "5s"})

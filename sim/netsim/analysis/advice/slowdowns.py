@@ -78,7 +78,8 @@ def _measure_excessive_task_share(trial: TrialMeasurements, service: str) -> flo
     count = len(trial.model.tasks_of(service))
     runs = [run.endpoints[service] for run in trial.records if service in run.endpoints]
     has_events = trial.scenario.faults or any(each.scale for each in trial.scenario.operations)
-    if has_events or {len(run.tasks) for run in runs} != {count}:
+    is_autoscaled = any(spec.autoscale for spec in trial.scenario.services.values())
+    if has_events or is_autoscaled or {len(run.tasks) for run in runs} != {count}:
         return None
     busiest = fmean(max(task.requests for task in run.tasks.values()) for run in runs)
     fair = fmean(run.sum_over_tasks("requests") for run in runs) / count
