@@ -10,9 +10,11 @@ import netsim
 from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.failure_matrix.aftermath import simulate_aftermath
 from netsim.analysis.loading import loads
+from netsim.network.build import build_model
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.simulation.run import simulate
 from tests.analysis.failure_matrix.scenarios import RPS, SHOP, run_without_advice, simulate_matrix
 from tests.analysis.failure_matrix.test_steady_state import observe
 
@@ -50,13 +52,52 @@ def test_gate_fails_if_a_crash_leaves_a_slight_overload(rps: int, status: str) -
     assert result.summary.failure_matrix[0].is_ongoing == (status == "fail")
 
 
+def test_healthy_nodes_that_are_briefly_down_are_no_lasting_overload() -> None:
+    """The agents of two workers find the new leader late, and the run ends before they do."""
+    changes = {
+        "faults": "[{at: 3s, crash: manager-1}]",
+        "duration": "65s",
+        "load.users.rate": "60/s",
+        "thresholds": "[users.latency.p50 < 1s]",
+    }
+    scenario = netsim.load(EXAMPLES / "matrix-overload.yaml", changes)
+
+    record = simulate(scenario, build_model(scenario), 1, 0)
+
+    assert {"worker-2", "worker-3"} < {
+        x["who"] for x in record.timeline if x["what"] == "node down"
+    }
+    assert not record.final_services
+
+
+@SLOW
+def test_gate_fails_if_a_crash_leaves_too_few_pooled_connections() -> None:
+    """Two pools of two connections serve 40 of 41 queries of 100 ms per second."""
+    db = {"work": {"io_wait": "100ms"}, "placement": {"constraints": ["node.role == manager"]}}
+    changes = {
+        "services.app.work": "{cpu: 1ms, workers: 1000}",
+        "services.app.calls": "[{to: db, connection: {pool: 2}}]",
+        "load.users.rate": "41/s",
+        "thresholds": "[failure_matrix.node.worker-1.errors_for < 30s]",
+    }
+    overrides = netsim.Overrides(set=changes, add={"services.db": db})
+    scenario = netsim.load(EXAMPLES / "matrix-overload.yaml", overrides)
+
+    result = netsim.run(scenario, advice="none", failure_matrix=True)
+
+    (row,) = (each for each in result.summary.failure_matrix if each.target == "worker-1")
+    assert (result.status, row.is_ongoing) == ("fail", True)
+    assert row.screening.busiest_resource == "app/pool"
+    assert row.screening.utilization == pytest.approx(41 / 40, rel=0.02)
+
+
 @SLOW
 def test_crash_that_leaves_too_few_consumers_misses_the_thresholds() -> None:
     """Two tasks with four workers of 200 ms process 40 of 42 jobs per second."""
     row = simulate_rows("matrix-consumers")["worker-1"]
 
     assert "capacity" in [each.metric for each in row.thresholds if each.status == "fail"]
-    assert not row.is_ongoing  # No request waits for a job.
+    assert (row.is_ongoing, row.may_be_overloaded) == (False, False)  # No request waits for a job.
 
 
 @SLOW

@@ -9,6 +9,7 @@ and explained by the same code as the scenario's own events. Start with `build`,
 4. `observation` to simulate a run of a case until clients have recovered or clearly cannot. For a
    drain, `maintenance` plays the operator.
 5. `aftermath` to measure the state that the run ends in, on which the thresholds are judged.
+   `overload` decides from them whether requests pile up for good.
 6. `rows` to turn a case into a row of `netsim.results.schema.failure_matrix`, and `reproduction`
    to write its typical run as options. `series` keeps each case's runs and row, and `luck` says
    how many it needs to count as harmless.

@@ -32,6 +32,7 @@ from netsim.analysis.failure_matrix.observation import (
     FailureCaseRun,
     FailureCaseSimulator,
 )
+from netsim.analysis.failure_matrix.overload import mark_overload
 from netsim.analysis.failure_matrix.reproduction import describe_typical_run
 from netsim.analysis.failure_matrix.rows import (
     add_thresholds,
@@ -570,7 +571,8 @@ class _FailureMatrixBuilder:
         fails the most requests, and all that a threshold covers. One that is merely expected to
         recover gives way to one that was simulated.
         """
-        rows = [(add_thresholds(each.row, each.checks), each) for each in self.series]
+        scenario = self.observer.model.scenario
+        rows = [(mark_overload(add_thresholds(x.row, x.checks), scenario), x) for x in self.series]
         rows.sort(key=lambda pair: pair[0].severity, reverse=True)
         leaders = [row for row, _ in rows if (row.kind, row.target) == ("node", LEADER_TARGET)]
         leaders.sort(key=lambda row: (row.method, row.outcome) == ("screened", "recovered"))

@@ -29,7 +29,6 @@ from netsim.results.schema.failure_matrix import (
     MatrixOutcome,
 )
 from netsim.results.schema.thresholds import ThresholdResult
-from netsim.results.thresholds.failure_matrix import judge_backlog_after_event
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 
@@ -154,8 +153,6 @@ def add_thresholds(row: FailureImpact, checks: Sequence[ThresholdResult]) -> Fai
             cause = cause if cause and cause.code == CauseCode.HEALTH_CHECK else None
         code, where = (cause.code, cause.where) if cause else (CauseCode.THRESHOLD, row.target)
         update["outcome_cause"] = cause = Cause(code=code, where=where, message=text)
-        # A slight overload takes minutes to cause timeouts, but they do not end after that.
-        update["is_ongoing"] = row.is_ongoing or judge_backlog_after_event(checks) == "fail"
         if not row.errors_by_cause:
             update |= dict(EventCauses.without_failures(cause, cause))
     return row.model_copy(update=update)

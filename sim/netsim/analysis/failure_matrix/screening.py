@@ -48,7 +48,7 @@ MAX_UNDOUBTED_UTILIZATION = 0.7
 #: On a busy node, a startup may take this many times as long as on an idle one.
 MAX_STARTUP_SLOWDOWN = 2
 #: The resources of a task that the other replicas must make up for when it is lost.
-TASK_RESOURCE_KINDS = ("cpu_limit", "threads", "workers")
+TASK_RESOURCE_KINDS = ("cpu_limit", "threads", "workers", "pool", "rate_limit", "concurrency_limit")
 
 
 class Prediction(NamedTuple):

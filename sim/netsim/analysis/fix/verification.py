@@ -157,8 +157,11 @@ def count_update_runs(scenario: Scenario, service: str) -> int:
 
 
 def _find_complete_row(rows: Sequence[FailureImpact], goal: CaseGoal) -> FailureImpact | None:
+    """Return the row of an update, or that of a crash after which the errors do not stop."""
+    case = goal.case.description
     for row in rows:
-        is_same = (row.kind, row.target) == ("update", goal.case.description.target)
+        is_same = (row.kind, row.target) == (case.kind, case.target)
+        is_same &= row.kind == "update" or row.is_ongoing
         if is_same and row.method == "simulated" and row.simulated_fraction == 1:
             return row
     return None

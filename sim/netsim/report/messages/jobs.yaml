@@ -18,7 +18,7 @@ stalled: >-
   {{ service }} keeps waiting on its connection to the lost broker, and takes no jobs
   {{ "until it is restarted" if delay_s is none else "for " ~ delay_s | duration }}
 set_options: >-
-  to protect its background jobs, configure the "{{ service }}" service with {{ settings | listed }}
+  protect the background jobs of "{{ service }}" by configuring it with {{ settings | listed }}
 fix: Configure the {{ service }} service with {{ settings | listed }}.
 name_library: >-
   Name the library in the software key of {{ service }}, such as celery, or set ack, prefetch and

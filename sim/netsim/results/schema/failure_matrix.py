@@ -134,6 +134,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     is_ongoing: bool = False
     """Whether requests still failed at the end of a run, or the event leaves an overload in which
     they pile up. Both figures are then lower bounds."""
+    may_be_overloaded: bool = False
+    """Whether such an overload is possible, but the runs could not decide it."""
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0

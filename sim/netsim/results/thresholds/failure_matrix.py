@@ -6,22 +6,19 @@ from collections.abc import Iterable, Sequence
 from fnmatch import fnmatchcase
 from operator import attrgetter
 
-from netsim.core.cause import CauseCode
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.failure_matrix import SCREENING_MARGIN, FailureCase, FailureImpact
 from netsim.results.schema.summary import Summary
-from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_verdict,
-    combine_statuses,
     judge_estimate_against_threshold,
     meets_limit,
     select_worst_verdict,
 )
 from netsim.scenario.thresholds import Threshold
 
-_WORKLOAD_BACKLOG_CHECK = ("implicit.sustained", "workload")
 #: The metrics that have no confidence interval, with the section of a row and the field in it.
 _MATRIX_ROW_FIELD_BY_METRIC = {
     "jobs_lost": ("jobs", "lost"),
@@ -122,33 +119,7 @@ def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> Thres
     estimate, runs = get_estimate(row, threshold.metric), len(row.errors_for_s.samples)
     verdict = judge_estimate_against_threshold(threshold, estimate, runs, row.target)
     counts_requests = threshold.metric not in _MATRIX_ROW_FIELD_BY_METRIC
-    if verdict.status == "pass" and counts_requests and _may_stay_overloaded(row):
+    if verdict.status == "pass" and counts_requests and row.may_be_overloaded:
         reason = message("matrix.may_be_overloaded", target=row.target)
         return build_verdict(threshold, "inconclusive", reason, match=row.target)
     return verdict
-
-
-def judge_backlog_after_event(checks: Sequence[ThresholdResult]) -> Status:
-    """Return whether requests are served as fast as they arrive, given a row's `thresholds`.
-
-    A backlog that grows for the length of a run lasts if the utilization law proves an overload.
-    """
-    unmet = [each for each in checks if each.status != "pass" and each.implicit]
-    statuses = [
-        each.status
-        for each in unmet
-        if each.implicit
-        and (each.implicit.code, each.implicit.params.get("kind")) == _WORKLOAD_BACKLOG_CHECK
-    ]
-    if statuses:
-        statuses += (each.status for each in unmet if each.metric == "capacity")
-    return combine_statuses(statuses)
-
-
-def _may_stay_overloaded(row: FailureImpact) -> bool:
-    """Return whether requests could start to fail again after the runs of a row have ended."""
-    if row.thresholds:
-        return judge_backlog_after_event(row.thresholds) != "pass"
-    is_queued = row.outcome_cause is not None and row.outcome_cause.code == CauseCode.BACKLOG
-    is_full = row.screening is not None and row.screening.utilization >= 1
-    return is_queued or (is_full and row.kind in ("node", "zone"))
