@@ -236,6 +236,7 @@ def run(
         summary, is_summary_complete = _analyze(
             completed, command, tracker, show, processes, is_interrupted=interrupted
         )
+        result = get_result()  # Its longer runs need the pool.
     skipped = message("run_warning.advice_interrupted", has_capacity=summary.capacity is not None)
     warnings = [] if is_summary_complete else [skipped]
     if interrupted:
@@ -243,7 +244,7 @@ def run(
         warnings = [message("run_warning.interrupted", completed=len(records), planned=planned)]
     else:
         tracker.finish()
-    return _complete_result(model, get_result(), summary, warnings)
+    return _complete_result(model, result, summary, warnings)
 
 
 def _analyze(

@@ -59,3 +59,19 @@ def test_only_inconclusive_points_get_more_runs(
     sweep = netsim.sweep(file, runs=runs, cache=False)
 
     assert [(point.result, point.runs) for point in sweep.points] == expected
+
+
+def test_point_whose_update_outlasts_its_runs_gets_longer_ones(tmp_path: Path) -> None:
+    """The old task is killed after 10 s, so the update cannot end within a run of 8 s."""
+    (tmp_path / "update.yaml").write_text(
+        "netsim: 1\nduration: 8s\nnodes: {node: {role: manager}}\n"
+        "services: {web: {ports: ['80:80']}}\n"
+        "load: {users: {from: outside, to: 'web:80', rate: 20/s, timeout: 1s}}\n"
+        "operations: [{at: 1s, update: {web: {force: true}}}]\n"
+    )
+    file = tmp_path / "sweep.yaml"
+    file.write_text("sweep: {scenario: update.yaml, vary: {seed: [1]}}")
+
+    fixed, decided = (netsim.sweep(file, runs=runs, cache=False).points[0] for runs in (5, None))
+
+    assert (fixed.result, decided.result) == ("inconclusive", "pass")
