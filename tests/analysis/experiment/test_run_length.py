@@ -62,3 +62,13 @@ def test_port_search_counts_once_time_wait_holds_half_of_the_ports(rps: int) -> 
     trial = simulate({"load.users.rate": f"{rps}/s"})
 
     assert trial.may_throttle_on_port_search == (rps * 60 > 28_232 / 2)
+
+
+def test_port_search_counts_if_one_task_gets_all_requests() -> None:
+    """One multiplexed connection leads to one of three tasks, which opens 300 x 60 ports."""
+    pinned = {"services.web.replicas": "3", "load.users.rate": "300/s"}
+
+    assert not simulate(pinned).may_throttle_on_port_search
+    assert simulate(
+        pinned | {"load.users.connection": "{streams: 999}"}
+    ).may_throttle_on_port_search

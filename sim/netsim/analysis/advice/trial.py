@@ -5,6 +5,7 @@ from __future__ import annotations
 from copy import copy
 from dataclasses import dataclass
 from functools import cached_property
+from statistics import fmean
 
 from netsim.analysis.advice.bottlenecks import find_bottleneck_candidates
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
@@ -73,8 +74,15 @@ class Trial(TrialMeasurements):
         return any(
             services[each.owner_name].resources.limits.cpus
             for each in self.bottleneck_candidates
-            if each.cause_code == "ports" and each.utilization > 0.5 and each.owner_name in services
+            if each.cause_code == "ports" and each.owner_name in services
+            if each.utilization * self._measure_imbalance(each.owner_name) > 0.5
         )
+
+    def _measure_imbalance(self, service: str) -> float:
+        """Return the requests of a service's busiest task as a multiple of an even share."""
+        runs = (record.endpoints[service] for record in self.records if service in record.endpoints)
+        counts = ([task.requests for task in run.tasks.values()] for run in runs)
+        return max((max(each) / fmean(each) for each in counts if any(each)), default=1.0)
 
     @property
     def may_differ_in_other_runs(self) -> bool:
