@@ -84,6 +84,29 @@ def test_queue_delay_is_capped_by_time_until_link_recovers() -> None:
     assert delays_s == pytest.approx([2.0864, 86_400, 1, 0], abs=1e-4)
 
 
+@pytest.mark.parametrize(
+    ("fault", "column"),
+    [
+        ("link: m-1, rate: 1Mbit", "rate_limit_bps"),
+        ("link: m-1, loss: 5%", "loss_rate"),
+        ("link: m-1, delay: 5ms", "link_delay_ps"),
+        ("partition: [[m-1], [w-1]]", "partition_side"),
+        ("steal: w-1, share: 100%", "frozen"),
+    ],
+)
+def test_overlapping_faults_last_until_the_second_one_ends(fault: str, column: str) -> None:
+    cluster = swarm_from_yaml(
+        "netsim: 1\nnodes: {m: {role: manager}, w: {}}\n"
+        f"faults: [{{at: 1s, {fault}, for: 3s}}, {{at: 3s, {fault}, for: 3s}}]"
+    )
+
+    cluster.env.run(until=5)
+    assert getattr(cluster.underlay, column).any()
+    cluster.env.run(until=7)
+    assert not getattr(cluster.underlay, column).any()
+    assert cluster.cpus.dockerd[1].cores == cluster.cpus.dockerd[0].cores
+
+
 def test_node_is_marked_down_if_heartbeat_delay_exceeds_5_s() -> None:
     """Two queues of 2.4 s stay below the agent's timeout; two queues of 2.6 s exceed it."""
     scenario = scenario_yaml("", managers=1, workers=1)

@@ -47,6 +47,10 @@ class FaultInjector(SwarmComponent):
         self.swarm = swarm
         self.power = power
         self._degrading_faults: dict[str, list[FaultSpec]] = {}  # By task.
+        self._link_faults: list[tuple[FaultSpec, list[int], int]] = []  # With nodes and end time.
+        self._partitions: list[FaultSpec] = []
+        self._steals: list[tuple[float, list[int]]] = []  # The stolen fraction, and the nodes.
+        self._cores_without_steal: dict[object, float] = {}
         self.bonds = BondDrivers(swarm.context, swarm.on_topology_change)
         for fault in swarm.scenario.faults:
             self.env.process(self._inject_after_timeout(fault))
@@ -129,25 +133,31 @@ class FaultInjector(SwarmComponent):
 
     def link(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Add loss or delay to the links of the nodes, or limit their bandwidth."""
-        underlay = self.underlay
         self._start_failover_record(fault, nodes)
-        links = np.ix_([DIRECTION_TX] if fault.one_way else [DIRECTION_TX, DIRECTION_RX], nodes)
-        columns = (
-            underlay.loss_rate,
-            underlay.link_delay_ps,
-            underlay.rate_limit_bps,
-            underlay.rate_limit_end_ps,
-        )
-        saved = [column[links].copy() for column in columns]
-        underlay.loss_rate[links] = fault.loss or 0.0
-        underlay.link_delay_ps[links] += fault.delay or 0
-        if fault.rate is not None:
-            underlay.rate_limit_bps[links] = fault.rate
-            underlay.rate_limit_end_ps[links] = self.env.now_ps + (fault.for_ or NEVER_PS // 2)
-        self.swarm.on_topology_change()
+        active = fault, nodes, self.env.now_ps + (fault.for_ or NEVER_PS // 2)
+        self._link_faults.append(active)
+        self._apply_link_faults()
         yield from self._wait_for_fault_end(fault)
-        for column, values in zip(columns, saved, strict=True):
-            column[links] = values
+        self._link_faults.remove(active)
+        self._apply_link_faults()
+
+    def _apply_link_faults(self) -> None:
+        """Set all links from the faults in progress, which can end in any order.
+
+        Their delays add up. Of several loss rates or bandwidth limits, the latest applies.
+        """
+        underlay = self.underlay
+        for column in (underlay.loss_rate, underlay.link_delay_ps, underlay.rate_limit_bps):
+            column[:] = 0
+        underlay.rate_limit_end_ps[:] = NEVER_PS
+        for fault, nodes, end_ps in self._link_faults:
+            links = np.ix_([DIRECTION_TX] if fault.one_way else [DIRECTION_TX, DIRECTION_RX], nodes)
+            underlay.link_delay_ps[links] += fault.delay or 0
+            if fault.loss is not None:
+                underlay.loss_rate[links] = fault.loss
+            if fault.rate is not None:
+                underlay.rate_limit_bps[links] = fault.rate
+                underlay.rate_limit_end_ps[links] = end_ps
         self.swarm.on_topology_change()
 
     def block(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
@@ -212,8 +222,8 @@ class FaultInjector(SwarmComponent):
         Nodes that a majority of the managers cannot reach count as failed.
         """
         underlay, raft = self.underlay, self.swarm.raft
-        saved = underlay.partition_side.copy()
-        underlay.partition([underlay.index[name] for name in group] for group in fault.target)
+        self._partitions.append(fault)
+        self._apply_latest_partition()
         sides = underlay.partition_side.tolist()
         if raft.leader_with_quorum is not None:
             quorum_side = sides[raft.leader_with_quorum]
@@ -226,8 +236,13 @@ class FaultInjector(SwarmComponent):
         self._start_failover_record(fault, isolated)
         self.swarm.on_topology_change()
         yield from self._wait_for_fault_end(fault)
-        underlay.partition_side[:] = saved
+        self._partitions.remove(fault)
+        self._apply_latest_partition()
         self.swarm.on_topology_change()
+
+    def _apply_latest_partition(self) -> None:
+        groups = (group for fault in self._partitions[-1:] for group in fault.target)
+        self.underlay.partition([self.underlay.index[name] for name in each] for each in groups)
 
     def switch_down(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Take down a rack's switch, or all switches if no rack is named, until the fault ends."""
@@ -322,27 +337,27 @@ class FaultInjector(SwarmComponent):
 
         A fraction close to 100% freezes the nodes.
         """
-        cpus = self.swarm.cpus
         fraction = DEFAULT_STEAL_FRACTION if fault.share is None else fault.share
         freezes = self.constants.is_machine_frozen(fraction)
         self._start_failover_record(fault, nodes if freezes else ())
-        if freezes:
-            fraction = 1
-        pools = (pool[node] for node in nodes for pool in (cpus.dockerd, cpus.busy_threads))
-        saved_cores = {pool: pool.cores for pool in pools}
-        for pool, cores in saved_cores.items():
-            pool.set_cores(cores * max(1e-6, 1 - fraction))
-        for node in nodes:
-            self.channel.record_cpu_steal(node, fraction)
-            if freezes:
-                self.power.freeze(node)
+        active = (1 if freezes else fraction), nodes
+        self._steals.append(active)
+        self._apply_largest_steal(nodes)
         yield from self._wait_for_fault_end(fault)
-        for pool, cores in saved_cores.items():
-            pool.set_cores(cores)
-        for node in nodes:
-            self.channel.record_cpu_steal(node, 0)
-            if freezes:
-                self.power.unfreeze(node)
+        self._steals.remove(active)
+        self._apply_largest_steal(nodes)
+
+    def _apply_largest_steal(self, nodes: list[int]) -> None:
+        cpus = self.swarm.cpus
+        stolen = {x: max((f for f, hit in self._steals if x in hit), default=0) for x in nodes}
+        for node, fraction in stolen.items():
+            for pool in (cpus.dockerd[node], cpus.busy_threads[node]):
+                cores = self._cores_without_steal.setdefault(pool, pool.cores)
+                pool.set_cores(cores * max(1e-6, 1 - fraction))
+        for node, fraction in stolen.items():
+            self.channel.record_cpu_steal(node, fraction)
+            if (fraction == 1) != self.underlay.frozen[node]:
+                (self.power.freeze if fraction == 1 else self.power.unfreeze)(node)
 
     def slow_disk(self, fault: FaultSpec, nodes: list[int]) -> SimpyProcessGenerator:
         """Slow down the Raft log writes of the nodes."""
