@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from netsim.core.stats.intervals import Estimate
 from netsim.report.html.run_page import render_run
 from netsim.report.presentation import build_run_view
 from netsim.results.schema.failovers import JobImpact
+from netsim.results.schema.summary import Capacity, CurvePoint
 from tests.report.browser.chromium import CHROMIUM_PATH, ChromiumTab, launch_chromium
 from tests.report.hostile_results import make_hostile
 from tests.report.html.sample_pages import ANALYSIS_PAGES, REALISTIC_PAGES
@@ -35,8 +37,12 @@ LIST_LAYOUT_PROBLEMS = """
     const placed = [];
     for (const label of chart.querySelectorAll(".main-svg text")) {
       const box = label.getBoundingClientRect();
+      // Plotly cuts the label of a vertical line at the sides of the plot area.
+      const clipPath = label.closest("[clip-path]")?.getAttribute("clip-path");
+      const isCut = /x["')]+$/.test(clipPath);
+      const sides = isCut ? chart.querySelector(".nsewdrag").getBoundingClientRect() : frame;
       const overhang = Math.max(
-        frame.left - box.left, box.right - frame.right,
+        sides.left - box.left, box.right - sides.right,
         frame.top - box.top, box.bottom - frame.bottom);
       if (!box.width || label.getAttribute("transform")?.match(/rotate\\(-?[1-8]/)) continue;
       for (const [text, other] of placed) {
@@ -105,6 +111,34 @@ def test_realistic_page_is_readable_and_small(tab: ChromiumTab, name: str) -> No
         assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
         assert tab.list_console_problems() == []
     assert len(page) <= 2 * len(REALISTIC_PAGES["quickstart"]())
+
+
+@pytest.mark.slow
+def test_label_of_a_six_digit_max_load_fits_a_phone_screen(tab: ChromiumTab) -> None:
+    result = simulate("large")
+    summary, rps = result.summary, Estimate(162_000, 122_000, 186_000)
+    update = {
+        "load_rps": 100_000,
+        "capacity": Capacity(factor=Estimate(1.62, 1.22, 1.86), rps=rps),
+        "workload": next(iter(result.workload_metrics)),
+        "curve": tuple(
+            CurvePoint(
+                factor=factor,
+                load_rps=factor * 100_000,
+                offered_per_s=factor * 100_000,
+                throughput_per_s=factor * 100_000,
+                p50_s=0.04,
+                p99_s=factor / 10,
+                error_rate=0,
+            )
+            for factor in (1, 1.4, 1.8)
+        ),
+    }
+    result = result.model_copy(update={"summary": summary.model_copy(update=update)})
+
+    tab.open(render_run(result), PHONE_SIZE)
+
+    assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
 
 
 @pytest.mark.slow

@@ -31,6 +31,8 @@ from netsim.results.schema.workloads import WorkloadMetrics
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
+#: The characters that fit between the line of a load and the edge of the chart on a phone.
+MAX_LOAD_LABEL_LENGTH = 10
 #: More series than this are hard to distinguish in one chart.
 MAX_SERIES_PER_CHART = 4
 MAX_EVENT_MARKERS = 12
@@ -121,13 +123,15 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
         if maximum.low and maximum.high:
             charts.shade_x_axis_range(figure, maximum.low, maximum.high, charts.ORANGE)
     positions_rps = [load_rps for load_rps, _, _ in markers] or [0.0]
-    end_rps = max(1.03 * highest_rps, 1.3 * max(positions_rps))
+    end_rps = max(1.03 * highest_rps, 1.4 * max(positions_rps))
     figure.update_xaxes(range=[0, end_rps])
     # Labels of close lines point outward, so that they cannot overlap. Those of distant lines point
     # inward, so that the edge of the plot does not clip them.
     is_close = 0 < max(positions_rps) - min(positions_rps) < 0.45 * end_rps
     anchors = ("right", "left") if is_close else ("left", "right")
+    is_long = any(len(label.partition("\n")[2]) > MAX_LOAD_LABEL_LENGTH for _, label, _ in markers)
     for (load_rps, label, color), anchor in zip(sorted(markers), anchors, strict=False):
+        label = label.removesuffix(" req/s") if is_long else label  # The axis has the unit.
         charts.add_labeled_vertical_line(figure, load_rps, label, color, anchor)
 
 
