@@ -141,7 +141,7 @@ class LocalSwarm:
                     stdout=log,
                     stderr=log,
                     start_new_session=True,
-                    preexec_fn=lambda: join_lab_cgroup(node, number),
+                    preexec_fn=lambda: join_lab_cgroup(node, number % (os.cpu_count() or 1)),
                 )
             )
 

@@ -43,6 +43,7 @@ class CauseCode(StrEnum):
     NO_IMAGE = auto()
     UNHEALTHY = auto()
     EXIT_CODE = auto()
+    RESTART_POLICY = auto()
     REJOIN_FAILED = auto()
     PERMANENT_FAULT = auto()
     RUN_ENDED = auto()

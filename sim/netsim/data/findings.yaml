@@ -309,6 +309,10 @@ risk:
       Failed health checks count once start_period is over. If a task is still starting after the last retry, Swarm replaces it
       with one that fails in the same way. A CPU limit below 1 makes the startup longer.
     fix: Raise start_period, or the CPU limit.
+  restart-attempts:
+    title: Maintenance can use up the restart policy
+    why: Swarm counts each drain and each lost node toward max_attempts. A replica without attempts left stays down until the service is updated or the leader changes.
+    fix: Remove restart_policy.max_attempts, or allow several attempts within a window.
   update-stuck:
     title: Start-first update can never finish
     why: >-

@@ -111,6 +111,7 @@ def _has_multi_node_overlay(model: Model) -> bool:
 
 def _has_several_overlays(model: Model) -> bool:
     used = {name for service in model.scenario.services.values() for name in service.networks}
+    used.update(model.ingress_network for port in model.ports if port.mode == "ingress")
     scopes = [network.driver.scope for name, network in model.networks.items() if name in used]
     return len(model.nodes) > 1 and scopes.count("swarm") > 1
 

@@ -163,7 +163,7 @@ def test_autoscaler_corrects_a_manual_change_of_the_replicas(tmp_path: Path) -> 
     model = build_model(load_scenario_text(autoscale_scenario_yaml(duration=12), tmp_path))
     run = SimulationRun(model, 3, 0)
     run.env.run(until=7)
-    run.env.process(run.swarm.orchestrator.scale("web", 9))
+    run.env.process(run.swarm.updater.scale("web", 9))
     steps = list_scaling_steps(run.run())
     assert steps == [(5.0, "2 to 5"), (10.0, "9 to 5")]
 

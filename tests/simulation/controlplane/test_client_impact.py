@@ -16,7 +16,6 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import add_runtime_task, build_model, copy_model_with_runtime_tasks
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestLog, RunRecord
-from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.dataplane.commands import CommandKind
 from tests.helpers import load_scenario_text
 from tests.simulation.controlplane.loaded_swarms import (
@@ -217,10 +216,7 @@ def test_update_attaches_second_network_without_failing_requests(tmp_path: Path)
     scenario = load_scenario_text(source, tmp_path)
     cluster = build_swarm(build_model(scenario), 3, 0)
     cluster.env.run_until_ps(29 * PS_PER_S)
-    slots = cluster.store.services["web"].group_runnable_tasks_by_slot()
-    running = [
-        task for tasks in slots.values() for task in tasks if task.state == TaskState.RUNNING
-    ]
+    running = cluster.store.services["web"].running_tasks
     assert len(running) == 8
     assert {task.spec.networks for task in running} == {("shop", "more")}
     result = simulate_with_load(source, tmp_path)

@@ -28,6 +28,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     placements,
     ports,
     racks,
+    restart_policies,
     single_points,
     updates,
     zones,

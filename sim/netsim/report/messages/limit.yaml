@@ -62,6 +62,7 @@ title: >-
     "udp-before-service": "Stale UDP conntrack entries",
     "undersized-zone": "Undersized zone",
     "startup-unhealthy": "Startup time that the health check allows",
+    "restart-attempts": "Restart attempts",
     "update-stuck": "Room for a start-first update",
   }.get(id, id) }}
 
@@ -293,6 +294,10 @@ startup_unhealthy: >-
   {%- if assumed_key %} The startup is assumed; set {{ assumed_key }} if you know it.{% endif %}
 fix_startup_unhealthy: >-
   Set the health check's start_period to well over {{ startup_s | duration }}.
+restart_attempts: >-
+  Swarm replaces each replica of {{ service }} only {{ attempts | plural("time") }}, and counts drains and
+  lost nodes too. After that, the replica stays down until the next update.
+fix_restart_attempts: Remove restart_policy.max_attempts, or allow several attempts within a window.
 update_stuck: >-
   {% if assumed_nodes %}With the {{ assumed_nodes | plural("node") }} that netsim assumes, a
   {%- else %}A{% endif %} start-first update of {{ service }} can never finish. The new task must

@@ -61,6 +61,7 @@ def _is_prominent(finding: Finding) -> bool:
     return (
         finding.severity == "error"
         or finding.is_exceeded_limit
-        or finding.code in ("undersized-zone", "update-stuck", "startup-unhealthy", "path-mtu")
+        or finding.code
+        in ("undersized-zone", "update-stuck", "startup-unhealthy", "path-mtu", "restart-attempts")
         or finding.kind.group in ("stack", "scenario", "known_issue")
     )

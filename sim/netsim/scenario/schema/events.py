@@ -108,7 +108,8 @@ class OperationSpec(ScheduledEvent):
         "keeps the size and behavior of the current image, except for `fails_after`.",
     )
     rollback: NonEmptyText | None = Field(
-        default=None, description="Service to roll back to its previous specification."
+        default=None,
+        description="Service to roll back to before its last update, scaling or rollback.",
     )
     reload: NonEmptyText | None = Field(
         default=None,

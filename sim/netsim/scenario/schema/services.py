@@ -170,7 +170,7 @@ class MemoryUse(SchemaModel):
 
 
 class RestartPolicy(SchemaModel):
-    """Whether and when the swarm replaces a task that has exited."""
+    """Whether and when the swarm replaces a task that exits, is drained or loses its node."""
 
     condition: Annotated[str, choice("any", "on-failure", "none")] = Field(
         default="any", description="Which exits cause a task to be replaced."
@@ -179,10 +179,14 @@ class RestartPolicy(SchemaModel):
         default=5 * PS_PER_S, description="Delay before the replacement starts."
     )
     max_attempts: _NonNegativeCount = Field(
-        default=0, description="Maximum number of restarts. 0 means no limit."
+        default=0,
+        description="Maximum number of restarts of each replica, including moves to another "
+        "node. An update or a new leader resets the count. 0 means no limit.",
     )
     window: DurationPs = Field(
-        default=0, description="Time that a task must run for its restart to count as successful."
+        default=0,
+        description="Only restarts this long before a task's exit count toward `max_attempts`. "
+        "For a drain or a lost node, the window ends at the task's start. 0 means forever.",
     )
 
 

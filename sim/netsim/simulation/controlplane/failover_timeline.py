@@ -262,10 +262,9 @@ class FailoverTimeline(SwarmComponent):
             return (
                 count == service.replicas if record.verb == "scale" else count >= service.replicas
             )
-        return not any(task.is_runnable and task in ended for task in service.tasks) and all(
-            any(task.slot == node for task in running)
-            for node in self.store.find_eligible_nodes(service) - lost_nodes
-        )
+        wanted = self.store.find_eligible_nodes(service) - lost_nodes
+        is_ending = any(task.is_runnable and task.service == service_name for task in ended)
+        return not is_ending and wanted <= {task.slot for task in running}
 
     def update_recovery_milestones(self, has_converged: Callable[[], bool]) -> None:
         """Record the `recovered_s` milestone of each fault or operation that is now overcome.

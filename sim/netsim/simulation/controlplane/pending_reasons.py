@@ -214,6 +214,9 @@ class MissingTaskCauseTracker(SwarmComponent):
             ranking.find_node_rejection_reason(node, spec, replicas) for node in available
         )
         refusals = [refusal for refusal, _ in counts.most_common() if refusal is not None]
+        if None in counts and task in self.scheduler.dropped_tasks:
+            reason = message("cause.dropped_by_scheduler")
+            return Cause(code=CauseCode.NO_SUITABLE_NODE, where=task.service, message=reason)
         if not refusals:
             return None
         scarce = {ranking.find_insufficient_resource(node, spec) for node in available}

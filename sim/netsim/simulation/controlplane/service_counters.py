@@ -36,6 +36,6 @@ def collect_service_counters(swarm: SwarmCluster) -> dict[str, dict[str, float |
                 "replicas_max": max(replicas),
                 "decisions": len(steps),
             }
-        if restarts := sum(at >= 0 for times in service.restart_times_ps.values() for at in times):
+        if restarts := service.restart_count:
             counters.setdefault(name, {})["restarts"] = restarts
     return counters

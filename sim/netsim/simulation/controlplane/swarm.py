@@ -88,10 +88,10 @@ class SwarmCluster(SwarmComponent):
             on_assignment=lambda task: self.agents.handle_assignment(task),
             on_task_end=self.on_task_end,
         )
-        self.orchestrator = Orchestrator(context, self.raft, self.tasks, self.blockers)
+        self.orchestrator = Orchestrator(context, self.tasks)
         self.jobs = JobOrchestrator(context, self.orchestrator, self.failovers)
         self.updater = ServiceUpdater(context, self.jobs, self.blockers, self.failovers)
-        self.autoscaler = Autoscaler(context, self.orchestrator)
+        self.autoscaler = Autoscaler(context, self.updater)
 
         self.cpus = NodeCpus(context, on_daemon_slow=self.membership.resume_gossip)
         self.oom_killer = OomKiller(context)

@@ -93,9 +93,14 @@ class Agents(SwarmComponent):
         """
         if container := self.get_container(task):
             self._wake_container_controller(container)
-        elif task.state < TaskState.RUNNING and task.is_runnable and task not in self.final_states:
+        elif task.state < TaskState.RUNNING and task not in self.final_states:
             container = self._add_container(task)
-            self._start_controller(container, self._manage_container_lifecycle(container))
+            self._start_controller(
+                container,
+                self._manage_container_lifecycle(container)
+                if task.is_runnable
+                else self._remove_container_and_report(container, TaskState.SHUTDOWN),
+            )
 
     def kill_task(self, task: StoredTask, state: TaskState = TaskState.FAILED) -> None:
         """Kill a task's process if it is running, and let the task end in the given state."""

@@ -16,6 +16,8 @@ from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
 
+_KEYS_THAT_KEEP_CONTAINERS = {"replicas", "placement", "update_config", "rollback_config"}
+
 
 class OperationRunner(SwarmComponent):
     """Runs each of the scenario's operator commands, such as scale or drain, at its time."""
@@ -135,7 +137,7 @@ class OperationRunner(SwarmComponent):
         """
         service = self.store.services[name]
         service.replicas = replicas
-        orchestrator = self.swarm.jobs if service.spec.is_job else self.swarm.orchestrator
+        orchestrator = self.swarm.jobs if service.spec.is_job else self.swarm.updater
         self.env.process(orchestrator.scale(name, replicas))
 
     def _update_service(self, name: str, changes: Mapping[str, Any], only: Sequence[str]) -> None:
@@ -147,17 +149,19 @@ class OperationRunner(SwarmComponent):
         record = self._start_rollout_failover_record("update", name)
         service = self.store.services[name]
         spec = apply_service_update(service.spec, changes)
-        if "replicas" in changes:
+        if changes.keys() == {"replicas"}:
             self._set_replicas(name, spec.replicas)
-        if changes.keys() - {"replicas"}:
+        elif changes:
+            service.replicas = spec.replicas if "replicas" in changes else service.replicas
+            keeps = changes.keys() <= _KEYS_THAT_KEEP_CONTAINERS
             tasks = service.running_tasks
             record.ended_tasks = tuple(task for task in tasks if not only or task.name in only)
-            self.env.process(self.swarm.updater.update(name, spec, only))
+            self.env.process(self.swarm.updater.update(name, spec, only, keeps_containers=keeps))
 
     def _roll_back_service(self, name: str) -> SimpyProcessGenerator:
         record = self._start_rollout_failover_record("rollback", name)
         service = self.store.services[name]
-        if service.previous_spec is not None:
+        if service.previous_version is not None:
             record.ended_tasks = tuple(service.running_tasks)
         yield from self.swarm.updater.rollback(name)
 

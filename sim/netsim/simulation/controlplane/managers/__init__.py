@@ -3,7 +3,7 @@
 1. `dispatcher` keeps a session with each agent and marks nodes Down when their heartbeats stop.
 2. `raft` commits the change to the `store`, using `peer_links` and `snapshots`.
 3. `orchestrator` decides which tasks to create or stop. `updates`, `jobs` and `autoscale` do the
-   same for rolling updates, jobs and autoscaling rules.
+   same for rolling updates, jobs and autoscaling rules. `restarts` applies the restart policy.
 4. `tasks` creates a task, has the `allocator` give it IP addresses and the `scheduler` a node,
    sends it to the agent, and applies the agent's status reports.
 """

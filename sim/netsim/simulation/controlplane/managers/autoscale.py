@@ -13,7 +13,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.services import Autoscale
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
+from netsim.simulation.controlplane.managers.updates import ServiceUpdater
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import SAMPLING_EVENT_PRIORITY, SimpyProcessGenerator
 
@@ -47,9 +47,9 @@ class Autoscaler(SwarmComponent):
         decisions: The decisions so far, in time order.
     """
 
-    def __init__(self, context: SwarmContext, orchestrator: Orchestrator) -> None:
+    def __init__(self, context: SwarmContext, updater: ServiceUpdater) -> None:
         super().__init__(context)
-        self.orchestrator = orchestrator
+        self.updater = updater
         self.decisions: list[ScalingDecision] = []
 
     def observe_load(self, plane: DataPlane) -> None:
@@ -101,5 +101,5 @@ class Autoscaler(SwarmComponent):
                     value=total / replicas,
                 )
                 self.log("autoscale", name, detail)
-                scaling = self.env.process(self.orchestrator.scale(name, desired))
+                scaling = self.env.process(self.updater.scale(name, desired))
                 cooldown_until_ps = at_ps + rule.cooldown

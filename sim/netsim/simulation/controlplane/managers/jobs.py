@@ -71,25 +71,15 @@ class JobOrchestrator(SwarmComponent):
         if task.state == TaskState.COMPLETE:
             return
         job.active_tasks.discard(task)
-        should_restart = self.orchestrator.should_restart(service, task)
-        self.tasks.shut_down_task(task)
-        if should_restart:
-            service.restart_times_ps.setdefault(task.slot, []).append(self.env.now_ps)
-            delay_ps = (
-                0 if self.store.is_on_drained_node(task) else service.spec.restart_policy.delay
-            )
-            job.active_tasks.add(self.tasks.create_task(service, task.slot, delay_ps))
-        else:
-            self.orchestrator.report_not_restarted(task)
-            if not service.spec.is_global:
-                heapq.heappush(job.free_slots, task.slot)
+        if successor := self.orchestrator.restarts.restart(task):
+            job.active_tasks.add(successor)
+        elif not service.spec.is_global:
+            heapq.heappush(job.free_slots, task.slot)
 
     def rerun_job(self, service: StoredService, spec: ServiceSpec) -> None:
         """Run a job again with the given spec, stopping the tasks of its previous iteration."""
         old_tasks = [task for task in service.tasks if task.is_runnable]
-        service.previous_spec, service.spec = service.spec, spec
-        service.spec_version += 1
-        service.restart_times_ps.clear()
+        service.revise(spec)
         service.job = JobIteration()
         for task in old_tasks:
             self.tasks.shut_down_task(task)

@@ -23,6 +23,8 @@ class TaskScheduler(SwarmComponent):
     Attributes:
         replicas_by_node: The number of runnable tasks, by service and node name.
         pending_tasks: The tasks that are waiting for a node.
+        dropped_tasks: Pending tasks that found no node after their service got a new version, as
+            by scaling. Only a new leader looks at them again (scheduler.go, noSuitableNode).
         on_unschedulable: Callbacks that receive, after each batch, the first task of each service
             that fits on no node.
     """
@@ -42,6 +44,8 @@ class TaskScheduler(SwarmComponent):
         self.on_unschedulable: list[Callable[[StoredTask], None]] = []
         self.replicas_by_node: dict[str, Counter[str]] = defaultdict(Counter)
         self.pending_tasks: list[StoredTask] = []
+        self.dropped_tasks: set[StoredTask] = set()
+        raft.on_leader_change.append(lambda _: self.dropped_tasks.clear())
         self._counted_tasks: set[StoredTask] = set()
         self._reserving_tasks: set[StoredTask] = set()
         self._debounce_start_ps: int | None = None
@@ -112,6 +116,9 @@ class TaskScheduler(SwarmComponent):
                 task.state = TaskState.SHUTDOWN
                 self.context.notify_store_change()
                 continue
+            if task in self.dropped_tasks:
+                self.pending_tasks.append(task)
+                continue
             key = (task.service, task.spec_version)
             if key not in allowed:
                 allowed[key] = self.ranking.eligible_nodes(task.spec)
@@ -123,6 +130,9 @@ class TaskScheduler(SwarmComponent):
                 self._assign(task, best.pop(self._pick_random_tied_node(range(len(best)))).index)
             else:
                 self.pending_tasks.append(task)
+                is_old = task.spec_version < self.store.services[task.service].spec_version
+                if is_old and task.node is None and not task.is_start_delayed:
+                    self.dropped_tasks.add(task)
         for task in {task.service: task for task in reversed(self.pending_tasks)}.values():
             for callback in self.on_unschedulable:
                 callback(task)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 from enum import IntEnum
+from typing import NamedTuple
 
-from netsim.core.grouping import group_by_key
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import TaskPlacementRanker
 from netsim.scenario.schema.services import ServiceSpec
@@ -76,6 +76,7 @@ class StoredTask:
         is_start_delayed: Whether the task is waiting for its restart delay or its predecessor's
             exit.
         needs_replacement: Whether the task must itself be replaced after that wait.
+        has_succeeded: Whether the task exited with code 0 while it was meant to run.
         is_published_as_backend: Whether the task's node advertises it as a backend in NetworkDB.
         times: When it reached each step of its life.
     """
@@ -93,6 +94,7 @@ class StoredTask:
     ended_at_ps: int | None = None
     is_start_delayed: bool = False
     needs_replacement: bool = False
+    has_succeeded: bool = False
     is_published_as_backend: bool = False
     times: TaskTimes = field(default_factory=TaskTimes)
 
@@ -131,20 +133,31 @@ class JobIteration:
     free_slots: list[int] = field(default_factory=list)
 
 
+class ServiceRevision(NamedTuple):
+    """One version of a service. Versions with the same `template` run the same containers."""
+
+    spec: ServiceSpec
+    replicas: int
+    template: int
+
+
 @dataclass(eq=False, slots=True)
 class StoredService:
-    """A service's record in the managers' store, with its spec, tasks and restart history.
+    """A service's record in the managers' store, with its spec and tasks.
 
     Attributes:
         replicas: The desired number of tasks, or of completions for a job.
-        spec_version: The number of updates and rollbacks so far.
-        previous_spec: The spec that a rollback would restore.
+        spec_version: The index of the current revision.
+        previous_version: The version that a rollback would restore.
+        revisions: The first version, and one for each update or scaling.
+        change_count: The number of updates, scalings and rollbacks so far.
+        update_state: The `UpdateStatus.State` of the Docker API, such as "rollback_started".
         tasks: The service's tasks. Old tasks that have ended are pruned from time to time.
         running_tasks: The tasks that are reported as running and should keep running.
-        restart_times_ps: When tasks were restarted after exiting, by slot.
+        restart_count: How many tasks were restarted after exiting, since the warm-up.
         failure_times_ps: When tasks failed, by node and version.
         task_count_by_slot: The number of tasks that each slot has had.
-        possibly_runnable_tasks_by_slot: The tasks of each slot that may still be runnable.
+        tasks_by_slot: Each slot's newest task, after the older ones that may still be wanted.
         job: The current iteration, if the service is a job.
     """
 
@@ -152,14 +165,21 @@ class StoredService:
     spec: ServiceSpec
     replicas: int
     spec_version: int = 0
-    previous_spec: ServiceSpec | None = None
+    previous_version: int | None = None
+    revisions: list[ServiceRevision] = field(init=False)
+    change_count: int = 0
+    update_state: str | None = None
     tasks: list[StoredTask] = field(default_factory=list)
     running_tasks: set[StoredTask] = field(default_factory=set)
-    restart_times_ps: dict[int, list[int]] = field(default_factory=dict)
+    restart_count: int = 0
     failure_times_ps: dict[tuple[int, int], list[int]] = field(default_factory=dict)
     task_count_by_slot: Counter[int] = field(default_factory=Counter)
-    possibly_runnable_tasks_by_slot: dict[int, list[StoredTask]] = field(default_factory=dict)
+    tasks_by_slot: dict[int, list[StoredTask]] = field(default_factory=dict)
     job: JobIteration = field(default_factory=JobIteration)
+
+    def __post_init__(self) -> None:
+        """Record the first version."""
+        self.revisions = [ServiceRevision(self.spec, self.replicas, 0)]
 
     @property
     def job_concurrency(self) -> int:
@@ -169,24 +189,22 @@ class StoredService:
         remaining = self.replicas - self.job.completed_task_count
         return min(remaining, self.spec.max_concurrent or remaining)
 
-    def has_other_task_in_slot(self, task: StoredTask) -> bool:
-        """Return whether another task is running, or due to run, as the same replica as `task`.
+    def revise(self, spec: ServiceSpec, *, keeps_containers: bool = False) -> None:
+        """Make a new version from a spec and the current `replicas`."""
+        version = len(self.revisions)
+        template = self.revisions[self.spec_version].template if keeps_containers else version
+        self.revisions.append(ServiceRevision(spec, self.replicas, template))
+        self.switch_to(version)
 
-        A slot is a replica number, or a node for a global service.
-        """
-        runnable = [
-            other for other in self.possibly_runnable_tasks_by_slot[task.slot] if other.is_runnable
-        ]
-        # A task never becomes runnable again.
-        self.possibly_runnable_tasks_by_slot[task.slot] = runnable
-        return any(other is not task for other in runnable)
+    def switch_to(self, version: int) -> None:
+        """Make a version the current one, and the current one the previous one."""
+        self.previous_version, self.spec_version = self.spec_version, version
+        self.spec, self.replicas, _ = self.revisions[version]
+        self.change_count += 1
 
-    def group_runnable_tasks_by_slot(self) -> dict[int, list[StoredTask]]:
-        """Return the tasks that have not ended and are not being shut down, grouped by slot.
-
-        A slot is a replica number, or a node index for a global service.
-        """
-        return group_by_key((task.slot, task) for task in self.tasks if task.is_runnable)
+    def list_wanted_tasks(self, slot: int) -> list[StoredTask]:
+        """Return the tasks of a slot that the managers have not shut down."""
+        return [x for x in self.tasks_by_slot.get(slot, ()) if x.desired_state <= TaskState.RUNNING]
 
 
 @dataclass(eq=False, slots=True)
@@ -244,8 +262,17 @@ class SwarmStore:
         service.tasks.append(task)
         self.task_history.append(task)
         service.task_count_by_slot[slot] += 1
-        service.possibly_runnable_tasks_by_slot.setdefault(slot, []).append(task)
+        service.tasks_by_slot[slot] = [*service.list_wanted_tasks(slot), task]
         return task
+
+    def is_outdated(self, task: StoredTask) -> bool:
+        """Return whether an update must replace a task (orchestrator/task.go, IsTaskDirty)."""
+        service = self.services[task.service]
+        old, new = service.revisions[task.spec_version], service.revisions[service.spec_version]
+        return old.template != new.template or (
+            old.spec.placement != new.spec.placement
+            and all(node.index != task.node for node in self.ranking.eligible_nodes(new.spec))
+        )
 
     def find_eligible_nodes(self, service: StoredService) -> set[int]:
         """Return the nodes that accept tasks and meet a service's placement constraints."""

@@ -110,6 +110,7 @@ class TaskLifecycle(SwarmComponent):
         self.scheduler.update_node_reservations(task)
         if task.state < TaskState.ASSIGNED:
             self._release_addresses(task)
+            self.scheduler.request_scheduling_pass()
         elif task.node is not None and task.state <= TaskState.RUNNING:
             self.send_assignment(task)
         self.failovers.update_replacement_milestones()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import filterfalse
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -34,15 +35,37 @@ class ServiceUpdater(SwarmComponent):
         failovers: FailoverTimeline,
     ) -> None:
         super().__init__(context)
-        self.jobs = jobs
+        self.jobs, self.orchestrator = jobs, jobs.orchestrator
         self.raft, self.tasks = jobs.raft, jobs.tasks
         self.blockers = blockers
         self.failovers = failovers
 
+    def scale(self, name: str, replicas: int) -> SimpyProcessGenerator:
+        """Set the number of replicas. This is a new version, so it resumes a paused update."""
+        service = self.store.services[name]
+        # Requests that wait for a leader can resume in any order, but the newest one must win.
+        service.replicas = replicas
+        yield from self.raft.commit()
+        yield from self.raft.commit()  # The orchestrator's reaction.
+        service.revise(service.spec, keeps_containers=True)
+        if service.update_state in (None, "completed", "rollback_completed"):
+            service.update_state = None
+            slots = self.orchestrator.reconcile_service(service)
+            if not any(map(self._is_dirty, slots.values())):
+                return
+        self.env.process(self._roll_out(service, is_rollback=False))
+
     def update(
-        self, name: str, spec: ServiceSpec, only: Sequence[str] = ()
+        self,
+        name: str,
+        spec: ServiceSpec,
+        only: Sequence[str] = (),
+        *,
+        keeps_containers: bool = False,
     ) -> SimpyProcessGenerator:
         """Perform a rolling update of the service `name` to a new spec.
+
+        With `keeps_containers`, it replaces only the tasks that violate new constraints.
 
         If the service is a job, it is instead run again with the new spec. If `only` names any
         tasks, the update leaves out the others.
@@ -52,28 +75,33 @@ class ServiceUpdater(SwarmComponent):
         if service.spec.is_job:
             self.jobs.rerun_job(service, spec)
         else:
-            service.previous_spec, service.spec = service.spec, spec
+            service.revise(spec, keeps_containers=keeps_containers)
             yield from self._roll_out(service, is_rollback=False, only=only)
 
-    def rollback(self, name: str) -> SimpyProcessGenerator:
-        """Restore the previous spec of a service, if it has one."""
+    def rollback(self, name: str, *, is_automatic: bool = False) -> SimpyProcessGenerator:
+        """Restore the previous version of a service. Only a manual rollback can be rolled back."""
         yield from self.raft.commit()
         service = self.store.services[name]
-        if service.previous_spec is None:
+        if service.previous_version is None:
             self.log("no previous form", name)
         elif service.spec.is_job:
-            self.jobs.rerun_job(service, service.previous_spec)
+            self.jobs.rerun_job(service, service.revisions[service.previous_version].spec)
         else:
-            service.spec, service.previous_spec = service.previous_spec, None
-            self._spare_unchanged_tasks(service)
+            service.switch_to(service.previous_version)
+            if is_automatic:
+                service.previous_version = None
             yield from self._roll_out(service, is_rollback=True)
 
     def _spare_unchanged_tasks(self, service: StoredService) -> None:
-        """Stop expecting the exit of the tasks that an update did not reach before its rollback."""
-        kept = {task for task in service.tasks if task.is_runnable and task.spec is service.spec}
+        """Stop expecting the exit of the tasks that already match the current spec."""
+        kept = {x for x in service.tasks if x.is_runnable and not self.store.is_outdated(x)}
         for record in self.failovers.records:
             if record.verb in ("update", "rollback"):
                 record.ended_tasks = tuple(task for task in record.ended_tasks if task not in kept)
+        self.failovers.update_replacement_milestones()
+
+    def _is_dirty(self, tasks: Sequence[StoredTask]) -> bool:
+        return len(tasks) > 1 or any(map(self.store.is_outdated, tasks))
 
     def _roll_out(
         self, service: StoredService, *, is_rollback: bool, only: Sequence[str] = ()
@@ -83,16 +111,17 @@ class ServiceUpdater(SwarmComponent):
         If too many new tasks fail, the configured `failure_action` decides whether to pause,
         continue or roll back.
         """
-        version = service.spec_version = service.spec_version + 1
+        change_count = service.change_count
+        service.update_state = "rollback_started" if is_rollback else "updating"
+        slots = self.orchestrator.reconcile_service(service)
+        self._spare_unchanged_tasks(service)
         self.context.notify_store_change()
         config = service.spec.rollback_config if is_rollback else service.spec.update_config
         monitor_ps = config.monitor if config.delay < config.monitor else config.delay + PS_PER_S
-        # A rollback skips the slots that the update never reached (task.go, IsTaskDirty).
         dirty_slots = [
             tasks
-            for tasks in service.group_runnable_tasks_by_slot().values()
-            if any(task.spec is not service.spec for task in tasks)
-            and (not only or tasks[0].name in only)
+            for tasks in slots.values()
+            if self._is_dirty(tasks) and (not only or tasks[0].name in only)
         ]
         total, has_failed = len(dirty_slots), False
         new_tasks: list[StoredTask] = []
@@ -102,42 +131,44 @@ class ServiceUpdater(SwarmComponent):
             if total and config.failure_action != "continue":
                 failures = sum(_has_failed_within(task, monitor_ps) for task in new_tasks)
                 has_failed |= failures / total > config.max_failure_ratio
-            return has_failed or service.spec_version != version
+            return has_failed or service.change_count != change_count
 
         def update_slots() -> SimpyProcessGenerator:
             while dirty_slots and not should_stop():
-                old_tasks = [task for task in dirty_slots.pop(0) if task.is_runnable]
-                if not old_tasks:
-                    continue
+                slot = dirty_slots.pop(0)[0].slot
                 yield from self.raft.commit()
+                old_tasks = self.orchestrator.list_occupants(service, slot)
+                if not old_tasks or service.change_count != change_count:
+                    continue
+                if kept := next(filterfalse(self.store.is_outdated, old_tasks), None):
+                    self.orchestrator.shut_down(task for task in old_tasks if task is not kept)
+                    continue
                 new = self._create_successor(service, old_tasks, config.order)
                 new_tasks.append(new)
                 while new.state < TaskState.RUNNING and new.is_runnable and not should_stop():
                     yield from self.context.wait_for_poll_after_store_change(TASK_POLL_INTERVAL_PS)
                 if config.order == "start-first" and new.state == TaskState.RUNNING:
                     yield from self.raft.commit()
-                    for task in old_tasks:
-                        self.tasks.shut_down_task(task)
+                    self.orchestrator.shut_down(old_tasks)
                 yield self.env.timeout_ps(max(1, config.delay))
 
         if parallelism := min(config.parallelism or total, total):
             yield self.env.all_of([self.env.process(update_slots()) for _ in range(parallelism)])
         end_ps = self.env.now_ps + monitor_ps
-        while self.env.now_ps < end_ps and not should_stop():
+        while total and self.env.now_ps < end_ps and not should_stop():
             yield self.env.timeout_ps(
                 min(UPDATE_MONITOR_POLL_INTERVAL_PS, end_ps - self.env.now_ps)
             )
-        if service.spec_version != version:
+        if service.change_count != change_count:
             return
-        operation = "rollback" if is_rollback else "update"
-        if not has_failed:
-            self.log(f"{operation} completed", service.name)
-        elif config.failure_action == "rollback" and not is_rollback:
+        if has_failed and config.failure_action == "rollback" and not is_rollback:
             self.log("update failed, rolls back", service.name)
             self._record_rollback(service)
-            yield from self.rollback(service.name)
-        else:
-            self.log(f"{operation} paused", service.name)
+            yield from self.rollback(service.name, is_automatic=True)
+            return
+        result = "paused" if has_failed else "completed"
+        service.update_state = f"rollback_{result}" if is_rollback else result if total else None
+        self.log(f"{'rollback' if is_rollback else 'update'} {result}", service.name)
 
     def _create_successor(
         self, service: StoredService, old_tasks: list[StoredTask], order: str
@@ -149,8 +180,7 @@ class ServiceUpdater(SwarmComponent):
         """
         if order == "start-first":
             return self.tasks.create_task(service, old_tasks[0].slot)
-        for task in old_tasks:
-            self.tasks.shut_down_task(task)
+        self.orchestrator.shut_down(old_tasks)
         return self.tasks.create_task(service, old_tasks[0].slot, predecessor=old_tasks[0])
 
     def _record_rollback(self, service: StoredService) -> None:

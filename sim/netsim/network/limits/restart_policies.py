@@ -1,0 +1,39 @@
+"""Restart policies that maintenance can use up, although no task ever fails."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.core.messages import message
+from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.model.entities import Model
+from netsim.scenario.schema.services import ServiceSpec
+
+
+def can_drains_use_up_restarts(spec: ServiceSpec) -> bool:
+    """Return whether occasional drains or node failures use up a service's `max_attempts`.
+
+    A `window` does not save a single attempt. It ends at the start of the drained task, so it
+    includes the restart that created this task.
+    """
+    policy = spec.restart_policy
+    is_limited = policy.max_attempts == 1 or (policy.max_attempts > 1 and not policy.window)
+    is_permanent = spec.mode == "replicated" and spec.image.job_duration is None
+    return is_limited and is_permanent and policy.condition != "none"
+
+
+@limit_rule
+def check_restart_attempts(model: Model) -> Iterator[Limit]:
+    """Report services that stay down after more drains than `max_attempts`."""
+    for name, spec in model.scenario.services.items():
+        if model.services[name] and can_drains_use_up_restarts(spec):
+            attempts = spec.restart_policy.max_attempts
+            yield make_limit(
+                "restart-attempts",
+                name,
+                attempts,
+                None,
+                ("services", name, "restart_policy", "max_attempts"),
+                message("limit.restart_attempts", service=name, attempts=attempts),
+                message("limit.fix_restart_attempts"),
+            )

@@ -1,0 +1,51 @@
+"""The restart policy for drains and lost nodes. Expectations follow SwarmKit's restart.go."""
+
+import pytest
+
+from netsim.core.time_units import PS_PER_S
+from netsim.network.limits import check_limits
+from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
+from netsim.simulation.controlplane.swarm import SwarmCluster
+from tests.simulation.controlplane.swarms import disable_gossip, scenario_yaml, swarm_from_yaml
+
+DRAINS = "operations: [{at: 1s, drain: app}, {at: 40s, drain: app}, {at: 80s, drain: app}]\n"
+
+
+def run(policy: str, events: str) -> SwarmCluster:
+    placement = "placement: {constraints: [node.role == worker]}"
+    body = f"services: {{app: {{restart_policy: {{{policy}}}, {placement}}}}}\n{events}"
+    swarm = disable_gossip(swarm_from_yaml(scenario_yaml(body, 3, 4, "180s")))
+    swarm.env.run_until_ps(180 * PS_PER_S)
+    return swarm
+
+
+@pytest.mark.parametrize(
+    ("policy", "stays_down"),
+    [
+        ("max_attempts: 2", True),
+        ("max_attempts: 1, window: 30s", True),
+        ("max_attempts: 2, window: 30s", False),
+        ("condition: on-failure", False),
+    ],
+)
+def test_check_warns_if_drains_use_up_the_policy(policy: str, *, stays_down: bool) -> None:
+    swarm = run(policy, DRAINS)
+    assert (not swarm.store.services["app"].running_tasks) == stays_down
+    assert ("restart-attempts" in {each.id for each in check_limits(swarm.model)}) == stays_down
+
+
+def test_condition_none_leaves_task_of_lost_node_unreplaced() -> None:
+    (outcome,) = evaluate_recovery_outcomes(run("condition: none", "faults: [{crash: app}]"))
+    assert (outcome.state, outcome.cause.code) == ("not_recovered", "restart_policy")
+
+
+@pytest.mark.parametrize(
+    "events",
+    [
+        DRAINS + "faults: [{at: 100s, crash: leader}]",
+        "faults: [{kill_task: app}, {at: 80s, kill_task: app}]\n"
+        "operations: [{at: 30s, update: {app: {force: true}}}]",
+    ],
+)
+def test_new_leader_or_update_resets_attempts(events: str) -> None:
+    assert len(run("max_attempts: 1", events).store.services["app"].running_tasks) == 1
