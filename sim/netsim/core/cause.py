@@ -31,6 +31,7 @@ class CauseCode(StrEnum):
     HEALTH_CHECK = auto()
     MTU = auto()
     DNS = auto()
+    IPVS_TIMEOUT = auto()
     TIMEOUT = auto()
     BLOCKED = auto()
     ENGINE_DEFECT = auto()

@@ -9,3 +9,4 @@ question_bytes: {value: 6, unit: B, source: "Type, class, and the name's first l
 record_bytes: {value: 16, unit: B, source: "An A record with a compressed name: RFC 1035, 4.1.3 and 4.1.4; resp.Truncate in resolver.go", confidence: high}
 max_forwarded_queries: {value: 1024, unit: queries, source: "Concurrent external queries per container: maxConcurrent in moby daemon/libnetwork/resolver.go", confidence: high}
 forward_timeout_s: {value: 4, unit: s, source: "Time that an excess query waits before it is refused (before Engine 23.0 it was dropped at once): extIOTimeout in moby daemon/libnetwork/resolver.go", confidence: high}
+resolver_burst_s: {value: 1, unit: s, source: "A resolver's rate limit is assumed to be a token bucket that holds the queries of this time", confidence: low}

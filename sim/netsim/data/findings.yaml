@@ -162,6 +162,10 @@ scenario:
     title: One connection carries one request at a time
     why: "`pool: 1` stands for a protocol such as HTTP/1.1. A gRPC or HTTP/2 client sends many requests at once over its connection, which stays with one task and survives a timeout."
     fix: "For gRPC, replace `connection` with `client: grpc`. For HTTP/2, set `connection: {streams: 100}`."
+  scheduler-ineffective:
+    title: IPVS scheduler makes little or no difference
+    why: IPVS picks a task once for each connection, and counts open connections, whether they are busy or idle. Docker itself always uses `rr` with equal weights.
+    fix: "Compare `ipvs: {scheduler: wrr, weights: cores}`. On a real swarm, run more tasks on the larger nodes, or balance requests with a proxy."
   endless-request:
     title: Requests outlast the run
     why: The service holds each request for longer than the run lasts, so the run cannot measure it. Such requests often stand for WebSockets or server-sent events.
@@ -245,18 +249,22 @@ limit:
     title: Too many concurrent DNS lookups
     why: Docker's embedded DNS server forwards a limited number of external queries at a time for each container. The others wait and are then refused.
     fix: Use keep-alive connections, or cache DNS in the container.
+  dns-rate:
+    title: Upstream DNS resolver drops queries
+    why: Docker does not cache external names, so a client without a cache asks the provider's resolver for every connection. AWS accepts 1,024 queries per second from a node, and most lookups are two queries.
+    fix: Use keep-alive connections, cache DNS answers, or spread the callers over more nodes.
   dynamic-ports:
     title: Swarm runs out of automatic ports
     why: Swarm assigns a port from 30000 to 32767 to each published port that has no number.
     fix: Give the published ports explicit numbers.
   ipvs-idle:
     title: IPVS drops idle connections
-    why: IPVS forgets a connection after 900 s without traffic. The next request on that connection gets a TCP reset.
+    why: IPVS forgets a connection after 900 s without traffic. The next request on that connection gets a TCP reset, and a response that takes longer is lost.
     fix: Close idle connections sooner, enable TCP keepalive, or use endpoint_mode dnsrr.
   masqueraded-ports:
     title: Node runs out of NAT ports
     why: All containers of a node share its IP address for outbound connections, and so share its source ports for each destination.
-    fix: Use smaller connection pools, or spread the containers over more nodes.
+    fix: Reuse connections, keep the pools small, or spread the containers over more nodes.
   memory.limit:
     title: Task exceeds its memory limit
     why: The kernel kills a task that uses more memory than its limit (exit code 137), and Swarm restarts it.

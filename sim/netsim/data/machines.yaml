@@ -8,6 +8,7 @@
 #   baseline, credit  The sustained bandwidth, and the data that can be sent at line rate first.
 #   offloads          The NIC's offloads, if they differ from the default.
 #   cpu_baseline      The share of its vCPUs that a burstable type can use without CPU credits.
+#   resolver_qps      The DNS queries per second that the provider's resolver accepts from a node.
 #   price             The Linux price without tax or commitment. Its source names region and date.
 #   superseded_by     The type that replaced this one. `plan --cheapest` skips superseded types.
 #
@@ -36,6 +37,10 @@ sources:
   ovh-price: "OVHcloud Public Cloud catalog, as copied in feoche/public-cost-indicator, France, hourly prices rounded to whole cents, as of January 2026"
   board: "Raspberry Pi 4 and 5, product briefs: four cores, Gigabit Ethernet"
   usual: "Typical configuration of such servers"
+  aws-dns: "Amazon VPC User Guide, DNS quotas: 1,024 packets per second for each network interface"
+# Properties of all types of a provider.
+providers:
+  aws: {resolver_qps: [1024, aws-dns, high]}
 machines:
   aws/t3.micro: {cores: [2, aws, high], cpu_baseline: [10%, aws-credits, high], memory: [1GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [64Mbit, aws, high], credit: [185GB, assumed, low], price: [0.0104 USD/h, aws-price, medium]}
   aws/t3.small: {cores: [2, aws, high], cpu_baseline: [20%, aws-credits, high], memory: [2GiB, aws, high], rate: [5Gbit, aws, high], offloads: [[tso, gso, gro, rx-checksum, tx-checksum], ena, high], baseline: [128Mbit, aws, high], credit: [183GB, assumed, low], price: [0.0208 USD/h, aws-price, medium]}

@@ -13,6 +13,7 @@ nf_conntrack_buckets: {value: 262144, unit: buckets, source: "nf_conntrack_init_
 ip_local_port_first: {value: 32768, unit: port, source: "net.ipv4.ip_local_port_range, Documentation/networking/ip-sysctl.rst", confidence: high}
 ip_local_port_last: {value: 60999, unit: port, source: "net.ipv4.ip_local_port_range, Documentation/networking/ip-sysctl.rst", confidence: high}
 insert_race: {value: 0, unit: share, source: "not a sysctl: the fraction of DNS lookups in which the A or AAAA query is dropped because both enter conntrack from one socket at once (kubernetes#56903, weave#3287)", confidence: low}
+masquerade_ports: {value: 64512, unit: ports, source: "not a sysctl: the size of the range in MASQUERADE --to-ports, counted from port 1024. Docker sets none, so nf_nat_l4proto_unique_tuple uses all ports from there on", confidence: high}
 conn_reuse_mode: {value: 0, unit: mode, source: "moby daemon/libnetwork/osl/namespace_linux.go; the kernel's own default is 1", confidence: high}
 expire_nodest_conn: {value: 1, unit: flag, source: "moby daemon/libnetwork/osl/namespace_linux.go; the kernel's own default is 0", confidence: high}
 expire_quiescent_template: {value: 1, unit: flag, source: "moby daemon/libnetwork/osl/namespace_linux.go; the kernel's own default is 0", confidence: high}
@@ -23,7 +24,7 @@ tcp_wmem_max: {value: 4194304, unit: B, source: "net.ipv4.tcp_wmem[2]: tcp_init 
 tcp_max_tw_buckets: {value: 262144, unit: sockets, source: "net.ipv4.tcp_max_tw_buckets: half of the established hash table (tcp_init); read on Linux 7.2 and 7.3 with 1, 2, 4, 8 and 24 GiB", confidence: high, memory: [{bytes_per_unit: 262144, power_of_two: true}]}
 tcp_tw_reuse: {value: 2, unit: mode, source: "net.ipv4.tcp_tw_reuse: 0 is off, 1 is on, and 2 is on for loopback only; measured on Linux 7.3", confidence: high, older: [{before: "4.18", value: 0, source: "79e9fed46038, net-tcp: extend tcp_tw_reuse sysctl to enable loopback only optimization"}]}
 tcp_syn_linear_timeouts: {value: 4, unit: count, source: "net.ipv4.tcp_syn_linear_timeouts; measured on Linux 7.3: SYNs are repeated after 1, 2, 3, 4, 5, 7 and 11 s", confidence: high, older: [{before: "6.5", value: 0, source: "ccce324dabfe, tcp: make the first N SYN RTO backoffs linear"}]}
-tcp_keepalive_time: {value: 7200, unit: s, source: "net.ipv4.tcp_keepalive_time. It affects only sockets that enable keepalive, so it is not simulated: give those clients connection.keepalive", confidence: high}
+tcp_keepalive_time: {value: 7200, unit: s, source: "net.ipv4.tcp_keepalive_time. It affects only sockets that enable keepalive, so a node's value is not simulated: set it in a service's sysctls, or give the clients connection.keepalive", confidence: high}
 nf_conntrack_tcp_be_liberal: {value: 0, unit: flag, source: "Documentation/networking/nf_conntrack-sysctl.rst: with 1, packets outside the TCP window are not marked invalid", confidence: high}
 gc_thresh3: {value: 1024, unit: entries, source: "net.ipv4.neigh.default.gc_thresh3: arp_tbl in net/ipv4/arp.c, one table for all network namespaces", confidence: high}
 netdev_max_backlog: {value: 1000, unit: skbs, source: "net.core.netdev_max_backlog, Documentation/admin-guide/sysctl/net.rst", confidence: high}

@@ -1,8 +1,7 @@
-"""Who sends how many requests to whom, and over which links, if balancers spread them evenly."""
+"""Who sends how many requests to whom, and over which links, if balancers follow the weights."""
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -32,6 +31,7 @@ from netsim.network.path_builder import TCP_IP_HEADER_BYTES
 from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.services import PROPORTIONAL_IPVS_SCHEDULERS, ServiceSpec
 from netsim.scenario.schema.targets import Target, get_replica_set_name
 from netsim.scenario.schema.work import CallSpec
 
@@ -51,7 +51,7 @@ class Flow:
         visits: By workload, the requests of this flow that one request of the workload causes.
         reachability: How the first sender reaches the target.
         stops: The senders, then the entry nodes of the routing mesh if it is used, then the
-            backends. Each is a task, a node or "outside".
+            backends. Each is a task, a node, or "outside" for any external address.
     """
 
     source: str
@@ -133,6 +133,8 @@ def find_stops(
     except UnreachableError:
         return None
     entries, backends = reach.entry_nodes, reach.candidates
+    if reach.external:
+        backends = (OUTSIDE_ENDPOINT,) * len(backends)
     if model.outside.load_balancer.effective_algorithm == "first":
         entries = entries[:1]
     if replica_set := get_replica_set_name(target):
@@ -148,11 +150,23 @@ def get_node_name(model: Model, name: str) -> str:
     return model.tasks[name].node.name if name in model.tasks else name
 
 
+def list_weights(model: Model, names: Sequence[str]) -> list[int]:
+    """Return the relative load of each of a service's tasks, or of some hosts."""
+    spec = model.tasks[names[0]].spec if names and names[0] in model.tasks else None
+    if (
+        isinstance(spec, ServiceSpec)
+        and spec.endpoint_mode == "vip"
+        and spec.ipvs.scheduler in PROPORTIONAL_IPVS_SCHEDULERS
+    ):
+        return [model.tasks[name].ipvs_weight for name in names]
+    return [1] * len(names)
+
+
 def share_by_node(model: Model, names: Sequence[str]) -> dict[str, float]:
-    """Return the fraction of these tasks or hosts that is on each node, or "outside"."""
-    tasks = model.tasks
-    counts = Counter([tasks[name].node.name if name in tasks else name for name in names])
-    return {node: count / len(names) for node, count in counts.items()}
+    """Return the fraction of the load of these tasks or hosts on each node, or "outside"."""
+    weights, nodes = list_weights(model, names), (get_node_name(model, name) for name in names)
+    total = sum(weights)
+    return {node: x / total for node, x in sum_by_key(zip(nodes, weights, strict=True)).items()}
 
 
 class _Domain(NamedTuple):

@@ -33,6 +33,14 @@ def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
         clients=scenario.outside.clients,
         rtt_s=scenario.outside.rtt / PS_PER_S,
     )
+    for name, external in scenario.external.items():
+        yield message(
+            "modeling.external_service",
+            service=name,
+            addresses=external.addresses,
+            rtt_s=scenario.get_external_rtt_ps(name) / PS_PER_S,
+            response_s=external.response_time.mean / PS_PER_S,
+        )
     yield from _list_fabric_assumptions(model)
     yield from _list_hardware_assumptions(scenario)
     yield from _list_host_profile_source_notes(model)
@@ -205,6 +213,8 @@ def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
     services = scenario.services.items()
     if sticky := [name for name, service in services if service.ipvs.persistence is not None]:
         yield message("modeling.persistence", services=sticky)
+    if probing := [name for name, service in services if service.sysctls.tcp_keepalive_time]:
+        yield message("modeling.socket_keepalive", services=probing)
     if cpu_bound := [
         name
         for name, service in services

@@ -10,6 +10,7 @@ from netsim.network.model.entities import Model
 from netsim.results.assumptions import describe_fabric, list_assumptions
 from netsim.results.docker_releases import describe_docker_setup
 from netsim.results.schema.setup import (
+    ExternalSetup,
     NetworkSetup,
     NodeGroupSetup,
     ServiceSetup,
@@ -18,12 +19,14 @@ from netsim.results.schema.setup import (
 )
 from netsim.scenario.call_graph import (
     iter_calls,
+    iter_clients,
     list_broker_queues,
     list_queue_consumers,
     list_route_handlers,
     resolve_target_to_endpoint,
 )
 from netsim.scenario.schema.distributions import Distribution
+from netsim.scenario.schema.external import ExternalSpec
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
@@ -56,6 +59,11 @@ def describe_setup(model: Model, engine: str) -> Setup:
             for name, group in scenario.nodes.items()
         ],
         services=[_describe_service(model, name) for name in scenario.services],
+        external={
+            client.to.name: _describe_external(scenario, client.to.name)
+            for _, _, client in iter_clients(scenario)
+            if scenario.is_external(client.to.name)
+        },
         networks=[_describe_network(model, name) for name in model.networks],
         loads=[
             WorkloadSetup(
@@ -89,6 +97,15 @@ def _list_model_validation_notes(scenario: Scenario, engine: str) -> Iterator[Me
         yield message("validity.flow_engine")
     if any(load.bulk is not None for load in scenario.load.values()):
         yield message("validity.bulk")
+
+
+def _describe_external(scenario: Scenario, name: str) -> ExternalSetup:
+    spec = scenario.external.get(name, ExternalSpec.defaults())
+    return ExternalSetup(
+        rtt_s=scenario.get_external_rtt_ps(name) / PS_PER_S,
+        response_time_s=spec.response_time.mean / PS_PER_S,
+        addresses=spec.addresses,
+    )
 
 
 def _describe_network(model: Model, name: str) -> NetworkSetup:

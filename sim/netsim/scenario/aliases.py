@@ -91,6 +91,9 @@ class _NetworkAliasResolver:
             if network in BUILT_IN_NETWORKS:
                 text = f'the built-in network "{network}" does not support aliases'
                 self.collector.report(path, "BAD_VALUE", text, "use a user-defined network")
+            elif alias in self.scenario.external:
+                text = f'the alias "{alias}" is the name of an external service'
+                self.collector.report(path, "NAME_CLASH", text, "choose another alias")
             elif alias in reserved:
                 reason = "reserved" if alias in ("outside", LOCALHOST) else "the name of a node"
                 text = f'the alias "{alias}" is {reason}'

@@ -99,6 +99,7 @@ def format_name_with_kind(scenario: Scenario, name: str) -> str:
     matches = {
         "service ": name in scenario.services,
         "container ": name in scenario.containers,
+        "external service ": name in scenario.external,
         "task ": name.partition(".")[0] in scenario.services,
         "node ": group in scenario.nodes and number.isdigit(),
     }
@@ -106,19 +107,26 @@ def format_name_with_kind(scenario: Scenario, name: str) -> str:
 
 
 def resolve_node_port_targets(scenario: Scenario) -> Scenario:
-    """Return a scenario in which workloads that target a node's port also name who serves it.
+    """Return a scenario in which clients that target a node's port also name who serves it.
 
     For example, if the service `web` publishes port 80, the target `node-2:80` becomes
     `web:80@node-2`.
     """
-    rewritten = {}
-    for name, workload in scenario.load.items():
-        if owner := find_endpoint_publishing_port(scenario, workload.to, workload.protocol):
-            target = Target(owner, workload.to.port, node=workload.to.name)
-            rewritten[name] = workload.model_copy(update={"to": target})
-    return (
-        scenario.model_copy(update={"load": scenario.load | rewritten}) if rewritten else scenario
+    targets = {
+        path: Target(owner, client.to.port, node=client.to.name)
+        for path, _, client in iter_clients(scenario)
+        if (owner := find_port_owner(scenario, client))
+    }
+    if not targets:
+        return scenario
+    return transform_clients(
+        scenario, lambda path, _, client: client.replace(to=targets.get(path, client.to))
     )
+
+
+def find_port_owner(scenario: Scenario, client: ClientSpec) -> str | None:
+    """Return who serves a call or workload that is aimed at a node's port, or else None."""
+    return find_endpoint_publishing_port(scenario, client.to, getattr(client, "protocol", "tcp"))
 
 
 def get_endpoint_spec(scenario: Scenario, name: str) -> EndpointSpec | None:

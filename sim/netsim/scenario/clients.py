@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 
 from netsim.core.messages import message
@@ -10,7 +11,10 @@ from netsim.scenario.call_graph import iter_clients, resolve_target_to_endpoint
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import get_replica_set_name
+from netsim.scenario.schema.targets import get_replica_set_name, list_targets
+
+#: A connection that serves this many requests is idle for most of the time that IPVS counts it.
+_LONG_LIVED_REQUEST_COUNT = 50
 
 
 def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
@@ -41,3 +45,32 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
             yield make_finding(
                 "single-connection", location, detail, message("scenario.use_streams")
             )
+
+
+def find_ineffective_schedulers(scenario: Scenario) -> Iterator[Finding]:
+    """Yield a finding for each service whose `ipvs` settings cannot do what they promise."""
+    reconnected = {
+        resolve_target_to_endpoint(scenario, target, source)
+        for _, source, client in iter_clients(scenario)
+        if (client.connection.max_requests_per_connection or math.inf) < _LONG_LIVED_REQUEST_COUNT
+        for target in list_targets(client.to)
+    }
+    for name, service in scenario.services.items():
+        scheduler, has_weights = service.ipvs.scheduler, service.ipvs.weights is not None
+        if service.endpoint_mode == "dnsrr" and (scheduler != "rr" or has_weights):
+            detail = message("scenario.scheduler_bypassed", service=name)
+        elif scheduler in ("rr", "lc", "dh") and has_weights:
+            detail = message("scenario.weights_ignored", service=name, scheduler=scheduler)
+        elif scheduler == "wrr" and not has_weights:
+            detail = message("scenario.weights_missing", service=name)
+        elif scheduler in ("lc", "wlc", "sed", "nq") and name not in reconnected:
+            detail = message(
+                "scenario.rare_connections",
+                service=name,
+                scheduler=scheduler,
+                has_weights=has_weights,
+            )
+        else:
+            continue
+        location = scenario.get_location(("services", name, "ipvs"))
+        yield make_finding("scheduler-ineffective", location, detail)

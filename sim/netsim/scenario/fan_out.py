@@ -84,6 +84,7 @@ class RequestFanOut:
     ) -> None:
         self.scenario = scenario
         self._handlers: dict[str, tuple[RouteHandler, ...]] = {}
+        self._target = target
         root = resolve_target_to_endpoint(scenario, target, source)
         self.order = self._sort_topologically(root)
         first_level = dict(self._iter_handlers_with_probability(root, route))
@@ -207,13 +208,21 @@ class RequestFanOut:
     def compute_total_work_ps(self, cpu_slowdown: float = 1) -> float:
         """Return the mean CPU time plus I/O wait that one request causes across all services.
 
-        The CPU time is multiplied by `cpu_slowdown`, which can stand for the wait for a CPU.
+        The CPU time is multiplied by `cpu_slowdown`, which can stand for the wait for a CPU. The
+        wait for external services counts as I/O.
         """
+        scenario, external_ps = self.scenario, 0.0
+        calls = self.list_calls() if scenario.external else []
+        targets = ((each.call.to, each.expected_calls_per_request) for each in calls)
+        for target, count in ((self._target, 1.0), *targets):
+            if spec := scenario.external.get(target.name):
+                rtt_ps = scenario.get_external_rtt_ps(target.name)
+                external_ps += count * (rtt_ps + spec.response_time.mean)
         handlers = (
             (self._handlers[name][index], count)
             for (name, index), count in self.requests_by_handler.items()
         )
-        return sum(
+        return external_ps + sum(
             count * (cpu_slowdown * handler.cpu.mean + handler.io_wait.mean)
             for handler, count in handlers
         )

@@ -28,13 +28,15 @@ def load_machine_catalog() -> dict[str, dict[str, InstanceTypeProperty]]:
     """Return the properties of each instance type, by its name.
 
     Every type has `cores` and `rate`. Where they are known, it also has `cpu_model`, `memory`,
-    `baseline`, `credit`, `offloads`, `cpu_baseline`, `price` and `superseded_by`.
+    `baseline`, `credit`, `offloads`, `cpu_baseline`, `resolver_qps`, `price` and `superseded_by`.
     """
     data = load_data_table("machines.yaml")
     return {
         name: {
             key: InstanceTypeProperty(value, data["sources"][source], confidence)
-            for key, (value, source, confidence) in properties.items()
+            for key, (value, source, confidence) in (
+                properties | data["providers"].get(name.partition("/")[0], {})
+            ).items()
         }
         for name, properties in data["machines"].items()
     }
@@ -62,6 +64,9 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
         merged["nic"] = (
             select("rate", "offloads") | ({"burst": burst} if burst else {}) | (nic or {})
         )
+    limit = load_machine_catalog()[name].get("resolver_qps")
+    if limit and isinstance(resolver := group.get("resolver"), dict | None):
+        merged["resolver"] = {"qps": limit.value} | (resolver or {})
     return merged
 
 

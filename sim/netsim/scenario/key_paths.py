@@ -129,6 +129,8 @@ class _OverrideWriter:
         for count in range(len(parts), 0, -1):  # A key can contain dots: net.core.somaxconn.
             if (dotted_key := ".".join([key, *parts[1:count]])) in entries:
                 return dotted_key, count
+        if parent[-1:] == ("sysctls",) and key == "net":  # Validation checks the full name.
+            return ".".join(parts), len(parts)
         valid_keys = list_valid_keys_at_path(parent)
         # The program's data file decides which options exist, and validation checks them.
         if key in (valid_keys or ()) or parent[-1:] in (("software_options",), ("client_options",)):

@@ -202,6 +202,8 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         target.proxy_options if target else {},
         version=parse_image_version(spec.image.name),
         is_imported=_is_imported(scenario),
+        image=spec.image.name.rpartition("/")[2].partition(":")[0],
+        getaddrinfo={"address_selection": "nearest"} if _sorts_addresses(scenario, spec) else {},
         has_known_pools=lambda: _has_explicit_connection_on_all_calls(scenario, name),
     )
     shutdown = program.facts.get("image.shutdown_time", {})
@@ -212,13 +214,14 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         values.setdefault("image.drain_timeout", UNLIMITED_DRAIN_TIMEOUT)
     if spec.image.model_fields_set & {"shutdown_time", "drain_timeout"} == {"shutdown_time"}:
         values.pop("image.drain_timeout", None)  # The scenario says when the process exits.
-    # Unlike glibc, musl does not sort addresses.
-    if "alpine" in spec.image.name and (
-        dns := _omit_keys(values.pop("calls.dns", {}), ["address_selection"])
-    ):
-        values["calls.dns"] = dns
     # The settings of a queue or a replica set belong to it, not to the service.
     return {k: value for k, value in values.items() if not k.startswith(("queue.", "replica_set."))}
+
+
+def _sorts_addresses(scenario: Scenario, spec: EndpointSpec) -> bool:
+    """Return whether getaddrinfo sorts by prefix, which takes glibc and an IPv6 address."""
+    networks = filter(None, map(scenario.networks.get, spec.networks))
+    return "alpine" not in spec.image.name and any(network.ipv6 for network in networks)
 
 
 def _parse_values(model: type[SchemaModel], values: _ValuesByKey, **required: str) -> _ValuesByKey:
@@ -273,7 +276,7 @@ def _apply_to_call(
         return call
     callee = resolve_target_to_endpoint(scenario, call.to)
     entries = _select_section(compute_preset_values(scenario, caller, callee), "calls")
-    service = scenario.services.get(call.to.host)
+    service = None if call.to.node else scenario.services.get(call.to.host)
     # The entry `tasks` means that the program bypasses the VIP and calls the tasks directly.
     bypasses_vip = entries.pop("tasks", False)
     sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
@@ -283,7 +286,9 @@ def _apply_to_call(
     values = {
         key: value
         for key, value in entries.items()
-        if has_many_addresses or not _is_multi_backend_call_setting(key, value)
+        if has_many_addresses
+        or not _is_multi_backend_call_setting(key, value)
+        or (key == "dns" and scenario.is_external(callee))
     }
     path = (*scenario.get_endpoint_path(caller), *path)
     given = CallSpec.expand_short_form(scenario.get_input_at(path))

@@ -9,6 +9,7 @@ from netsim.scenario.call_graph import (
     list_route_handlers,
     resolve_target_to_endpoint,
 )
+from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.root import Scenario
 
 #: One in 100,000 exponential durations exceeds the mean by this many standard deviations.
@@ -22,16 +23,22 @@ def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 
     Each CPU time and I/O wait is taken `deviations` standard deviations above its mean. The result
     is 0 if there is no such service or container.
     """
-    specs, times_ps = scenario.endpoints, dict[str, float]()
+
+    def stretch(time: Distribution) -> float:
+        return max(time.high, time.mean * (1 + deviations * time.cv))
+
+    specs = scenario.endpoints
+    times_ps = {
+        name: scenario.get_external_rtt_ps(name) + stretch(spec.response_time)
+        for name, spec in scenario.external.items()
+    }
 
     def visit(name: str) -> float:
         if name in specs and name not in times_ps:
             times_ps[name] = 0.0  # A cycle of calls is followed once.
             times_ps[name] = max(
-                sum(
-                    max(time.high, time.mean * (1 + deviations * time.cv))
-                    for time in (handler.cpu, handler.io_wait)
-                )
+                stretch(handler.cpu)
+                + stretch(handler.io_wait)
                 + sum(
                     call.count * visit(resolve_target_to_endpoint(scenario, call.to))
                     for call in handler.calls

@@ -10,6 +10,10 @@ image.shutdown_time:
   source: >-
     documented in os/signal: without a handler, the runtime exits at once; a handler is assumed to
     wait for the requests
+calls.dns:
+  value: {next_address: 15s}
+  source: >-
+    measured with Go 1.26 and two addresses, between which net/http divides its dial timeout of 30 s
 source_files: [main.go, 'cmd/{}/main.go', cmd/main.go, cmd/server/main.go, cmd/api/main.go]
 options:
   sigterm_handler:

@@ -22,7 +22,7 @@ calls.retries:
   source: >-
     measured: four attempts to the same server, without option redispatch
 calls.dns:
-  value: {once: true, address_selection: nearest}
+  formula: dict(getaddrinfo, once=true)
   source: >-
     measured: it resolves the name at startup and uses the first address
 cost:

@@ -19,10 +19,13 @@ image.keeps_connections:
     which is not simulated
 work.backlog: {value: 511, source: measured}
 calls.dns:
-  value: {address_selection: nearest}
+  formula: >-
+    dict(getaddrinfo, aaaa=false, next_address='500ms' if image != 'node' or version >= (25,)
+    else '250ms' if version >= (20,) else 'never')
   source: >-
-    measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
-    Alpine images, whose musl keeps the DNS order
+    measured with fetch: Node 20 tries the next address after 0.25 s and Node 26 after 0.5 s, and
+    neither caches or asks for AAAA records. Earlier versions use one address (documented:
+    autoSelectFamily). That the delay changed in Node 25 is assumed
 source_files: ['src/{}.ts', '{}.ts', 'src/{}.js', package.json]
 options:
   sigterm_handler:

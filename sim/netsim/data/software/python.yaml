@@ -4,10 +4,10 @@ commands: ['(?<! )python[\d.]*']
 priority: -1
 measured_on: Python 3.11 on Debian 12
 calls.dns:
-  value: {address_selection: nearest}
+  formula: dict(getaddrinfo, next_address='timeout')
   source: >-
-    measured: glibc's getaddrinfo chose the nearest address in 300 of 300 lookups; not applied to
-    Alpine images, whose musl keeps the DNS order
+    measured with urllib and gevent: no cache, and each address gets the whole timeout. Asynchronous
+    httpx and aiohttp move on after 0.25 to 0.3 s
 cost:
   cpu: [700us, 10ms, 100ms]
   source: >-

@@ -46,6 +46,8 @@ class ResponseTimes:
                     if share := handler.get_share(flow.client.route):
                         own_s = (handler.cpu.mean + handler.io_wait.mean) / PS_PER_S
                         time_s += share * (own_s + self.sum_calls_s(backend.endpoint, handler))
+            elif external := self.model.scenario.external.get(flow.reachability.external):
+                time_s += external.response_time.mean / PS_PER_S
             timeout_ps = flow.client.timeout
             self._time_s[flow] = min(time_s, timeout_ps / PS_PER_S) if timeout_ps else time_s
         return self._time_s[flow]

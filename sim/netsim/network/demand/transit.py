@@ -11,6 +11,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, get_node_name, share_by_node
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.network.path.dns import plan_dns_lookup
 from netsim.network.path.routes import (
     build_link_specs_by_resource_name,
     build_reply_packet_path,
@@ -36,13 +37,14 @@ class Transit(NamedTuple):
 def compute_min_transit(model: Model, flow: Flow) -> Transit:
     """Return the cost that no batching or placement avoids: the round trip to an external host."""
     is_external = any(OUTSIDE_ENDPOINT in stop for stop in flow.stops)
-    return Transit(is_external * model.outside.rtt / PS_PER_S)
+    rtt_ps = model.scenario.get_external_rtt_ps(flow.reachability.external)
+    return Transit(is_external * rtt_ps / PS_PER_S)
 
 
 def estimate_transit(model: Model, flow: Flow) -> Transit:
     """Estimate a flow's cost from one of its packet paths, across different nodes if possible.
 
-    ACKs, slow start, DNS lookups and cold caches are left out.
+    ACKs, slow start, lookups of internal names and cold caches are left out.
     """
     hosts: list[str] = []
     nodes: list[str] = []
@@ -61,6 +63,9 @@ def estimate_transit(model: Model, flow: Flow) -> Transit:
     if handshakes:
         for path in (build_request_packet_path(*route, is_new=True), paths[1]):
             cost.add_message(path, 0, handshakes)
+        lookup = plan_dns_lookup(model, flow.reachability, hosts[0], flow.client.to)
+        if lookup and not flow.client.dns.keeps_answer:
+            cost.add_time("", StageExecutionContext.DELAY, connects * lookup.upstream_ps)
     for host in (hosts[0], hosts[-1]):
         if task := model.tasks.get(host):
             get_cost = task.node.profile.cost

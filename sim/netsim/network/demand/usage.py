@@ -12,8 +12,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.ledger import Ledger, Resource
 from netsim.network.demand.times import ResponseTimes
 from netsim.network.devices import Nic
-from netsim.network.flows import Flow, iter_link_crossings, share_by_node
-from netsim.network.limits import connections, conntrack
+from netsim.network.flows import Flow, iter_link_crossings, list_weights, share_by_node
+from netsim.network.limits import connections, conntrack, dns
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.network.path_builder import UDP_IP_HEADER_BYTES
@@ -26,6 +26,7 @@ _TABLE_RULES = (
     ("conntrack", conntrack.check_conntrack_table_capacity),
     ("snat_ports", connections.check_snat_port_exhaustion),
     ("snat_ports", connections.check_masquerade_port_exhaustion),
+    ("dns_queries", dns.check_resolver_rate_limit),
     ("ephemeral_ports", connections.check_ephemeral_port_exhaustion),
 )
 #: At this multiple of the load, the entries that do not grow with the load are negligible.
@@ -95,12 +96,14 @@ class Usage(Ledger):
     def _add_to_tasks(self, names: Sequence[str], kinds: Iterable[str], amount: float) -> None:
         if amount and names[0] in self.model.tasks:
             spec = self.times.specs[self.model.tasks[names[0]].endpoint]
+            weights = list_weights(self.model, names)
+            unit = amount / sum(weights)
             for kind in kinds:
                 size = (
                     spec.resources.limits.cpus if kind == "cpu_limit" else getattr(spec.work, kind)
                 )
                 resources = (Resource(f"{name}/{kind}", kind, size, kind) for name in names if size)
-                self.add((each, amount / len(names)) for each in resources)
+                self.add((each, unit * x) for each, x in zip(resources, weights, strict=False))
 
     def _add_node_cpu(self, names: Sequence[str], cpus: float) -> None:
         """Add CPU time to the physical machines, and to the part of them that a node may use."""

@@ -3,7 +3,7 @@
 Read `base` first. It defines `Limit` and `check_limits`, which runs every function decorated with
 `limit_rule`. Each other module holds the rules for one subject. `connections` also estimates the
 connection rates that the rules in `dns`, `nic_rates` and `open_files` use. `pools` estimates how
-many connections a pool holds at these rates.
+many connections a pool holds at these rates, and `nat_ports` how many of a node's ports they take.
 
 To add a limit, write a rule in a module that is imported below, and add its title and messages to
 `netsim/report/messages/limit.yaml`. Register its ID as a code in `netsim/data/findings.yaml`.

@@ -8,14 +8,17 @@ reach if responses took no time.
 
 from __future__ import annotations
 
-from collections import defaultdict
+import math
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.flows import list_flows
+from netsim.network.flows import Flow, get_node_name, list_flows
 from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.limits.nat_ports import NatClient, find_max_load_factor
 from netsim.network.linux.sysctl import (
     can_evict_closing_nat_entries,
     count_ephemeral_ports,
@@ -24,15 +27,20 @@ from netsim.network.linux.sysctl import (
 )
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, cached_per_model
-from netsim.network.path.attachments import shared_networks
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.call_graph import group_calls_by_pool, iter_callers, resolve_target_to_endpoint
+from netsim.scenario.call_graph import (
+    group_calls_by_pool,
+    iter_callers,
+    list_route_handlers,
+    resolve_target_to_endpoint,
+)
 from netsim.scenario.fan_out import RequestFanOut, list_session_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.time_scales import estimate_handling_ps
 
 #: Ports that the kernel can choose when it translates a source port of 1024 or above
 #: (nf_nat_l4proto_unique_tuple in nf_nat_core.c).
@@ -295,41 +303,76 @@ def get_client_kernel(model: Model, source: str) -> Mapping[str, float]:
 def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that a node has enough source NAT ports for its containers' outbound connections.
 
-    All containers on a node share one range of ports for each destination.
+    All containers on a node share one range of ports for each destination address.
     """
-    hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
-    ports: dict[tuple[str, str], float] = defaultdict(float)
-    key_paths: dict[tuple[str, str], PathTuple] = {}
-    for demand in estimate_connection_usage(model):
-        tasks, target = model.tasks_of(demand.source), demand.destination
-        is_service = target.name in model.services and not target.node
-        if tasks and is_service and shared_networks(model, tasks[0], target.name):
+    flows = {flow.key_path: flow for flow in list_flows(model)}
+    kept = defaultdict[tuple[str, str], float](float)
+    clients: dict[tuple[str, str], Counter[NatClient]] = defaultdict(Counter)
+    first_flows: dict[tuple[str, str], Flow] = {}
+    for demand in sorted(estimate_connection_usage(model), key=lambda x: -x.new_connections_per_s):
+        flow = flows.get(demand.key_path)
+        if flow is None or flow.reachability.kind not in ("nat", "routed"):
             continue
-        for task in tasks:
-            if is_masqueraded(model, task.name, demand.destination):
-                used: float = demand.keep_alive_connection_count
-                if _closed_connections_hold_nat_ports(model, task.node.name):
-                    used += demand.new_connections_per_s * hold_s
-                ports[task.node.name, str(demand.destination)] += used / demand.client_count
-                key_paths.setdefault((task.node.name, str(demand.destination)), demand.key_path)
-    for (node, destination), count in ports.items():
-        # "outside" stands for many addresses, and each has its own port range.
-        if destination != OUTSIDE_ENDPOINT and count >= MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
-            yield make_limit(
-                "masqueraded-ports",
-                f"{node} -> {destination}",
-                round(count),
-                SNAT_PORT_COUNT,
-                key_paths[node, destination],
-                message(
-                    "limit.masquerade_ports",
-                    node=node,
-                    destination=destination,
-                    used=round(count),
-                    max=SNAT_PORT_COUNT,
-                ),
-                message("limit.fix_masquerade_ports"),
-            )
+        ranges, target = demand.client_count * len(flow.stops[-1]), demand.destination
+        for task in flow.stops[0]:
+            if is_masqueraded(model, task, target):
+                key = get_node_name(model, task), flow.reachability.external or str(target)
+                kept[key] += demand.keep_alive_connection_count / ranges
+                per_s = demand.new_connections_per_s / ranges
+                clients[key][_describe_nat_client(model, flow, task, per_s)] += 1
+                first_flows.setdefault(key, flow)
+    for key, flow in first_flows.items():
+        yield from _make_masquerade_limit(model, *key, flow, kept[key], clients[key])
+
+
+def _describe_nat_client(model: Model, flow: Flow, task: str, per_s: float) -> NatClient:
+    kernel, timeouts_ps = model.get_namespace_settings(task), load_conntrack_timeouts_ps()
+    open_ps = 0.0  # A pool's open connections are counted separately.
+    if flow.client.connection.kind == "new":
+        open_ps = estimate_handling_ps(model.scenario, flow.client.to.name)
+    is_reused = reuses_time_wait_ports(kernel, is_loopback=False)
+    closed_ps = timeouts_ps["time_wait_reuse" if is_reused else "client_time_wait"]
+    lingers = _closed_connections_hold_nat_ports(model, get_node_name(model, task))
+    return NatClient(
+        per_s,
+        count_ephemeral_ports(kernel),
+        (open_ps + closed_ps * flow.client.time_wait_share) / PS_PER_S,
+        (open_ps + lingers * timeouts_ps["time_wait"]) / PS_PER_S,
+    )
+
+
+def _make_masquerade_limit(
+    model: Model, node: str, destination: str, flow: Flow, kept: float, clients: Counter[NatClient]
+) -> Iterator[Limit]:
+    """Yield the limit on a node's new connections per second, or else on its open connections.
+
+    The first is a rate because the ports in use are not proportional to the load.
+    """
+    ports = int(model.get_kernel_settings(node)["masquerade_ports"])
+    free = ports * load_data_table("conntrack.yaml")["usable_nat_ports"]["value"] - kept
+    factor = find_max_load_factor(clients, free) if free > 0 else math.inf
+    if factor < math.inf:
+        used = len(flow.stops[-1]) * sum(each.per_s * count for each, count in clients.items())
+        maximum = used * factor
+        detail = message(
+            "limit.masquerade_rate",
+            node=node,
+            destination=destination,
+            used=used,
+            max=maximum,
+            ports=ports,
+            hold_s=max(each.nat_hold_s for each in clients),
+        )
+        fix = message("limit.fix_masquerade_rate")
+    elif kept >= min(MIN_CONNECTIONS_TO_REPORT_PORT_USAGE, ports / 2):
+        used, maximum, fix = round(kept), ports, message("limit.fix_masquerade_ports")
+        detail = message(
+            "limit.masquerade_ports", node=node, destination=destination, used=used, max=ports
+        )
+    else:
+        return
+    where = f"{node} -> {destination}"
+    yield make_limit("masqueraded-ports", where, used, maximum, flow.key_path, detail, fix)
 
 
 def is_masqueraded(model: Model, task: str, destination: Target) -> bool:
@@ -342,28 +385,33 @@ def is_masqueraded(model: Model, task: str, destination: Target) -> bool:
 
 @limit_rule
 def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
-    """Compare the idle time of keep-alive connections with the IPVS idle timeout."""
+    """Compare the time between requests, and that until a response, with IPVS's idle timeout."""
     timeout_s = load_conntrack_timeouts_ps()["idle"] / PS_PER_S
-    for name, load in model.scenario.load.items():
-        connection, rate = load.connection, peak_request_rate(load)
-        if connection.kind == "new" or load.bulk is not None or not rate:
+    for flow in list_flows(model):
+        ends = filter(None, (model.tasks.get(stop[0]) for stop in flow.stops))
+        if not flow.reachability.balancer or any(task.refreshes_ipvs_entries for task in ends):
             continue
-        if _uses_ipvs(model, load):
-            idle_s = connection.size / rate
-            if connection.idle is not None and connection.idle < timeout_s * PS_PER_S:
-                idle_s = min(idle_s, connection.idle / PS_PER_S)
-            if connection.keepalive is not None:
-                idle_s = min(idle_s, connection.keepalive.interval / PS_PER_S)
-            yield make_limit(
-                "ipvs-idle",
-                f"{load.from_} -> "
-                f"{resolve_target_to_endpoint(model.scenario, load.to, load.from_)}",
-                round(idle_s, 1),
-                timeout_s,
-                ("load", name),
-                message("limit.ipvs_idle", workload=name, idle_s=idle_s, timeout_s=timeout_s),
-                message("limit.fix_ipvs_idle"),
-            )
+        client, callee = flow.client, model.tasks[flow.stops[-1][0]].endpoint
+        name, policy = str(flow.key_path[1]), client.connection
+        probe_ps = policy.keepalive.interval if policy.keepalive else math.inf
+        # Other routes and calls may be rare, so this is the wait that every request has.
+        handlers = list_route_handlers(model.tasks[flow.stops[-1][0]].spec)
+        wait_ps = min(x.cpu.mean + x.io_wait.mean for x in handlers if x.get_share(client.route))
+        idle_s = min(wait_ps, probe_ps, client.timeout or math.inf) / PS_PER_S
+        rate = peak_request_rate(client) if isinstance(client, WorkloadSpec) else 0
+        if idle_s > timeout_s and flow.message_bytes[1:]:
+            detail = message("limit.ipvs_late", service=callee, idle_s=idle_s, timeout_s=timeout_s)
+            fix = message("limit.fix_ipvs_late", service=callee)
+        elif policy.kind == "pool" and rate:
+            idle_s = min(policy.size / rate, probe_ps / PS_PER_S)
+            if policy.idle is not None and policy.idle < timeout_s * PS_PER_S:
+                idle_s = min(idle_s, policy.idle / PS_PER_S)
+            detail = message("limit.ipvs_idle", workload=name, idle_s=idle_s, timeout_s=timeout_s)
+            fix = message("limit.fix_ipvs_idle")
+        else:
+            continue
+        where, used = f"{flow.source} -> {callee}", round(idle_s, 1)
+        yield make_limit("ipvs-idle", where, used, timeout_s, flow.key_path, detail, fix)
 
 
 @limit_rule
@@ -437,13 +485,3 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
             yield make_limit(
                 "uneven-balancing", f"{source} -> {service}", tasks, reached, path, text, fix
             )
-
-
-def _uses_ipvs(model: Model, load: WorkloadSpec) -> bool:
-    """Return whether a workload reaches its target through a service VIP or the routing mesh."""
-    spec = model.scenario.services.get(load.to.host)
-    if spec is None:
-        return False
-    if load.from_ == OUTSIDE_ENDPOINT:
-        return find_service_behind_routing_mesh(model, OUTSIDE_ENDPOINT, load.to) is not None
-    return spec.endpoint_mode == "vip"

@@ -1,12 +1,14 @@
-"""Limits on external traffic: concurrent DNS lookups and two known conntrack problems."""
+"""Limits on external traffic: upstream DNS lookups and two known conntrack problems."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.flows import Flow, list_flows, share_by_node
+from netsim.network.limits.base import Limit, busiest_node_per_group, limit_rule, make_limit
 from netsim.network.limits.connections import (
     estimate_connection_usage,
     find_service_behind_routing_mesh,
@@ -15,11 +17,42 @@ from netsim.network.limits.connections import (
 from netsim.network.linux.sysctl import marks_late_duplicates_invalid
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.dns import load_dns_constants, plan_dns_lookup
-from netsim.network.path.reachability import determine_how_target_is_reached
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.targets import Target
 
 #: A response of this size has enough packets that some are likely to arrive late.
 MIN_RESPONSE_BYTES_FOR_NAT_RESET = 1_000_000
+
+
+def _iter_upstream_lookups(model: Model) -> Iterator[tuple[Flow, float]]:
+    """Yield each flow that looks up an external name for every connection, with that rate."""
+    flows = {flow.key_path: flow for flow in list_flows(model)}
+    for demand in estimate_connection_usage(model):
+        if model.scenario.is_external(demand.destination.name) and demand.new_connections_per_s:
+            flow = flows.get(demand.key_path)
+            if flow and not flow.client.dns.keeps_answer:
+                yield flow, demand.new_connections_per_s
+
+
+@limit_rule
+def check_resolver_rate_limit(model: Model) -> Iterator[Limit]:
+    """Compare the DNS queries of the busiest node in each group with its resolver's limit."""
+    queries: dict[str, dict[PathTuple, float]] = defaultdict(dict)
+    for flow, per_s in _iter_upstream_lookups(model):
+        for name, share in share_by_node(model, flow.stops[0]).items():
+            queries[name][flow.key_path] = per_s * share * (1 + flow.client.dns.aaaa)
+    totals = {name: sum(each.values()) for name, each in queries.items()}
+    for node, used in busiest_node_per_group(model, totals):
+        if maximum := model.scenario.nodes[node.group].resolver.qps:
+            yield make_limit(
+                "dns-rate",
+                node.name,
+                round(used, 1),
+                maximum,
+                max(queries[node.name], key=queries[node.name].__getitem__),
+                message("limit.dns_rate", node=node.name, used=round(used), max=maximum),
+                message("limit.fix_dns_rate"),
+            )
 
 
 @limit_rule
@@ -28,31 +61,20 @@ def check_concurrent_dns_query_limit(model: Model) -> Iterator[Limit]:
 
     The limit is maxConcurrent in moby's daemon/libnetwork/resolver.go.
     """
-    maximum, rtt_s = load_dns_constants().max_forwarded_queries, model.outside.rtt / PS_PER_S
-    for demand in estimate_connection_usage(model):
-        tasks = model.tasks_of(demand.source)
-        if (
-            demand.destination.name != OUTSIDE_ENDPOINT
-            or not tasks
-            or demand.new_connections_per_s == 0
-        ):
-            continue
-        lookup = plan_dns_lookup(
-            model,
-            determine_how_target_is_reached(model, tasks[0].name, Target(OUTSIDE_ENDPOINT)),
-            tasks[0].name,
-            demand.destination,
-        )
+    maximum = load_dns_constants().max_forwarded_queries
+    for flow, per_s in _iter_upstream_lookups(model):
+        lookup = plan_dns_lookup(model, flow.reachability, flow.stops[0][0], flow.client.to)
         if lookup is not None and lookup.uses_embedded_dns:
-            used = round(demand.new_connections_per_s * rtt_s / demand.client_count)
+            rtt_s = lookup.upstream_ps / PS_PER_S
+            used = round(per_s * rtt_s / len(flow.stops[0]))
             yield make_limit(
                 "dns-lookups",
-                demand.source,
+                flow.source,
                 used,
                 maximum,
-                demand.key_path,
+                flow.key_path,
                 message(
-                    "limit.dns_lookups", source=demand.source, used=used, max=maximum, rtt_s=rtt_s
+                    "limit.dns_lookups", source=flow.source, used=used, max=maximum, rtt_s=rtt_s
                 ),
                 message("limit.fix_dns_lookups"),
             )
@@ -84,7 +106,7 @@ def check_udp_sent_before_tasks_start(model: Model) -> Iterator[Limit]:
 def check_nat_resets_on_late_packets(model: Model) -> Iterator[Limit]:
     """Find large downloads through NAT, which older kernels reset if a packet arrives late."""
     for name, load in model.scenario.load.items():
-        tasks = model.tasks_of(load.from_) if load.to.name == OUTSIDE_ENDPOINT else []
+        tasks = model.tasks_of(load.from_) if model.scenario.is_external(load.to.name) else []
         is_large = max(load.response_size, load.bulk or 0) >= MIN_RESPONSE_BYTES_FOR_NAT_RESET
         if tasks and is_large and is_masqueraded(model, tasks[0].name, Target(OUTSIDE_ENDPOINT)):
             node = tasks[0].node

@@ -48,7 +48,7 @@ def get_nat_port_range(port: int) -> tuple[int, int]:
 
 
 def choose_nat_port(
-    tables: ConntrackState, nat_port_pool_id: int, port: int, can_evict: int
+    tables: ConntrackState, nat_port_pool_id: int, port: int, can_evict: int, port_count: int = 0
 ) -> int:
     """Choose a free source port for a connection that is translated by source NAT.
 
@@ -61,14 +61,16 @@ def choose_nat_port(
             unique.
         port: The original source port.
         can_evict: Nonzero if closing connections can be evicted, as they can since Linux 6.5.
+        port_count: The size to which the NAT rule limits the range, or 0.
 
     Returns:
         The port, or 0 if the search failed and the packet is dropped.
     """
-    if find_flow_by_nat_tuple(tables, nat_port_pool_id, port) == NULL_ROW_INDEX:
-        return port
     low, high = get_nat_port_range(port)
-    size = high - low + 1
+    size = min(high - low + 1, port_count or HIGHEST_PORT_NUMBER)
+    is_free = find_flow_by_nat_tuple(tables, nat_port_pool_id, port) == NULL_ROW_INDEX
+    if is_free and port < low + size:
+        return port
     attempts = min(size, MAX_PORT_SEARCH_ATTEMPTS)
     while True:
         start = draw_random(tables, port) >> PORT_CHOICE_RANDOM_SHIFT_BITS

@@ -18,6 +18,7 @@ VALID_RANGE_BY_KERNEL_SETTING: dict[str, tuple[float, float]] = {
     "ip_local_port_first": (1, 65_535),
     "ip_local_port_last": (1, 65_535),
     "insert_race": (0, 1),
+    "masquerade_ports": (1, 64_512),
     "conn_reuse_mode": (0, 3),
     "expire_nodest_conn": (0, 1),
     "expire_quiescent_template": (0, 1),

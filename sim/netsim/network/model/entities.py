@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from functools import wraps
 from typing import Any, TypeVar
 
+from netsim.core.time_units import PS_PER_S
 from netsim.network.devices import Bridge
 from netsim.network.devices.switch import Switch
 from netsim.network.drivers.base import Driver
@@ -18,7 +19,7 @@ from netsim.network.drivers.registry import (
     INGRESS_NETWORK_NAME,
     get_network_driver,
 )
-from netsim.network.linux.sysctl import load_default_kernel_settings
+from netsim.network.linux.sysctl import load_conntrack_timeouts_ps, load_default_kernel_settings
 from netsim.network.node import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name, parallel_link_names
 from netsim.network.traffic import TrafficKind
 from netsim.scenario.schema.networks import NetworkSpec
@@ -72,6 +73,18 @@ class Task:
     def endpoint(self) -> str:
         """The name that calls and workloads use for this task: its service or container name."""
         return self.service or self.name
+
+    @property
+    def ipvs_weight(self) -> int:
+        """Its weight as a backend of IPVS."""
+        weights = self.spec.ipvs.weights if isinstance(self.spec, ServiceSpec) else None
+        return self.node.cores if weights == "cores" else (weights or {}).get(self.node.group, 1)
+
+    @property
+    def refreshes_ipvs_entries(self) -> bool:
+        """Whether its TCP keepalive probes come before IPVS forgets an idle connection."""
+        idle_s = self.spec.sysctls.tcp_keepalive_time
+        return idle_s is not None and idle_s * PS_PER_S < load_conntrack_timeouts_ps()["idle"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -49,6 +49,7 @@ def resource_label(name: str) -> Message:
         "snat_ports": message("bottleneck.ports", path=owner, is_snat=True),
         "ephemeral_ports": message("bottleneck.ports", path=owner, is_snat=False),
         "conntrack": message("bottleneck.conntrack", node=owner),
+        "dns_queries": message("resource.dns_queries", node=owner),
         "connections": message("resource.connection_limit", service=owner),
         "rate_limit": message("resource.rate_limit", service=service),
         "concurrency_limit": message("resource.concurrency_limit", service=service),

@@ -11,7 +11,7 @@ from netsim.network.devices.nat import FORWARDING_STAGE
 from netsim.network.devices.proxy import DockerProxy
 from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION
 from netsim.network.drivers.ingress import IngressDriver
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, DeployedNetwork, Model, SwarmNode
+from netsim.network.model.entities import DeployedNetwork, Model, SwarmNode
 from netsim.network.path.reachability import Reachability
 
 OUTBOUND, INBOUND = Direction.OUTBOUND, Direction.INBOUND
@@ -214,8 +214,6 @@ def _plan_node_to_container_devices(network: DeployedNetwork, kind: str) -> Devi
 def _node_of(model: Model, name: str) -> SwarmNode | None:
     """Return the node that a task runs on. A node's name returns that node itself.
 
-    Returns None for "outside", which stands for external hosts.
+    Returns None for an external host.
     """
-    if name == OUTSIDE_ENDPOINT:
-        return None
-    return model.nodes[name] if name in model.nodes else model.tasks[name].node
+    return model.tasks[name].node if name in model.tasks else model.nodes.get(name)

@@ -13,7 +13,7 @@ from functools import cache
 from typing import NamedTuple
 
 from netsim.core.data_files import extract_data_table_values, load_data_table
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, Task
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, SwarmNode, Task
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.schema.targets import Target
@@ -36,6 +36,7 @@ class DnsConstants(NamedTuple):
     record_bytes: int
     max_forwarded_queries: int
     forward_timeout_ps: int
+    resolver_burst_ps: int
 
     def max_udp_records(self, name: str) -> int:
         """Return the number of A records for a name that fit in one UDP response."""
@@ -121,30 +122,31 @@ def plan_dns_lookup(
         or reachability.kind in REACHABILITY_KINDS_WITHOUT_DNS
     ):
         return None
-    if reachability.kind in ("nat", "routed") and name != OUTSIDE_ENDPOINT:
+    source, max_records = model.tasks.get(src), load_dns_constants().max_udp_records(name)
+    count = len(reachability.candidates)
+    if model.scenario.is_external(name):
+        node, networks = (source.node, source.networks) if source else (model.nodes[src], ())
+        has_dns = any(model.networks[network].driver.has_dns for network in networks)
+        upstream_ps = _get_resolver_latency_ps(model, node, name)
+        return DnsLookup(node.name, has_dns, upstream_ps, max_records, count)
+    if source is None or reachability.kind in ("nat", "routed"):
         return None  # A host-network process is called by its node's address.
-    upstream_ps = model.outside.rtt if name == OUTSIDE_ENDPOINT else 0
-    if src not in model.tasks:
-        return (
-            DnsLookup(src, uses_embedded_dns=False, upstream_ps=upstream_ps)
-            if upstream_ps
-            else None
-        )
-    source, max_records = model.tasks[src], load_dns_constants().max_udp_records(name)
-    if name == OUTSIDE_ENDPOINT:
-        has_dns = any(model.networks[network].driver.has_dns for network in source.networks)
-        return DnsLookup(source.node.name, has_dns, upstream_ps, max_records)
     if not model.networks[reachability.network].driver.has_dns:
         return None
-    count = len(reachability.candidates)
     return DnsLookup(
         source.node.name,
         uses_embedded_dns=True,
-        upstream_ps=upstream_ps,
+        upstream_ps=0,
         max_udp_records=max_records,
         record_count=count if reachability.balancer is None else min(1, count),  # One for a VIP.
         unknown_name_delay_ps=_unknown_name_delay_ps(model, source),
     )
+
+
+def _get_resolver_latency_ps(model: Model, node: SwarmNode, name: str) -> int:
+    """Return the time in which a node's resolver answers. It is never 0, which means no query."""
+    scenario = model.scenario
+    return scenario.nodes[node.group].resolver.latency or scenario.get_external_rtt_ps(name) or 1
 
 
 def _unknown_name_delay_ps(model: Model, source: Task) -> int:
@@ -154,7 +156,7 @@ def _unknown_name_delay_ps(model: Model, source: Task) -> int:
     once or stays silent until the client gives up.
     """
     if source.gateway_network is not None:
-        return model.outside.rtt
+        return _get_resolver_latency_ps(model, source.node, OUTSIDE_ENDPOINT)
     silent = (
         get_engine_behavior_value("unknown_name", model.scenario.release(source.node.group))
         == "silence"

@@ -41,7 +41,8 @@ def get_network_selection_method(model: Model, src: str, target: Target) -> Netw
     if src not in model.tasks or name == src:
         return NetworkSelectionMethod.FIXED
     if (
-        name == OUTSIDE_ENDPOINT
+        model.scenario.is_external(name)
+        or target.node
         or name in model.nodes
         or is_on_host_network(model, model.tasks[src], target.name)
     ):

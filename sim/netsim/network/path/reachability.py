@@ -54,7 +54,7 @@ class Reachability:
             the default route, with or without masquerading. "loopback": within one network
             namespace.
         balancer: "ipvs" if IPVS selects the backend, otherwise None.
-        candidates: The tasks or nodes that can respond. For IPVS, the newest comes first.
+        candidates: The tasks or hosts that can respond. For IPVS, the newest comes first.
         entry_nodes: The nodes through which the routing mesh can be entered.
         network: The network whose driver supplies the stages. "host" between two nodes.
         requested_network: The network that the caller of `determine_how_target_is_reached`
@@ -63,6 +63,7 @@ class Reachability:
         uses_container_address: Whether the source connects to a bridge address without DNAT.
         failure: How every connection fails although Docker accepts the configuration. "timeout":
             the source's bridge drops the replies. "refused": the node's port is closed.
+        external: The name of the external service that is reached, or "".
     """
 
     kind: str
@@ -74,6 +75,7 @@ class Reachability:
     egress_network: str = HOST_NETWORK_NAME
     uses_container_address: bool = False
     failure: Literal["timeout", "refused"] | None = None
+    external: str = ""
 
 
 def determine_how_target_is_reached(
@@ -103,6 +105,9 @@ def _resolve_reachability(
     model: Model, src: str, target: Target, requested_network: str | None
 ) -> Reachability:
     name, port, node = target.host, target.port, target.node
+    if name in model.scenario.external:
+        outward = _resolve_reachability(model, src, Target(OUTSIDE_ENDPOINT), requested_network)
+        return replace(outward, candidates=model.scenario.list_external_hosts(name), external=name)
     if port and name in model.nodes:
         endpoint = find_endpoint_publishing_port(model.scenario, target)
         if endpoint is None:
@@ -522,7 +527,8 @@ def _require_known_name(model: Model, name: str) -> None:
 
 def _unknown_name_error(model: Model, name: str) -> UnreachableError:
     closest = find_closest_name(
-        name, [OUTSIDE_ENDPOINT, *model.services, *model.tasks, *model.nodes]
+        name,
+        [OUTSIDE_ENDPOINT, *model.services, *model.tasks, *model.nodes, *model.scenario.external],
     )
     hint = f'; did you mean "{closest}"?' if closest else ""
     return UnreachableError(f'there is no service, task, container or node named "{name}"{hint}')

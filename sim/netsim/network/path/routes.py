@@ -88,9 +88,11 @@ def _build_path(
         can_fragment=network.driver.can_fragment(network.spec),
         find_pmtu_black_hole_bytes=partial(pmtu_black_hole_threshold_bytes, network),
     )
+    rtt_ps = model.scenario.get_external_rtt_ps(reachability.external)
+    switch = replace(model.switch, external_rtt_ps=rtt_ps)
     for index, visit in enumerate(visits):
         if index:
-            model.switch.carry(path, visits[index - 1].node, visit.node)
+            switch.carry(path, visits[index - 1].node, visit.node)
         if visit.node is None:
             continue
         host = Host(visit.node, is_forwarding=partial(is_node_forwarding_packets, model))

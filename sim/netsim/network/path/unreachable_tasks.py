@@ -16,6 +16,7 @@ from netsim.network.path.reachability import UnreachableError, determine_how_tar
 from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.targets import Target, list_targets
 from netsim.scenario.schema.work import CallSpec
@@ -54,7 +55,7 @@ def list_unreachable_tasks(model: Model) -> list[UnreachableTasks]:
             for target in list_targets(client.to)
             for is_broken in _test_paths(model, rules, source, target)
         ]
-        if any(are_broken):
+        if any(are_broken) and (all(are_broken) or not _skips_silent_tasks(model, client)):
             assumes = _has_default_pool(client) and not all(are_broken)
             counts = sum(are_broken), len(are_broken)
             found.append(UnreachableTasks(path, source, client.to, *counts, assumes))
@@ -68,6 +69,18 @@ def choose_connection_policy(model: Model, caller: str, call: CallSpec) -> Conne
         for each in list_unreachable_tasks(model)
     )
     return call.connection.without_reuse() if is_assumed else call.connection
+
+
+def _skips_silent_tasks(model: Model, client: ClientSpec) -> bool:
+    """Return whether a client sees the tasks' addresses, and tries another one in time."""
+    service, delay = model.scenario.services.get(client.to.name), client.dns.next_address
+    return (
+        service is not None
+        and (client.to.is_tasks or service.endpoint_mode == "dnsrr")
+        and getattr(client, "discovery", None) is None
+        and isinstance(delay, int)
+        and delay < (client.timeout or 0)
+    )
 
 
 def _has_default_pool(client: object) -> bool:

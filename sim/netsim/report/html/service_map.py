@@ -45,6 +45,7 @@ def lay_out_service_map(setup: Setup, priority: Sequence[str] = ()) -> ServiceMa
     """
     callees = {(load.name, True): [load.service] for load in setup.loads}
     callees |= {(service.name, False): service.callees for service in setup.services}
+    callees |= {(name, False): [] for name in setup.external}
     graph = {
         caller: [(name, False) for name in names if (name, False) in callees]
         for caller, names in callees.items()

@@ -28,6 +28,7 @@ floating_address: clients kept sending to {{ node }} until they reached the new 
 node_on_path: traffic had to pass {{ node }}, which was down
 failover: replica set "{{ replica_set }}" had no primary until it promoted another member
 degraded_task: the degraded task {{ task }} kept getting requests
+degraded_external: the external service {{ service }} was degraded
 
 # Callers that lag behind.
 stale_task_list: >-
@@ -85,3 +86,5 @@ dns: the DNS lookups of {{ caller }} for {{ service }} failed or took too long
 disconnected: "{{ caller }} had no network path to {{ service }}"
 reset: the connections from {{ caller }} to {{ service }} were reset
 ipvs_expired: IPVS had forgotten the idle connections from {{ caller }} to {{ service }}
+ipvs_late: IPVS had forgotten the idle connections by the time that {{ service }} responded
+resolver_limit: the upstream DNS resolver dropped the queries of {{ caller }} for {{ service }} at its rate limit

@@ -20,6 +20,7 @@ title: >-
     "conntrack": "Conntrack entries",
     "cpu.limit": "Task CPU limit",
     "dns-lookups": "Concurrent DNS lookups",
+    "dns-rate": "DNS queries per second",
     "dynamic-ports": "Auto-assigned ports",
     "encrypted-gso": "Encrypted overlay kernel bug",
     "fdb": "VXLAN forwarding entries",
@@ -127,6 +128,17 @@ masquerade_ports: >-
   The containers on {{ node }} need {{ used | plural("NAT port") }} for {{ destination }}. They share
   the node's IP address, which has {{ max | number }}.
 fix_masquerade_ports: Use smaller connection pools, or spread the containers over more nodes.
+masquerade_rate: >-
+  The containers on {{ node }} open {{ used | number }} connections/s to {{ destination }}. They share
+  {{ ports | plural("NAT port") }} for each of its addresses. A connection keeps its port for up to
+  {{ hold_s | duration }}, so the ports last for about {{ max | number }} connections/s.
+fix_masquerade_rate: Use keep-alive connections, or spread the containers over more nodes.
+ipvs_late: >-
+  {{ service }} takes about {{ idle_s | duration }} to respond. IPVS forgets a connection after
+  {{ timeout_s | duration }} without traffic, so the response is lost and the client keeps waiting.
+fix_ipvs_late: >-
+  Enable SO_KEEPALIVE in {{ service }} and set its sysctl net.ipv4.tcp_keepalive_time to 600, or bypass
+  IPVS with endpoint_mode: dnsrr or host-mode ports.
 ipvs_idle: >-
   Keep-alive connections of {{ workload }} are idle for about {{ idle_s | duration }} between
   requests. IPVS forgets an idle connection after {{ timeout_s | duration }} and resets it on its
@@ -213,6 +225,10 @@ dns_lookups: >-
   ({{ rtt_s | duration }} each), and Docker forwards {{ max | number }} at a time.
   {%- if used > max %} The others wait for up to 4 s and are then refused.{% endif %}
 fix_dns_lookups: Use keep-alive connections, cache DNS in the container, or add replicas.
+dns_rate: >-
+  {{ node }} sends {{ used | number }} DNS queries/s for external names, and its resolver accepts
+  {{ max | number }}.{% if used > max %} It drops the others, and their clients wait for 5 s.{% endif %}
+fix_dns_rate: Use keep-alive connections, cache DNS answers, or spread the callers over more nodes.
 udp_before_service: >-
   {{ workload }} sends UDP before {{ service }} has a task. This creates conntrack entries without
   NAT, so these sockets never reach the service while they keep sending.

@@ -58,7 +58,13 @@ unmeasured_release: >-
   code, and its timings from the nearest earlier measured release ({{ measured | join(", ") }}).
 keepalive_time: >-
   The tcp_keepalive_time of {{ groups | listed }} is not simulated, because it affects only sockets that
-  enable keepalive. Give those clients `connection.keepalive`.
+  enable keepalive. Set it in the `sysctls` of such a service, or give its clients `connection.keepalive`.
+socket_keepalive: >-
+  The sockets of {{ services | listed }} are assumed to set SO_KEEPALIVE, without which tcp_keepalive_time
+  has no effect.
+external_service: >-
+  The external service {{ service }} has {{ addresses | plural("IP") }}, a round-trip time of
+  {{ rtt_s | duration }} and a mean response time of {{ response_s | duration }} at any load.
 software_preset: >-
   {{ endpoint }} is simulated as {{ software }}{{ ", judging by its image name" if not is_explicit }}, with
   these defaults: {% for key, value in settings %}{{ key }}: {{ value }}{{ ", " if not loop.last }}{% endfor %}

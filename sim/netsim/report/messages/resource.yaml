@@ -6,6 +6,7 @@ cpu_limit: CPU limit of {{ service }}
 connection_pool: connection pool of {{ client }}
 connection_limit: limit on connections or open files of {{ service }}
 rate_limit: rate limit of {{ service }}
+dns_queries: DNS query limit of {{ node }}
 concurrency_limit: concurrency limit of {{ service }}
 nic_tx: outbound link of {{ node }}
 nic_rx: NIC receive queues of {{ node }}

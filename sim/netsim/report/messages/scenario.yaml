@@ -34,3 +34,9 @@ shared_name: >-
   connection can reach any of them.{% endif %}
   {%- if others %} It is also the name of {{ others | listed }} on {{ other_networks | listed }},
   which Docker's DNS returns whenever {{ network }} has no running task of that name.{% endif %}
+scheduler_bypassed: "{{ service }} uses endpoint_mode dnsrr, so its connections do not pass IPVS."
+weights_ignored: The scheduler {{ scheduler }} ignores the weights of {{ service }}. wrr, wlc and sed use them.
+weights_missing: "{{ service }} has no ipvs.weights, so wrr is the same as Docker's rr."
+rare_connections: >-
+  The clients of {{ service }} rarely open a connection, and {{ scheduler }} cannot tell a busy one from an
+  idle one. It spreads the requests much like {{ "wrr" if has_weights else "Docker's rr" }}.

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from itertools import chain
 
 from netsim.core.stats.intervals import Estimate
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import (
     check_ephemeral_port_exhaustion,
+    check_masquerade_port_exhaustion,
     check_snat_port_exhaustion,
 )
 from netsim.network.limits.conntrack import check_conntrack_table_capacity
+from netsim.network.limits.dns import check_resolver_rate_limit
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.results.schema.resources import Bottleneck
@@ -55,7 +58,10 @@ def find_connection_limit_bottleneck(model: Model, busiest: Bottleneck) -> Bottl
     callers' pool sizes and does not grow with the load.
     """
     limits = {
-        "snat_ports": check_snat_port_exhaustion(model),
+        "snat_ports": chain(
+            check_snat_port_exhaustion(model), check_masquerade_port_exhaustion(model)
+        ),
+        "dns_queries": check_resolver_rate_limit(model),
         "ephemeral_ports": check_ephemeral_port_exhaustion(model),
         "conntrack": check_conntrack_table_capacity(model),
         "connections": (

@@ -55,6 +55,17 @@ class ServiceSetup(ResultModel):
     """The services that it calls. A broker lists the consumers of its queues."""
 
 
+class ExternalSetup(ResultModel):
+    """A service outside the swarm."""
+
+    rtt_s: float
+    """The round-trip time to it."""
+    response_time_s: float
+    """The mean time that it takes to respond."""
+    addresses: int
+    """The number of its IP addresses."""
+
+
 class NetworkSetup(ResultModel):
     """A Docker network, which may be one that Docker creates by itself."""
 
@@ -110,6 +121,8 @@ class Setup(ResultModel):
     """The node groups."""
     services: list[ServiceSetup]
     """The services."""
+    external: dict[str, ExternalSetup] = {}
+    """The external services that calls or workloads use, by name. This can include `outside`."""
     networks: list[NetworkSetup]
     """The networks."""
     loads: list[WorkloadSetup]

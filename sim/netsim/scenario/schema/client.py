@@ -5,6 +5,7 @@ from typing import Annotated, Any
 from pydantic import Field, field_validator
 
 from netsim.core.time_units import PS_PER_S
+from netsim.core.units import parse_duration
 from netsim.scenario.schema.client_presets import (
     ClientName,
     ClientOptions,
@@ -14,12 +15,16 @@ from netsim.scenario.schema.client_presets import (
 from netsim.scenario.schema.connection import ConnectionPolicy, drop_pool_for_channel
 from netsim.scenario.schema.targets import TargetField
 from netsim.scenario.schema.types import (
+    DURATION_PATTERN,
     DurationPs,
     PositiveDurationPs,
     SchemaModel,
     SizeBytes,
     StrictBoolean,
+    ValueParser,
     ZeroToOneFraction,
+    build_any_of_json_schema,
+    build_string_json_schema,
     choice,
     make_integer_range_parser,
     make_name_parser,
@@ -75,13 +80,26 @@ class RetrySpec(SchemaModel):
         return {"max": value} if type(value) is int else value
 
 
+def _make_duration_parser(*words: bool | str) -> ValueParser:
+    """Return the parser of a key that takes a positive duration or one of `words`."""
+    return ValueParser(
+        lambda value: (
+            value
+            if isinstance(value, bool | str) and value in words
+            else parse_duration(value, positive=True)
+        ),
+        build_any_of_json_schema({"enum": list(words)}, build_string_json_schema(DURATION_PATTERN)),
+    )
+
+
 class DnsSpec(SchemaModel):
     """How a client resolves names through Docker's embedded DNS server."""
 
-    cache: StrictBoolean = Field(
+    cache: Annotated[bool | int, _make_duration_parser(*(False, True))] = Field(
         default=False,
-        description="Cache a response for its TTL of 600s, even if the address goes away. If "
-        "false, every new connection does a lookup.",
+        description="Time for which the client keeps connecting to the address that it has "
+        "looked up, even if that goes away. `true` is Docker's TTL of 600s. If false, every new "
+        "connection does a lookup.",
     )
     once: StrictBoolean = Field(
         default=False,
@@ -95,9 +113,25 @@ class DnsSpec(SchemaModel):
     address_selection: Annotated[str, choice("any", "nearest")] = Field(
         default="any",
         description="How to choose among several addresses. `any` takes the first in Docker's "
-        "shuffled order (musl, Go). `nearest` takes the one with the longest prefix in common "
-        "with the caller's address (glibc, RFC 6724).",
+        "shuffled order. `nearest` takes the one with the longest prefix in common with the "
+        "caller's address (RFC 6724), as glibc does only in a container with an IPv6 address.",
     )
+    next_address: Annotated[int | str, _make_duration_parser("never", "timeout")] = Field(
+        default="never",
+        description="Time after which the client gives up a silent address and tries the name's "
+        "next one. `timeout` gives each address the whole `timeout`. Unless it is `never`, a "
+        "refusal or the `connect_timeout` also leads to the next address.",
+    )
+    aaaa: StrictBoolean = Field(
+        default=True,
+        description="Also ask for IPv6 addresses, so that a lookup counts as two queries at the "
+        "upstream resolver.",
+    )
+
+    @property
+    def keeps_answer(self) -> bool:
+        """Whether the client opens further connections without a new lookup."""
+        return bool(self.cache or self.once or self.min_interval)
 
 
 UrlRouteName = Annotated[str, make_name_parser(r"^/[^\s?#]*$", "a route such as /search", 200)]

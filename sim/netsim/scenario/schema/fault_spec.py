@@ -123,7 +123,8 @@ class FaultSpec(ScheduledEvent):
     degrade_task: SelectorField | None = Field(
         default=None,
         description="Task that keeps running but serves badly. See `errors`, `delay` and `refuse`. "
-        "Docker's own health check notices only busy workers; add `unhealthy` to make it fail.",
+        "Docker's own health check notices only busy workers; add `unhealthy` to make it fail. "
+        "It can also be an external service (`payments`), or one of its addresses (`payments.1`).",
     )
     random: SelectorField | None = Field(
         default=None,

@@ -220,8 +220,8 @@ class WorkloadSpec(ClientSpec):
     )
     to: TargetField = Field(
         description="Destination: a service (`web:8080`, `db`), a route (`web:8080/search`), a "
-        "task, a container, `outside`, or a port published on a node (`node-2:8080`). From a "
-        "node, `localhost:8080` also works."
+        "task, a container, an external service, `outside`, or a port published on a node "
+        "(`node-2:8080`). From a node, `localhost:8080` also works."
     )
     rate: Annotated[ArrivalRate, ParsedFromInputForm(ArrivalsForm)] | None = Field(
         default=None,

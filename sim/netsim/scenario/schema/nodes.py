@@ -11,6 +11,7 @@ from netsim.core.units import UnitError, parse_duration, parse_fraction, parse_s
 from netsim.scenario.engine_versions import get_default_release, list_releases, parse_release
 from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
 from netsim.scenario.problems import suggest_valid_names
+from netsim.scenario.schema.external import ResolverSpec
 from netsim.scenario.schema.ingress import LoadBalancerSpec
 from netsim.scenario.schema.types import (
     DURATION_PATTERN,
@@ -259,6 +260,9 @@ class NodeGroup(SchemaModel):
         "`6.1` means 6.1.0. Default: that of the profile.",
     )
     nic: NicSpec = Field(default=NicSpec.defaults(), description="Network interface of each node.")
+    resolver: ResolverSpec = Field(
+        default=ResolverSpec.defaults(), description="Upstream DNS resolver of each node."
+    )
     hostnames: tuple[NonEmptyText, ...] = Field(
         default=(),
         description="Real hostnames of the nodes, in order. They match `node.hostname` "

@@ -17,6 +17,7 @@ from netsim.scenario.ignore_rules import IgnoreRule
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.events import OperationSpec
+from netsim.scenario.schema.external import ExternalSpec
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.networks import NetworkSpec
@@ -186,6 +187,11 @@ class Scenario(SchemaModel):
     )
     containers: dict[ValidatedName, ContainerSpec] = Field(
         default={}, description="Standalone containers, by name."
+    )
+    external: dict[ValidatedName, ExternalSpec] = Field(
+        default={},
+        description="Services outside the swarm, by name. Tasks reach them along their default "
+        "route, which normally is the NAT of docker_gwbridge.",
     )
     load: dict[ValidatedName, WorkloadSpec] = Field(
         default={}, description="Workloads that send traffic, by name."
@@ -389,6 +395,27 @@ class Scenario(SchemaModel):
     def endpoints(self) -> dict[str, EndpointSpec]:
         """The services, followed by the standalone containers, by name."""
         return {**self.services, **self.containers}
+
+    def is_external(self, name: str) -> bool:
+        """Return whether a name is that of an external service, or `outside`."""
+        return name == "outside" or name in self.external
+
+    def get_external_rtt_ps(self, name: str) -> int:
+        """Return the round-trip time to an external service, or else to `outside`."""
+        rtt_ps = self.external[name].rtt if name in self.external else None
+        return self.outside.rtt if rtt_ps is None else rtt_ps
+
+    def list_external_hosts(self, target: str | None = None) -> tuple[str, ...]:
+        """Return a name for each address of the external services, such as `payments.2`.
+
+        `target` selects one service or one address. Any other name selects nothing.
+        """
+        return tuple(
+            f"{name}.{number}"
+            for name, spec in self.external.items()
+            for number in range(1, spec.addresses + 1)
+            if target in (None, name, f"{name}.{number}")
+        )
 
     def get_endpoint_path(self, name: str) -> PathTuple:
         """Return the key path of a service or container, such as `("services", "web")`."""

@@ -274,6 +274,30 @@ IPVS_SCHEDULERS = (
 )
 
 
+#: The schedulers that give each backend connections in proportion to its weight, under load.
+PROPORTIONAL_IPVS_SCHEDULERS = ("wrr", "wlc", "sed", "nq", "sh", "mh")
+_MAX_IPVS_WEIGHT = 65_535
+
+
+def _parse_ipvs_weights(value: Any) -> Any:
+    if value == "cores" or (
+        isinstance(value, dict)
+        and all(type(each) is int and 1 <= each <= _MAX_IPVS_WEIGHT for each in value.values())
+    ):
+        return value
+    expected = f'"cores", or a weight from 1 to {_MAX_IPVS_WEIGHT} for each node group'
+    raise UnitError("BAD_VALUE", expected, 'write "weights: cores" or "weights: {old: 1, new: 4}"')
+
+
+_IPVS_WEIGHTS_SCHEMA = build_any_of_json_schema(
+    {"const": "cores"},
+    {
+        "type": "object",
+        "additionalProperties": make_integer_range_parser(1, _MAX_IPVS_WEIGHT).json_schema,
+    },
+)
+
+
 class Ipvs(SchemaModel):
     """Hypothetical IPVS settings for a service. Docker always uses `rr` with equal weights."""
 
@@ -287,6 +311,11 @@ class Ipvs(SchemaModel):
         default="rr",
         description="Algorithm that picks the backend for a new connection. Plug-ins can add more "
         "through the `netsim.schedulers` entry point.",
+    )
+    weights: Annotated[Any, ValueParser(_parse_ipvs_weights, _IPVS_WEIGHTS_SCHEMA)] | None = Field(
+        default=None,
+        description="Weight of each task: the `cores` of its node, or a number by node group, as "
+        "in `{old: 1, new: 4}`. `rr`, `lc` and `dh` ignore it. Default: 1.",
     )
     flags: tuple[Annotated[str, choice("fallback", "port")], ...] = Field(
         default=(),

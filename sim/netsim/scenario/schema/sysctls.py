@@ -49,6 +49,11 @@ class Sysctls(SchemaModel):
         description="Whether a new connection can take over a port that has been in TIME_WAIT for "
         "a second: 0 never, 1 always, 2 only on loopback.",
     )
+    tcp_keepalive_time: Annotated[int, make_integer_range_parser(1, 32_767)] | None = Field(
+        default=None,
+        description="Idle seconds before a TCP keepalive probe. Below 900, IPVS keeps the "
+        "container's connections. This assumes that its program sets `SO_KEEPALIVE`.",
+    )
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:

@@ -22,7 +22,7 @@ class Target:
     """The `to` of a call or workload.
 
     Attributes:
-        name: A service, task, container or node, `outside` or `localhost`.
+        name: A service, task, container, node or external service, `outside` or `localhost`.
         port: The port number, if one is given.
         is_tasks: Whether the target is `tasks.NAME`, which bypasses the service's VIP.
         node: The node at whose address `name` is reached. The loader turns `node-2:80` into the

@@ -123,7 +123,8 @@ class CallSpec(ClientSpec):
     model_config = ConfigDict(json_schema_extra=_require_target_queue_or_group_in_schema)
 
     to: CallTargetField = Field(
-        description="Service or container to call, such as `db` or `db:5432`. Use `tasks.db` to "
+        description="Service, task, container or external service to call, such as `db` or "
+        "`db:5432`, a node's port such as `node-1:8080`, or `outside`. Use `tasks.db` to "
         "bypass the VIP, and `api/search` to call a route. A list is a proxy's upstream: its "
         "addresses get requests in turn, with `discovery: once` by default."
     )

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.scenario.call_graph import (
+    find_port_owner,
     format_name_with_kind,
     iter_calls,
     list_queue_consumers,
@@ -20,6 +21,7 @@ from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
 from netsim.scenario.schema.work import CallSpec
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
+from netsim.scenario.validation.targets import resolve_host_name
 
 _FRACTION_ROUNDING_TOLERANCE = 1e-9
 
@@ -70,14 +72,18 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
     if call.to.is_tasks and target in scenario.containers:
         text = f'"{name}" needs a service, but "{target}" is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f'use "to: {target}"')
-    elif target in scenario.services or collector.check_reference(
-        to_path, name, scenario.endpoints, "service"
-    ):
-        if call.discovery is not None and not (call.to.is_tasks or call.to.group):
-            text = '"discovery" requires the tasks of a service as the target'
-            collector.report(to_path, "BAD_VALUE", text, f'use "to: {TASKS_DNS_PREFIX}{call.to}"')
-        check_url_route_exists(collector, path, target, call.route)
-        check_shared_network(collector, to_path, caller, target)
+        return
+    callee = target if target in scenario.services else resolve_host_name(collector, to_path, name)
+    if callee is None:
+        return
+    if call.discovery is not None and not (call.to.is_tasks or call.to.group):
+        text = '"discovery" requires the tasks of a service as the target'
+        help = f'use "to: {TASKS_DNS_PREFIX}{call.to}"'
+        is_service = target in scenario.services
+        collector.report(to_path, "BAD_VALUE", text, help if is_service else 'remove "discovery"')
+    check_url_route_exists(collector, path, find_port_owner(scenario, call) or callee, call.route)
+    if callee in scenario.endpoints:
+        check_shared_network(collector, to_path, caller, callee)
 
 
 def check_url_route_exists(
@@ -89,6 +95,8 @@ def check_url_route_exists(
         help = (
             suggest_valid_names(route, routes, "routes")
             if routes
+            else "remove the route"
+            if collector.scenario.is_external(target)
             else f'add "routes: {{{route}: {{}}}}" to it'
         )
         key = "to" if collector.tree.find((*path, "route")) is None else "route"
@@ -120,7 +128,9 @@ def _build_awaited_call_graph(scenario: Scenario) -> _AwaitedCallsByHandler:
         for index, handler in enumerate(handlers[name]):
             edges = graph[name, index] = []
             for call, path in zip(handler.calls, paths[handler.first_call_index :], strict=False):
-                target = resolve_target_to_endpoint(scenario, call.to)
+                target = find_port_owner(scenario, call) or resolve_target_to_endpoint(
+                    scenario, call.to
+                )
                 for callee_index, callee in enumerate(handlers.get(target, ())):
                     share = callee.share if call.route is None else callee.route == call.route
                     if share and call.wait:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from netsim.scenario.call_graph import format_name_with_kind
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.services import Autoscale, ContainerSpec, EndpointSpec, ServiceSpec
+from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import RESERVED_NETWORKS
 
@@ -19,6 +20,7 @@ def check_endpoints(collector: ProblemCollector) -> None:
     for name, service in scenario.services.items():
         _check_name_and_networks(collector, ("services", name), service, taken.get(name))
         _check_job_service(collector, name, service)
+        _check_ipvs_weights(collector, name, service)
         if service.autoscale is not None:
             _check_autoscale(collector, name, service, service.autoscale)
     taken |= dict.fromkeys(scenario.services, "already the name of a service")
@@ -27,6 +29,24 @@ def check_endpoints(collector: ProblemCollector) -> None:
         _check_name_and_networks(collector, path, container, taken.get(name))
         collector.check_reference((*path, "node"), container.node, scenario.node_names(), "node")
         _check_container_links(collector, name, container)
+    taken |= dict.fromkeys(scenario.containers, "already the name of a container")
+    taken[LOCALHOST] = "a reserved name"
+    for name in filter(taken.__contains__, scenario.external):
+        text = f'"{name}" is {taken[name]}'
+        help = f'rename it, as in "external: {{{name}-provider: ...}}" and "to: {name}-provider"'
+        collector.report(("external", name), "NAME_CLASH", text, help, of_key=True)
+
+
+def _check_ipvs_weights(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
+    groups, weights = collector.scenario.nodes, service.ipvs.weights
+    for group in weights if isinstance(weights, dict) else ():
+        if group not in groups:
+            path, text = (
+                ("services", name, "ipvs", "weights", group),
+                f'unknown node group "{group}"',
+            )
+            help = suggest_valid_names(group, groups, "node groups")
+            collector.report(path, "UNKNOWN_NODE", text, help, of_key=True)
 
 
 def _check_name_and_networks(

@@ -52,9 +52,10 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
         case "registry_down" if fault.target is False:
             collector.report(target_path, "BAD_VALUE", "expected true", "or remove the fault")
         case "kill_task" | "degrade_task":
-            check_task_target(
-                collector, target_path, fault.target, tuple(collector.scenario.containers)
-            )
+            scenario = collector.scenario
+            external = (*scenario.external, *scenario.list_external_hosts())
+            others = (*scenario.containers, *(external if fault.degrade_task else ()))
+            check_task_target(collector, target_path, fault.target, others)
         case "unhealthy":
             _check_has_healthcheck(collector, target_path, fault.target)
         case "random":

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.scenario.call_graph import iter_clients, resolve_target_to_endpoint
-from netsim.scenario.problems import PathTuple, suggest_valid_names
+from netsim.scenario.problems import PathTuple, format_key_path, suggest_valid_names
 from netsim.scenario.programs import load_program_files
 from netsim.scenario.replica_sets import identify_replica_set_software
 from netsim.scenario.schema.load import WorkloadSpec
@@ -16,7 +16,7 @@ from netsim.scenario.validation.networks import check_shared_network
 def check_replica_sets(collector: ProblemCollector) -> None:
     """Report replica sets with unknown services, a name that is taken, or no failover time."""
     scenario, owners = collector.scenario, dict[str, str]()
-    taken = {*scenario.endpoints, *scenario.node_names(), "outside"}
+    taken = {*scenario.endpoints, *scenario.node_names(), *scenario.external, "outside"}
     for name, spec in scenario.replica_sets.items():
         path = ("replica_sets", name)
         if name in taken and name not in spec.members:
@@ -69,8 +69,15 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
         names = [resolve_target_to_endpoint(scenario, target) for target in client.to.members]
         known = scenario.endpoints
         unknown = [each.name for each in client.to.members if each.name not in known]
-        for name in sorted({*unknown} - {client.to.name}):
-            collector.check_reference((*path, "to"), name, known, "service")
+        is_reported = any(
+            each.path == format_key_path((*path, "to")) for each in collector.problems
+        )
+        for name in sorted({*unknown} - ({client.to.name} if is_reported else set())):
+            if scenario.is_external(name):
+                text = f'cannot simulate a list of targets that includes the external "{name}"'
+                collector.report((*path, "to"), "UNSUPPORTED", text, "write a call for each")
+            else:
+                collector.check_reference((*path, "to"), name, known, "service")
         if unknown:
             continue
         specs = [scenario.endpoints[name] for name in names]

@@ -4,21 +4,22 @@ from __future__ import annotations
 
 import re
 
-from netsim.core.formatting import format_count, join_with_conjunction
+from netsim.core.formatting import join_with_conjunction
 from netsim.scenario.call_graph import (
     find_endpoint_publishing_port,
     format_name_with_kind,
     iter_endpoint_calls,
     list_port_publishers,
 )
-from netsim.scenario.problems import PathTuple, join_quoted, suggest_valid_names
+from netsim.scenario.problems import PathTuple, join_quoted
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.targets import TASK_NAME_PATTERN, TASKS_DNS_PREFIX
+from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
 from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.validation.calls import check_url_route_exists
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
+from netsim.scenario.validation.targets import resolve_host_name
 
 #: The names and addresses under which a host reaches itself.
 _LOOPBACK_PATTERN = re.compile(r"localhost|127(\.\d+){3}|0\.0\.0\.0")
@@ -51,7 +52,7 @@ def check_workloads(collector: ProblemCollector) -> None:
     for name, workload in collector.scenario.load.items():
         path = ("load", name)
         _check_key_combination(collector, path, workload)
-        source = _resolve_source_or_target_name(collector, (*path, "from"), workload.from_)
+        source = resolve_host_name(collector, (*path, "from"), workload.from_)
         target = _resolve_workload_target(collector, (*path, "to"), workload)
         if target:
             check_url_route_exists(collector, path, target, workload.route)
@@ -110,33 +111,6 @@ def _check_key_combination(
         collector.report((*path, "rate"), "OUT_OF_RANGE", text, help)
 
 
-def _resolve_source_or_target_name(
-    collector: ProblemCollector, path: PathTuple, name: str
-) -> str | None:
-    """Check the name of a workload's source or target, and return what the name refers to.
-
-    A task name such as `web.2` resolves to its service. An unknown name is reported as a problem,
-    and the result is None.
-    """
-    scenario = collector.scenario
-    names, nodes = ["outside", *scenario.endpoints], scenario.node_names()
-    if name in names or name in nodes:
-        return name
-    match = TASK_NAME_PATTERN.fullmatch(name)
-    if match is None or match[1] not in scenario.services:
-        text = f'"{name}" is not a service, task, container or node'
-        help = suggest_valid_names(name, names + nodes) or suggest_valid_names(name, names)
-        collector.report(path, "UNKNOWN_TARGET", text, help)
-        return None
-    service = scenario.services[match[1]]
-    if service.mode == "replicated" and int(match[2]) > service.replicas:
-        replicas = format_count(service.replicas, "replica")
-        text = f'task "{name}" does not exist; service "{match[1]}" has only {replicas}'
-        collector.report(path, "UNKNOWN_TASK", text)
-        return None
-    return match[1]
-
-
 def _resolve_workload_target(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> str | None:
@@ -149,7 +123,7 @@ def _resolve_workload_target(
     return (
         service
         if service in collector.scenario.services
-        else _resolve_source_or_target_name(collector, path, name)
+        else resolve_host_name(collector, path, name)
     )
 
 
@@ -183,7 +157,7 @@ def _check_target_is_reachable(
         # Without a port, a node reaches its local containers at their bridge addresses.
         if source == "outside" or workload.to.port:
             _check_port_is_published(collector, path, workload, target)
-    elif source == target == "outside":
+    elif source == "outside" and scenario.is_external(target):
         text = "the source and the target are both outside the swarm"
         collector.report(path, "BAD_LOAD", text, 'send to a published port, as in "web:8080"')
     elif source == "outside" and not find_endpoint_publishing_port(

@@ -1,11 +1,51 @@
-"""Checks of the targets of faults and operations, which select nodes or tasks."""
+"""Checks of the names that calls, workloads, faults and operations are aimed at."""
 
 from __future__ import annotations
 
 from netsim.core.formatting import format_count
-from netsim.scenario.problems import PathTuple, suggest_valid_names
-from netsim.scenario.schema.targets import Selector
+from netsim.scenario.problems import PathTuple, find_closest_name, suggest_valid_names
+from netsim.scenario.schema.targets import TASK_NAME_PATTERN, Selector
+from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.validation.collector import ProblemCollector
+
+
+def resolve_host_name(collector: ProblemCollector, path: PathTuple, name: str) -> str | None:
+    """Check the `from` or `to` of a workload or call, and return what the name refers to.
+
+    A task name such as `web.2` resolves to its service. An unknown name is reported as a problem,
+    and the result is None.
+    """
+    scenario = collector.scenario
+    names = ["outside", *scenario.endpoints, *(scenario.external if path[-1] == "to" else ())]
+    if name in names or name in scenario.node_names():
+        return name
+    match = TASK_NAME_PATTERN.fullmatch(name)
+    if match is None or match[1] not in scenario.services:
+        _report_unknown_host(collector, path, name, names)
+        return None
+    service = scenario.services[match[1]]
+    if service.mode == "replicated" and int(match[2]) > service.replicas:
+        replicas = format_count(service.replicas, "replica")
+        text = f'task "{name}" does not exist; service "{match[1]}" has only {replicas}'
+        collector.report(path, "UNKNOWN_TASK", text)
+        return None
+    return match[1]
+
+
+def _report_unknown_host(
+    collector: ProblemCollector, path: PathTuple, name: str, names: list[str]
+) -> None:
+    known = [*names, *collector.scenario.node_names()]
+    help = suggest_valid_names(name, known) or suggest_valid_names(name, names)
+    if path[-1] == "to" and not find_closest_name(name, known):
+        key = name if NAME_REGEX.fullmatch(name) else "NAME"
+        hint = f'for a service outside the swarm, add "external: {{{key}: {{rtt: 20ms}}}}"'
+        help = f"{help}; {hint}" if help else hint
+    if path[0] == "load":
+        text = f'"{name}" is not a service, task, container or node'
+        collector.report(path, "UNKNOWN_TARGET", text, help)
+    else:
+        collector.report(path, "UNKNOWN_SERVICE", f'unknown service "{name}"', help)
 
 
 def check_multi_node_target(collector: ProblemCollector, path: PathTuple, target: Selector) -> None:

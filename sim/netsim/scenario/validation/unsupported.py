@@ -114,9 +114,10 @@ def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[Unsuppor
         if workload.datagram is not None and len(modes) > 1:
             text = f'datagrams to "{workload.to}", which is published in both ingress and host mode'
             yield UnsupportedFeature(path, text, "publish the port in one mode")
-        if target in nodes and not port:
+    for key_path, _, client in iter_clients(scenario):
+        if not client.to.port and client.to.host in nodes:
             help = 'send to a container on that node, such as one with "networks: [host]"'
-            yield UnsupportedFeature(path, "traffic to a node itself", help)
+            yield UnsupportedFeature((*key_path, "to"), "traffic to a node itself", help)
 
 
 def _iter_unsupported_service_updates(scenario: Scenario) -> Iterator[UnsupportedFeature]:
@@ -170,9 +171,10 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
         if target in on_host and source in endpoints and "host" not in endpoints[source].networks:
             text = f'traffic from a container to service "{target}" on the host network {when}'
             yield UnsupportedFeature(path, text, f'attach "{target}" to an overlay network')
-    for name, workload in scenario.load.items():
-        path, address = ("load", name, "to"), workload.to.label
-        target, port = workload.to.group or workload.to.node or workload.to.host, workload.to.port
+    nodes = set(scenario.node_names())
+    for key_path, source, client in iter_clients(scenario):
+        path, address = (*key_path, "to"), client.to.label
+        target, port = client.to.group or client.to.node or client.to.host, client.to.port
         owner = find_endpoint_publishing_port(scenario, Target(target, port))
         is_host_port = "host" in _get_port_publish_modes(
             scenario.services.get(owner or target), port
@@ -185,11 +187,11 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
                 for service in scenario.services.values()
             )
         )
-        if workload.from_ in scenario.node_names():
+        if source in nodes:
             if is_host_port or is_local_host_port:
                 text = f'traffic from a node to the host-mode port "{address}" {when}'
                 help = 'set "from: outside", or publish the port with "mode: ingress"'
                 yield UnsupportedFeature(path, text, help)
-        elif is_host_port and owner and workload.from_ != "outside":
+        elif is_host_port and owner and source != "outside":
             text = f'traffic from a container to the host-mode port "{address}" {when}'
             yield UnsupportedFeature(path, text, f'call "{owner}" by name, or use "mode: ingress"')

@@ -13,6 +13,7 @@ from pydantic import BaseModel
 from netsim.network.linux.qdisc import FAIR_QDISCS
 from netsim.scenario.engine_defects import load_engine_defects
 from netsim.scenario.schema import connection, ingress, load, networks, nodes, services, work
+from netsim.scenario.schema.external import ResolverSpec
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.root import Scenario
 
@@ -29,7 +30,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     ),
     nodes.NodeGroup: (
         "count machine role cores memory sockets profile cpu_model kernel nic hostnames labels "
-        "engine_labels engine live_restore price cpu_baseline"
+        "engine_labels engine live_restore price cpu_baseline resolver"
     ),
     nodes.NicSpec: "name rate mtu rx_queues ring offloads qdisc bond pps",
     nodes.BondSpec: "links mode miimon",
@@ -54,7 +55,8 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
         "node networks links ports resources memory restart software image work extension"
     ),
     services.ExtensionSpec: "ignore",
-    services.Ipvs: "scheduler flags persistence persistence_prefix",
+    services.Ipvs: "scheduler weights flags persistence persistence_prefix",
+    ResolverSpec: "latency qps",
     services.Placement: "constraints preferences max_replicas_per_node",
     services.Resources: "limits reservations",
     services.ResourceAmounts: "cpus memory pids",

@@ -109,13 +109,18 @@ def _degrade_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Set a task's rate of errors and its extra delay, and close or reopen its port."""
     assert command.degradation is not None
     memory, state = plane.memory, command.degradation
-    server = get_server_row(memory, command.subject)
+    host_id = memory.builder.external_host_ids.get(command.subject)
+    server = (
+        get_server_row(memory, command.subject)
+        if host_id is None
+        else memory.run.external_hosts[host_id]
+    )
     server.error_probability = round(state.errors * PROBABILITY_FIXED_POINT_SCALE)
     server.fault_delay_ps, server.is_refusing = Ps(min(state.delay_ps, MAX_WAIT_PS)), state.refuses
-    if state.refuses and not server.is_unreachable:
-        server_id = memory.builder.server_ids[command.subject]
+    if state.refuses and not getattr(server, "is_unreachable", False):
+        target = memory.builder.encode_destination_name_as_int(command.subject)
         memory.call_handler_until_done(
-            handlers.break_server_connections, server_id, ServerSocketState.RESET
+            handlers.break_server_connections, target, ServerSocketState.RESET
         )
     memory.deliver_queued_messages()
 

@@ -266,6 +266,7 @@ class DataPlaneMemory:
             ),
             dns_retry_ps=dns.retry_ps,
             max_dns_attempts=dns.tries,
+            resolver_burst_ps=dns.resolver_burst_ps,
             max_call_depth=compute_call_depth_limit(scenario),
         )
         for unit in units:
@@ -287,6 +288,7 @@ class DataPlaneMemory:
             "call_limits": builder.call_limits.rows,
             "connection_managers": builder.connection_managers.rows,
             "servers": builder.servers.rows,
+            "external_hosts": builder.external_hosts.rows,
             "task_limits": builder.task_limits.rows,
             "health_checks": builder.health_checks.rows,
             "url_route_handlers": builder.url_route_handlers.rows,

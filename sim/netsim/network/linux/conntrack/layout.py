@@ -127,6 +127,8 @@ class ConntrackNamespace(Row, line=False):
     node_id: int
     #: 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
     can_reuse_time_wait_nat_ports: int
+    masquerade_port_count: int  # The size of the port range for outbound connections. 0: all.
+    refreshes_ipvs_entries: int  # 1 if its TCP keepalive probes come within IPVS's idle timeout.
 
 
 class TimeWaitCounter(Row, line=False):

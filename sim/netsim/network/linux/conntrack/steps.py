@@ -34,6 +34,7 @@ from netsim.network.linux.conntrack.layout import (
     ConntrackState,
     TrackedFlow,
     balancer_at,
+    flow_expiry_queue_at,
     namespace_at,
     persistence_template_at,
     tracked_flow_at,
@@ -292,7 +293,7 @@ def create_conntrack_entries_for_syn(
         if flow.dest_id != NULL_ROW_INDEX and flow.active == 0:
             flow.active = 1
             set_connection_active(dest_at(tables, flow.dest_id), 1)
-    can_reuse_time_wait_nat_ports = 0
+    can_reuse_time_wait_nat_ports = port_count = 0
     for i in range(MAX_NAMESPACES_PER_FLOW):
         namespace_id = get_namespace_id(tables, namespaces, flow.client_namespace_id, i)
         if namespace_id == 0:
@@ -300,6 +301,8 @@ def create_conntrack_entries_for_syn(
         namespace = namespace_at(tables, namespace_id)
         if i < SERVER_NAMESPACE_INDEX:  # Containers apply no source NAT.
             can_reuse_time_wait_nat_ports |= namespace.can_reuse_time_wait_nat_ports
+            if i == 0 and nat_port_pool_id != NAT_PORT_POOL_PER_BACKEND:
+                port_count = namespace.masquerade_port_count
         if namespace.count >= namespace.max_entries:
             victim_id = find_early_drop_victim(tables, namespace_id)
             if victim_id == NULL_ROW_INDEX:
@@ -312,7 +315,7 @@ def create_conntrack_entries_for_syn(
             flow.dest_id if nat_port_pool_id == NAT_PORT_POOL_PER_BACKEND else nat_port_pool_id
         )
         port = choose_nat_port(
-            tables, flow.nat_port_pool_id, flow.port, can_reuse_time_wait_nat_ports
+            tables, flow.nat_port_pool_id, flow.port, can_reuse_time_wait_nat_ports, port_count
         )
         if port == 0:
             return RESULT_NO_NAT_PORT
@@ -358,6 +361,18 @@ def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int
         return False
     track_tunnel_packets(tables, flow)
     return True
+
+
+def is_reply_too_late(tables: ConntrackState, flow_id: int, wait_ps: int, now_ps: int) -> bool:
+    """Return whether IPVS has forgotten a connection while its server took `wait_ps` to reply.
+
+    Nothing then translates the reply's addresses, so it does not reach the client.
+    """
+    if wait_ps < flow_expiry_queue_at(tables, STATE_ESTABLISHED).timeout_ps:
+        return False
+    expire_entries(tables, now_ps)
+    flow = tracked_flow_at(tables, flow_id)
+    return flow.state == STATE_UNTRACKED and flow.nat_port_pool_id != 0
 
 
 def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, closed_by: int) -> None:

@@ -14,7 +14,9 @@ from netsim.network.linux.conntrack.keys import (
 )
 from netsim.network.linux.conntrack.layout import (
     HANDSHAKE_STATES,
+    MAX_NAMESPACES_PER_FLOW,
     NOT_CLOSED,
+    SERVER_NAMESPACE_INDEX,
     STATE_CLOSE,
     STATE_ESTABLISHED,
     STATE_ESTABLISHED_NO_TIMEOUT,
@@ -29,10 +31,15 @@ from netsim.network.linux.conntrack.layout import (
     ConntrackState,
     TrackedFlow,
     flow_expiry_queue_at,
+    namespace_at,
     persistence_template_at,
     tracked_flow_at,
 )
-from netsim.network.linux.conntrack.namespaces import mark_entries_assured, remove_conntrack_entries
+from netsim.network.linux.conntrack.namespaces import (
+    get_namespace_id,
+    mark_entries_assured,
+    remove_conntrack_entries,
+)
 from netsim.network.linux.conntrack.ports import forget_port_block
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.ipvs.service import set_connection_active, unbind_connection
@@ -68,7 +75,7 @@ def expire_flows(tables: ConntrackState, now_ps: int) -> None:
             flow_id = flows.head
             tables.now_ps = tracked_flow_at(tables, flow_id).due_ps
             if state == STATE_ESTABLISHED:
-                drop_established_entry(tables, flow_id)
+                _expire_idle_connection(tables, flow_id)
             elif state == STATE_SYN_RECV:
                 _expire_unanswered_syn(tables, flow_id)
             elif state == STATE_UDP_ACTIVE:
@@ -111,6 +118,17 @@ def free_nat_tuple(tables: ConntrackState, flow_id: int) -> None:
             tables, make_nat_tuple_key(flow.nat_port_pool_id, flow.nat_source_port), flow_id
         )
         flow.nat_source_port = 0
+
+
+def _expire_idle_connection(tables: ConntrackState, flow_id: int) -> None:
+    """Expire the IPVS entry of an open connection, unless one of its ends sends keepalives."""
+    flow = tracked_flow_at(tables, flow_id)
+    for i in range(SERVER_NAMESPACE_INDEX, MAX_NAMESPACES_PER_FLOW):
+        namespace_id = get_namespace_id(tables, flow.namespaces, flow.client_namespace_id, i)
+        if namespace_id and namespace_at(tables, namespace_id).refreshes_ipvs_entries:
+            _change_state_or_untrack_flow(tables, flow_id, STATE_ESTABLISHED, has_entries=True)
+            return
+    drop_established_entry(tables, flow_id)
 
 
 def _expire_unanswered_syn(tables: ConntrackState, flow_id: int) -> None:

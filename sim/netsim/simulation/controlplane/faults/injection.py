@@ -289,20 +289,23 @@ class FaultInjector(SwarmComponent):
             self.log("healthy again", task.name)
 
     def degrade_task(self, fault: FaultSpec) -> SimpyProcessGenerator:
-        """Make a task or standalone container fail, delay or refuse requests while it runs."""
+        """Make a task, container or external service fail, delay or refuse requests."""
         name = fault.target.text
-        if name not in self.swarm.standalone.by_name:
+        hosts = self.scenario.list_external_hosts(name)
+        if not hosts and name not in self.swarm.standalone.by_name:
             task = resolve_task(self.swarm, fault.target)
             if task is None or task not in self.channel.task_names:
                 self.log("no target", fault.label)
                 return
             name = self.channel.task_names[task]
         self._start_failover_record(fault)
-        self._degrading_faults.setdefault(name, []).append(fault)
-        self._send_degradation(name)
+        for each in hosts or (name,):
+            self._degrading_faults.setdefault(each, []).append(fault)
+            self._send_degradation(each)
         yield from self._wait_for_fault_end(fault)
-        self._degrading_faults[name].remove(fault)
-        self._send_degradation(name)
+        for each in hosts or (name,):
+            self._degrading_faults[each].remove(fault)
+            self._send_degradation(each)
 
     def _send_degradation(self, task: str) -> None:
         """Tell the data plane the combined effect of the faults that now degrade a task."""

@@ -197,6 +197,9 @@ class Failure:
                 text = message("impact.old_primary", caller=call.caller, replica_set=name)
                 return _cause(CauseCode.DEAD_CONNECTION, name, text)
             return _cause(CauseCode.FAILOVER, name, message("impact.failover", replica_set=name))
+        if self.topology.scenario.is_external(service):  # The caller's own node is gone.
+            text = message("impact.node_on_path", node=call.client.node)
+            return _cause(CauseCode.UNDETECTED_NODE, call.client.node, text)
         if self.row.reason == Reason.PORT_CLOSED and call.server and life.stopped_ps == NEVER:
             if life.listening_ps > -NEVER:
                 return self._explain_startup(call.server.task.spec)
@@ -423,6 +426,18 @@ class Failure:
             case Reason.CALLER_EXITED:
                 return _cause(
                     CauseCode.TASK_STOPPED, caller, message("impact.caller_exited", caller=caller)
+                )
+            case Reason.LATE_RESPONSE:
+                code, text = CauseCode.IPVS_TIMEOUT, message("impact.ipvs_late", service=service)
+            case Reason.RESOLVER_LIMIT:
+                code, text = (
+                    CauseCode.DNS,
+                    message("impact.resolver_limit", caller=caller, service=service),
+                )
+            case Reason.DEGRADED_TASK if service in self.topology.scenario.external:
+                code, text = (
+                    CauseCode.DEGRADED_TASK,
+                    message("impact.degraded_external", service=service),
                 )
             case Reason.DEGRADED_TASK:
                 code, text = (

@@ -12,7 +12,8 @@ separately and on demand; see `dispatch` and `lazy_units`.
 A pool lends each connection to one request (`connection_pool`). A channel shares its connections
 among requests; start with `connection_manager`.
 
-Proxies and poolers add `call_limits`, `backend_choice` and `proxy_checks`.
+Proxies and poolers add `call_limits`, `backend_choice` and `proxy_checks`. `external` stands in for
+`server` at a host outside the swarm.
 
 A handler that needs a route which is not cached yet returns early; see
 `route_cache.is_route_missing`. The loop then returns to Python, which builds the route and runs the

@@ -41,7 +41,11 @@ from netsim.simulation.dataplane.handlers.requests import (
     finish_request,
 )
 from netsim.simulation.dataplane.handlers.server import schedule_worker_start
-from netsim.simulation.dataplane.handlers.tcp_connection import close_connection, leave_accept_queue
+from netsim.simulation.dataplane.handlers.tcp_connection import (
+    close_connection,
+    get_connection_routes,
+    leave_accept_queue,
+)
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
 from netsim.simulation.dataplane.tables import (
     EVENT_NOT_QUEUED,
@@ -65,6 +69,7 @@ from netsim.simulation.dataplane.tables.ids import (
     ServerId,
     SocketId,
 )
+from netsim.simulation.dataplane.tables.routes import FIRST_EXTERNAL_TARGET
 
 
 @entry_point
@@ -336,12 +341,14 @@ def drop_buffered_datagrams(
 @accesses_free_rows
 def break_server_connections(
     run: RunState,
-    server_id: ServerId,
+    target: int,
     server_socket_state: int,
     reserve_rows: int,
     max_finished: int,
 ) -> bool:
-    """Break all open connections to a task that has exited or become unreachable.
+    """Break all open connections to a server that has exited or become unreachable.
+
+    `target` is a task's server ID or an external host, as in `route_cache.get_target_node`.
 
     `server_socket_state` is `ServerSocketState.RESET` if the process has exited, so that its kernel
     sends RST. It is `ServerSocketState.SILENT` if the task's address no longer responds.
@@ -352,7 +359,14 @@ def break_server_connections(
     """
     for conn_id in ConnectionId.range(run.connections.rows):
         conn = run.connections[conn_id]
-        if conn.reference_count <= 0 or conn.is_closed or conn.server_id != server_id:
+        if conn.reference_count <= 0 or conn.is_closed:
+            continue
+        if target >= 0:
+            is_affected = conn.server_id == target
+        else:
+            host_id = get_connection_routes(run, conn_id).external_host_id
+            is_affected = host_id == FIRST_EXTERNAL_TARGET - target and conn.handshake_rtt_ps > 0
+        if not is_affected:
             continue
         if are_tables_nearly_full(run, reserve_rows, max_finished):
             return False

@@ -23,18 +23,22 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_cpu_wait_to_latency,
     add_elapsed_time_to_latency,
 )
+from netsim.simulation.dataplane.handlers.next_address import find_next_address
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ExternalLbPolicy
 from netsim.simulation.dataplane.handlers.primitives import (
     allocate_row,
     call_unit,
     is_traffic_blocked,
     push_operation,
+    release_connection,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import (
+    cancel_timeout,
     end_attempt,
     fail_attempt_that_cannot_connect,
+    start_timeout,
 )
 from netsim.simulation.dataplane.handlers.route_cache import (
     find_or_create_connection_routes,
@@ -60,6 +64,7 @@ from netsim.simulation.dataplane.tables import (
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
+    ClientId,
     ConnectionId,
     ConnectionRoutesId,
     SlotId,
@@ -264,12 +269,46 @@ def is_refused_by_node(run: RunState, client: ClientRow, ingress_node_index: int
     return is_traffic_blocked(run, node_id, node_id, TrafficKind.IPVS)
 
 
+@event()
+def try_next_address(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
+    """Close a connection whose handshake has failed with `outcome`, and open one elsewhere."""
+    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    conn, backend_index = run.connections[attempt.connection_id], find_next_address(run, attempt_id)
+    push_operation(run, Event.connect_to_address(attempt_id, conn.client_id, backend_index))
+    if not attempt.failed_address_count:
+        attempt.first_backend_index = conn.backend_index
+    attempt.failed_address_count += 1
+    conn.attempt_id = NULL_ROW_INDEX
+    close_pooled_connection(run, run.pool_slots[attempt.slot_id])
+    release_connection(run, attempt.connection_id)
+    attempt.connection_id, attempt.failure_reason = NULL_ROW_INDEX, Reason.NONE
+    # With the old key, a lossy link would drop the new SYN too.
+    attempt.entity_key = derive_key(attempt.entity_key, RandomKeyPurpose.ATTEMPT, 0)
+    add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.SYN_RETRY)
+    if outcome == RequestOutcome.REFUSED and client.resolver.dns_cache_ps != NEVER:
+        client.resolver.dns_valid_until_ps = -NEVER
+    if attempt.has_deadline and client.resolver.next_address_ps == NEVER:
+        cancel_timeout(run, client.retry.timeout_queue_id, attempt_id)
+        start_timeout(run, client, attempt_id)
+
+
 def open_connection(run: RunState, attempt_id: AttemptId) -> None:
+    """Connect to the address that the client of an attempt has last looked up."""
+    resolver = get_sending_client(run, attempt_id).resolver
+    connect_to_address(
+        run, attempt_id, resolver.client_row_id_for_current_network, resolver.resolved_backend_index
+    )
+
+
+@event()
+def connect_to_address(
+    run: RunState, attempt_id: AttemptId, network_row_id: ClientId, backend_index: int
+) -> None:
     """Start to open a connection for a request, or fail it if no backend or port is left."""
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
     machine_index = (slot.number - 1) % client.socket.external_client_host_count
-    network_row = run.clients[client.resolver.client_row_id_for_current_network]
+    network_row = run.clients[network_row_id]
     ingress_node_index = (
         choose_ingress_node(
             run,
@@ -280,7 +319,7 @@ def open_connection(run: RunState, attempt_id: AttemptId) -> None:
         if network_row.target.ingress_node_count > 0
         else 0
     )
-    backend_index, connection_routes_id = client.resolver.resolved_backend_index, NULL_ROW_INDEX
+    connection_routes_id = NULL_ROW_INDEX
     if network_row.target.uses_host_port and network_row.target.backend_count > 0:
         backend_index = choose_ingress_node(
             run,
@@ -294,10 +333,7 @@ def open_connection(run: RunState, attempt_id: AttemptId) -> None:
     )
     if can_connect:
         connection_routes_id = find_or_create_connection_routes(
-            run,
-            client.resolver.client_row_id_for_current_network,
-            ingress_node_index,
-            backend_index,
+            run, network_row_id, ingress_node_index, backend_index
         )
         if connection_routes_id == NULL_ROW_INDEX:
             return
@@ -321,6 +357,7 @@ def open_connection(run: RunState, attempt_id: AttemptId) -> None:
     slot.connection_id = attempt.connection_id = create_connection(
         run, attempt_id, ingress_node_index, backend_index, connection_routes_id, flow_id
     )
+    run.connections[attempt.connection_id].client_id = network_row_id
     attempt.syn_sent_at_ps = run.now_ps
     if attempt.kind != AttemptKind.DATAGRAM:
         push_operation(run, Event.start_syn_send_cpu_work(attempt_id, 0))
@@ -346,7 +383,6 @@ def create_connection(
     init_row(
         conn,
         entity_key=derive_key(seed, RandomKeyPurpose.RESET, number),
-        client_id=client.resolver.client_row_id_for_current_network,
         ingress_node_index=ingress_node_index,
         backend_index=backend_index,
         connection_routes_id=connection_routes_id,

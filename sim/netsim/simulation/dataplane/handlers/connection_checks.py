@@ -2,6 +2,7 @@
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.run_record import RequestOutcome
+from netsim.scenario.time_scales import MAX_RESPONSE_DEADLINE_PS
 from netsim.simulation.dataplane.handlers import primitives
 from netsim.simulation.dataplane.handlers.attempt import (
     create_internal_attempt,
@@ -30,8 +31,6 @@ from netsim.simulation.dataplane.tables.ids import AttemptId, ConnectionId, Ps
 PING_BYTES = 17  # An HTTP/2 PING frame (RFC 9113, 6.7).
 #: A gRPC server varies each connection's maximum age by this fraction (gRFC A9).
 MAX_CONNECTION_AGE_JITTER_FRACTION = 0.1
-#: No probe is scheduled later than this after the measured period, when the run has ended.
-MAX_KEEPALIVE_TIME_AFTER_RUN_PS = 60 * 10**12
 
 
 def start_connection_timers(run: RunState, conn_id: ConnectionId) -> None:
@@ -57,7 +56,8 @@ def schedule_ping(
 
     The probe is tracked as a `RequestAttempt` of the kind `PING`.
     """
-    if run.now_ps + wait_ps > run.duration_ps + MAX_KEEPALIVE_TIME_AFTER_RUN_PS:
+    is_over = run.now_ps > run.duration_ps and run.unfinished_request_count == 0
+    if is_over or run.now_ps + wait_ps > run.duration_ps + MAX_RESPONSE_DEADLINE_PS:
         return
     key = make_channel_random_key(run, manager)
     attempt_id = create_internal_attempt(run, manager.client_id, key, AttemptKind.PING)

@@ -12,6 +12,7 @@ from netsim.simulation.dataplane.handlers import (  # noqa: F401
     arrivals,
     call_limits,
     connection_manager,
+    external,
     failure_reasons,
     health_checks,
     link_faults,

@@ -46,7 +46,12 @@ PARTS_PER_BILLION = 10**9
 
 def count_dns_answer_addresses(run: RunState, requester: ClientRow) -> int:
     """Count the IP addresses that DNS would return right now for the target of a caller."""
-    client = run.clients[requester.resolver.client_row_id_after_next_dns_lookup]
+    row_id = requester.resolver.client_row_id_after_next_dns_lookup
+    return count_listed_addresses(run, run.clients[row_id])
+
+
+def count_listed_addresses(run: RunState, client: ClientRow) -> int:
+    """Count the addresses that DNS has for a caller's target on the network of one of its rows."""
     if client.resolver.dns_address_list_id == NULL_ROW_INDEX:
         return (
             client.target.backend_count
@@ -129,21 +134,58 @@ def start_dns_server_cpu_work(run: RunState, attempt_id: AttemptId) -> None:
         1 + (count > dns_cost.max_udp_records)
     )
     add_cpu_time_to_latency(run, attempt_id, LatencyComponent.DNS_ANSWER, cost_ps)
-    start_cpu_work(
-        run, thread_id, cost_ps, Event.schedule_dns_answer_arrival(attempt_id, thread_id)
+    start_cpu_work(run, thread_id, cost_ps, Event.finish_dns_server_cpu_work(attempt_id, thread_id))
+
+
+@event()
+def finish_dns_server_cpu_work(run: RunState, attempt_id: AttemptId, thread_id: ThreadId) -> None:
+    """Free dockerd's thread, and let the lookup go on."""
+    free_row(run, run.threads, thread_id)
+    schedule_dns_answer_arrival(run, attempt_id)
+
+
+def take_resolver_tokens(run: RunState, client: ClientRow) -> bool:
+    """Return whether the rate limit of its node's upstream resolver admits a client's lookup."""
+    node = run.nodes[client.node_id]
+    refilled_at_ps = max(node.resolver_refilled_at_ps, run.now_ps)
+    if refilled_at_ps - run.now_ps >= run.settings.resolver_burst_ps:
+        return False
+    cost_ps = client.resolver.queries_per_lookup * node.resolver_interval_ps
+    node.resolver_refilled_at_ps = refilled_at_ps + cost_ps
+    return True
+
+
+def wait_for_dropped_query(run: RunState, attempt_id: AttemptId) -> None:
+    """Repeat a query that the upstream resolver has dropped after the timeout, or fail then."""
+    attempt = run.attempts[attempt_id]
+    attempt.dropped_dns_query_count += 1
+    attempt.is_dns_query_refused = attempt.dropped_dns_query_count == run.settings.max_dns_attempts
+    schedule_after(
+        run,
+        add_cpu_time_to_latency(
+            run, attempt_id, LatencyComponent.DNS_RETRY, run.settings.dns_retry_ps
+        ),
+        SimultaneousEventPriority.TIMEOUT,
+        derive_key(attempt.entity_key, RandomKeyPurpose.DNS_LOOKUP, 0),
+        Event.handle_dns_answer(attempt_id)
+        if attempt.is_dns_query_refused
+        else Event.schedule_dns_answer_arrival(attempt_id),
     )
 
 
 @event()
-def schedule_dns_answer_arrival(run: RunState, attempt_id: AttemptId, thread_id: ThreadId) -> None:
+def schedule_dns_answer_arrival(run: RunState, attempt_id: AttemptId) -> None:
     """Schedule the arrival of a DNS answer at the client, once dockerd has done its CPU work.
 
     The delay consists of thread wakeups, the wait for an upstream DNS server, and retries of lost
     queries.
     """
     add_cpu_wait_to_latency(run, attempt_id)
-    free_row(run, run.threads, thread_id)
-    dns_cost = run.dns_costs[get_sending_client(run, attempt_id).resolver.dns_cost_id]
+    client = get_sending_client(run, attempt_id)
+    dns_cost = run.dns_costs[client.resolver.dns_cost_id]
+    if dns_cost.upstream_delay_ps and not take_resolver_tokens(run, client):
+        wait_for_dropped_query(run, attempt_id)
+        return
     count = run.attempts[attempt_id].dns_record_count
     upstream_ps = dns_cost.upstream_delay_ps if count else dns_cost.nxdomain_delay_ps
     wait_ps = add_cpu_time_to_latency(

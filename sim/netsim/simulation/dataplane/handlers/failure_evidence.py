@@ -7,7 +7,11 @@ from netsim.network.stage import StageExecutionContext
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag, ServerSocketState
 from netsim.simulation.dataplane.handlers.skb import get_hop
-from netsim.simulation.dataplane.handlers.tcp_connection import is_waiting_for_tcp_retransmit
+from netsim.simulation.dataplane.handlers.tcp_connection import (
+    get_connection_routes,
+    is_refused_by_fault,
+    is_waiting_for_tcp_retransmit,
+)
 from netsim.simulation.dataplane.tables import (
     AttemptKind,
     ConnectionRow,
@@ -62,15 +66,19 @@ def find_error(
         return Reason.NO_BACKEND, 0
     if outcome == RequestOutcome.PORTS_EXHAUSTED:
         return Reason.NO_PORT, 0
+    if attempt.dropped_dns_query_count and attempt.connection_id == NULL_ROW_INDEX:
+        return Reason.RESOLVER_LIMIT, 0
     if outcome == RequestOutcome.DNS:
         return Reason.DNS, 0
     if outcome == RequestOutcome.BUFFER_FULL:
         return Reason.SOCKET_BUFFER_FULL, 0
     conn_id = get_connection_id(run, attempt)
-    if conn_id != NULL_ROW_INDEX and outcome in (RequestOutcome.REFUSED, RequestOutcome.RESET):
-        server_id = run.connection_routes_table[get_routes_id(run, attempt)].server_id
-        if server_id != NULL_ROW_INDEX and run.servers[server_id].is_refusing:
-            return Reason.DEGRADED_TASK, 0
+    if (
+        conn_id != NULL_ROW_INDEX
+        and outcome in (RequestOutcome.REFUSED, RequestOutcome.RESET)
+        and is_refused_by_fault(run, get_connection_routes(run, conn_id))
+    ):
+        return Reason.DEGRADED_TASK, 0
     if outcome == RequestOutcome.REFUSED:  # Only a node refuses before there is a connection.
         return (Reason.BLOCKED if conn_id == NULL_ROW_INDEX else Reason.PORT_CLOSED), NULL_ROW_INDEX
     if conn_id == NULL_ROW_INDEX:

@@ -365,6 +365,8 @@ def examine_transport(
     if reason == Reason.BACKLOG:
         enter_queue(run, failure, attempt, reason, place_id)
         return pick_worker_holder(run, place_id, attempt.entity_key), Step.SERVER
+    if attempt.dropped_dns_query_count:
+        reason = Reason.RESOLVER_LIMIT
     if not reason:
         reason, place_id = evidence.find_slowest_link(run, conn.connection_routes_id, spent_ps)
         reason, place_id = find_local_delay(run, attempt_id, reason, place_id)
@@ -374,7 +376,17 @@ def examine_transport(
         if shortage[0] != Reason.SLOW_SERVER and spent_ps > MAX_ROUND_TRIPS * conn.handshake_rtt_ps:
             reason, place_id = shortage
     blame(run, failure, attempt, (reason, place_id), spent_ps)
-    return attempt_id, (Step.WORKER_QUEUE if attempt.serving_phase else Step.DONE)
+    host_id = run.connection_routes_table[conn.connection_routes_id].external_host_id
+    if host_id != NULL_ROW_INDEX and attempt.serving_phase:
+        blame_wait(run, failure, attempt, run.external_hosts[host_id].fault_delay_ps)
+    is_at_task = attempt.serving_phase != 0 and conn.server_id != NULL_ROW_INDEX
+    return attempt_id, (Step.WORKER_QUEUE if is_at_task else Step.DONE)
+
+
+def blame_wait(run: RunState, failure: FailureRow, attempt: RequestAttempt, fault_ps: Ps) -> None:
+    """Blame the wait at a server on a fault's delay if that is most of it, or on the server."""
+    reason = Reason.DEGRADED_TASK if fault_ps > attempt.io_wait_ps // 2 else Reason.SLOW_SERVER
+    blame(run, failure, attempt, (reason, 0), attempt.io_wait_ps)
 
 
 def find_local_delay(
@@ -412,10 +424,8 @@ def examine_server(
     is_computing = attempt.serving_phase == ServingPhase.COMPUTING
     cpu_ps = run.now_ps - started_ps if is_computing else attempt.computing_ps
     blame(run, failure, attempt, evidence.find_cpu_shortage(run, server_id), cpu_ps)
-    is_degraded = run.servers[server_id].fault_delay_ps > attempt.io_wait_ps // 2
-    reason = Reason.DEGRADED_TASK if is_degraded else Reason.SLOW_SERVER
     if not is_computing:
-        blame(run, failure, attempt, (reason, 0), attempt.io_wait_ps)
+        blame_wait(run, failure, attempt, run.servers[server_id].fault_delay_ps)
     if step == Step.SERVER and attempt.serving_phase == ServingPhase.RESPONDED:
         conn = run.connections[attempt.connection_id]
         if conn.blocked_response_transfer_id != NULL_ROW_INDEX and not attempt.is_finished:

@@ -283,13 +283,7 @@ def handle_complete_message(run: RunState, transfer_id: TransferId, skb_id: SkbI
             conn.server_request_phase = ServerRequestPhase.PROCESSING
             push_operation(run, Event.receive_request(attempt_id))
         else:
-            create_and_start_message_transfer(
-                run,
-                attempt_id,
-                attempt.response_bytes,
-                RandomKeyPurpose.RESPONSE,
-                MessageKind.RESPONSE,
-            )
+            push_operation(run, Event.receive_external_request(attempt_id))
     elif kind == MessageKind.RESPONSE:
         conn.last_used_ps = run.now_ps
         if not conn.is_closed:

@@ -33,6 +33,7 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     merge_into_attempt_latency,
     merge_latency_breakdown,
 )
+from netsim.simulation.dataplane.handlers.next_address import find_next_address
 from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.keys import (
@@ -380,8 +381,10 @@ def end_attempt(
 def handle_attempt_end(
     run: RunState, attempt_id: AttemptId, outcome: int, has_response: int = 0
 ) -> None:
-    """End an attempt of any kind with a `RequestOutcome`."""
-    if run.attempts[attempt_id].kind < AttemptKind.BULK:
+    """End an attempt of any kind with a `RequestOutcome`, unless it can try another address."""
+    if not has_response and find_next_address(run, attempt_id) != NULL_ROW_INDEX:
+        primitives.push_operation(run, Event.try_next_address(attempt_id, outcome))
+    elif run.attempts[attempt_id].kind < AttemptKind.BULK:
         end_attempt(run, attempt_id, outcome, has_response=has_response != 0)
     elif run.attempts[attempt_id].kind == AttemptKind.BULK:
         primitives.call_unit(run, Event.finish_bulk_flow(attempt_id, outcome))

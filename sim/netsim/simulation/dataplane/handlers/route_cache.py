@@ -46,6 +46,7 @@ from netsim.simulation.dataplane.tables.ids import (
     RouteId,
     ServerId,
 )
+from netsim.simulation.dataplane.tables.routes import FIRST_EXTERNAL_TARGET
 
 # The kinds of cache entry: the routes to a target or between two nodes, the template of node
 # classes or of specific nodes, a hop at a location, and a network namespace.
@@ -123,16 +124,18 @@ def append_rows(table: Table[Any, Any], count: int) -> Any:
 def get_target_node(run: RunState, target: int) -> NodeId:
     """Return the ID of the node on which a destination runs, or `NULL_ROW_INDEX` if it is external.
 
-    `target` encodes the destination: a task's server ID, -1 for an external host, or `-2 - node_id`
-    for a node itself.
+    `target` encodes the destination: a task's server ID, -1 for `outside`, `-2 - node_id` for a
+    node itself, or `FIRST_EXTERNAL_TARGET - external_host_id`.
     """
+    if target <= FIRST_EXTERNAL_TARGET:
+        return NULL_ROW_INDEX
     return run.servers[ServerId(target)].node_id if target >= 0 else NodeId(-2 - target)
 
 
 def get_destination_hash(run: RunState, target: int) -> int:
-    """Return the key of the task or node that `target` encodes, or -1 for an external host."""
-    if target == NULL_ROW_INDEX:
-        return NULL_ROW_INDEX
+    """Return the key of the task, node or external host that `target` encodes."""
+    if get_target_node(run, target) == NULL_ROW_INDEX:
+        return target
     return (
         run.servers[ServerId(target)].entity_key
         if target >= 0
@@ -344,6 +347,7 @@ def instantiate_connection_routes(
         route_set,
         template_id=template_id,
         server_id=max(target, NULL_ROW_INDEX),
+        external_host_id=max(FIRST_EXTERNAL_TARGET - target, NULL_ROW_INDEX),
         crosses_nic=client.node_id != target_node_id,
         destination_hash=get_destination_hash(run, target),
         nat_port_pool_id=template.nat_port_pool_id,
@@ -515,6 +519,7 @@ def create_namespace(run: RunState, node_id: NodeId, *, has_ipvs: bool) -> int:
         max_entries=node.conntrack_max,
         node_id=node.conntrack_node_id,
         can_reuse_time_wait_nat_ports=node.can_reuse_time_wait_nat_ports,
+        masquerade_port_count=node.masquerade_port_count,
         has_ipvs=has_ipvs,
     )
     return namespace_id
@@ -537,6 +542,9 @@ def get_task_namespace_id(run: RunState, server_id: ServerId) -> int:
     server = run.servers[server_id]
     if server.conntrack_namespace_id == NULL_ROW_INDEX:
         server.conntrack_namespace_id = create_namespace(run, server.node_id, has_ipvs=False)
+        tables = conntrack_state_at(run.conntrack_tables_address)
+        namespace = namespace_at(tables, server.conntrack_namespace_id)
+        namespace.refreshes_ipvs_entries = server.refreshes_ipvs_entries
     return server.conntrack_namespace_id
 
 

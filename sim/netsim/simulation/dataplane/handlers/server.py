@@ -2,6 +2,8 @@
 
 from netsim.core.jit.compiled import prefetch
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
+from netsim.network.linux.conntrack.layout import conntrack_state_at
+from netsim.network.linux.conntrack.steps import is_reply_too_late
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers import primitives
@@ -226,7 +228,7 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
     conn = run.connections[attempt.connection_id]
     client = get_sending_client(run, attempt_id)
     if server.error_probability:
-        fail_at_random(run, attempt_id, server)
+        fail_at_random(run, attempt_id, server.error_probability)
     work = get_url_route_handler(run, attempt_id)
     attempt.serving_phase, attempt.work_started_ps = ServingPhase.COMPUTING, run.now_ps
     record_worker_wait(run, attempt_id)
@@ -276,11 +278,11 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
     )
 
 
-def fail_at_random(run: RunState, attempt_id: AttemptId, server: ServerRow) -> None:
+def fail_at_random(run: RunState, attempt_id: AttemptId, error_probability: int) -> None:
     """Decide whether a degraded task answers a request with an error instead of working on it."""
     attempt = run.attempts[attempt_id]
     draw = draw_uniform(run, attempt.entity_key, ERROR_RANDOM_KEY)
-    if draw * PROBABILITY_FIXED_POINT_SCALE < server.error_probability:
+    if draw * PROBABILITY_FIXED_POINT_SCALE < error_probability:
         attempt.url_route_index = EMPTY_ROUTE
         attempt.downstream_calls_outcome = RequestOutcome.SERVER_ERROR
         attempt.failure_reason = Reason.DEGRADED_TASK
@@ -481,6 +483,15 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
         finish_datagram(run, attempt_id, attempt.downstream_calls_outcome)
         return
     if run.connections[conn_id].is_closed:
+        push_release_worker_operation(run, attempt_id)
+        return
+    if is_reply_too_late(
+        conntrack_state_at(run.conntrack_tables_address),
+        run.connections[conn_id].flow_id,
+        run.now_ps - attempt.server_arrived_at_ps,
+        run.now_ps,
+    ):
+        attempt.failure_reason = Reason.LATE_RESPONSE  # Nothing tells the client.
         push_release_worker_operation(run, attempt_id)
         return
     size_bytes = (

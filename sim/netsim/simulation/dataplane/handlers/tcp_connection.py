@@ -46,6 +46,13 @@ def get_connection_routes(run: RunState, conn_id: ConnectionId) -> ConnectionRou
     return run.connection_routes_table[run.connections[conn_id].connection_routes_id]
 
 
+def is_refused_by_fault(run: RunState, routes: ConnectionRoutesRow) -> bool:
+    """Return whether `degrade_task` has closed the port of the task or external host of a path."""
+    if routes.external_host_id != NULL_ROW_INDEX:
+        return run.external_hosts[routes.external_host_id].is_refusing != 0
+    return routes.server_id != NULL_ROW_INDEX and run.servers[routes.server_id].is_refusing != 0
+
+
 def is_waiting_for_tcp_retransmit(run: RunState, conn: ConnectionRow) -> bool:
     """Return whether a connection's client is blocked by a TCP retransmission timeout.
 

@@ -31,6 +31,7 @@ from netsim.simulation.dataplane.handlers.latency_breakdown import (
     compute_and_record_message_cpu_ps,
     merge_into_attempt_latency,
 )
+from netsim.simulation.dataplane.handlers.next_address import get_address_deadline_ps
 from netsim.simulation.dataplane.handlers.opcodes import (
     DisconnectFlag,
     PacketKind,
@@ -55,6 +56,7 @@ from netsim.simulation.dataplane.handlers.skb import (
 )
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     get_connection_routes,
+    is_refused_by_fault,
     record_handshake_rtt,
 )
 from netsim.simulation.dataplane.handlers.vip_outage import (
@@ -237,7 +239,8 @@ def get_connect_deadline_ps(run: RunState, attempt_id: AttemptId) -> Ps:
     timeout_ps = get_sending_client(run, attempt_id).socket.connect_timeout_ps
     # Before the handshake, `last_used_ps` is when the connect began.
     start_ps = run.connections[run.attempts[attempt_id].connection_id].last_used_ps
-    return start_ps + timeout_ps if timeout_ps >= 0 else NEVER
+    deadline_ps = get_address_deadline_ps(run, attempt_id, start_ps)
+    return min(deadline_ps, start_ps + timeout_ps) if timeout_ps >= 0 else deadline_ps
 
 
 @event()
@@ -355,7 +358,7 @@ def is_port_closed(
         and get_sending_client(run, attempt_id).resolver.client_row_id_for_current_network
         == conn.client_id
     )
-    return not server.is_listening or server.is_refusing != 0 or has_port_moved
+    return not server.is_listening or has_port_moved
 
 
 def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: SkbId) -> None:
@@ -377,25 +380,29 @@ def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: S
         note_connection_drop(run, conn, Reason.TASK_GONE)
         schedule_syn_retry(run, attempt_id, retry_count)
         return
+    is_refused = is_refused_by_fault(run, route_set)
     if server_id != NULL_ROW_INDEX:
         server = run.servers[server_id]
-        if is_port_closed(run, attempt_id, conn, server) or is_at_connection_limit(run, server):
-            if server.is_listening and is_at_connection_limit(run, server):
-                attempt.failure_reason = Reason.CONNECTION_LIMIT
-            timers.refuse_connection(
-                conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
-            )
-            rst = create_skb(
-                run,
-                route_set.syn_ack_route_id,
-                key,
-                conn.flow_hash,
-                PacketKind.SYN_RESET,
-                attempt_id,
-                transmission_id=retry_count,
-            )
-            forward_skb(run, rst, run.now_ps)
-            return
+        if server.is_listening and is_at_connection_limit(run, server):
+            attempt.failure_reason, is_refused = Reason.CONNECTION_LIMIT, True
+        is_refused = is_refused or is_port_closed(run, attempt_id, conn, server)
+    if is_refused:
+        timers.refuse_connection(
+            conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
+        )
+        rst = create_skb(
+            run,
+            route_set.syn_ack_route_id,
+            key,
+            conn.flow_hash,
+            PacketKind.SYN_RESET,
+            attempt_id,
+            transmission_id=retry_count,
+        )
+        forward_skb(run, rst, run.now_ps)
+        return
+    if server_id != NULL_ROW_INDEX:
+        server = run.servers[server_id]
         # The queue holds one more than the backlog (`sk_acceptq_is_full` in net/sock.h).
         if server.accept_queue_length > server.listen_backlog:
             conn.found_listen_backlog_full = 1

@@ -86,7 +86,7 @@ class ClientRowBuilder(TableRows):
         """Return the prefilled `ClientRow` for all callers that share this one's settings."""
         spec, topology = client.spec, self.topology
         policy, outside = spec.connection, client.source == OUTSIDE_ENDPOINT
-        jitter_offset = len(self.floats)
+        jitter_offset, delay = len(self.floats), spec.dns.next_address
         self.floats.append(spec.retries.jitter)
         connect_timeouts_ps = filter(None, (spec.connect_timeout_ps, policy.user_timeout))
         return self.clients.make_template(
@@ -123,6 +123,10 @@ class ClientRowBuilder(TableRows):
             else self.timeout_queue_ids.setdefault(spec.timeout, len(self.timeout_queue_ids)),
             dns_cache_ps=compute_dns_cache_time_ps(spec.dns),
             dns_valid_until_ps=-tables.NEVER,
+            queries_per_lookup=1 + spec.dns.aaaa,
+            next_address_ps=delay
+            if isinstance(delay, int)
+            else tables.NEVER * (delay == "timeout"),
             congestion_algorithm=TCP_CONGESTION_ALGORITHMS.index(policy.congestion),
             first_idle_pool_slot_id=NULL_ROW_INDEX,
             holder_id=NULL_ROW_INDEX,

@@ -15,7 +15,7 @@ def compute_dns_cache_time_ps(dns: DnsSpec) -> int:
     """Return how long a client keeps a DNS answer. 0 means a lookup for each new connection."""
     if dns.once:
         return NEVER
-    return max(dns.min_interval, load_dns_constants().ttl_ps if dns.cache else 0)
+    return max(dns.min_interval, load_dns_constants().ttl_ps if dns.cache is True else dns.cache)
 
 
 def add_connection_manager(builder: TableRows, client: SimulatedClient, client_id: int) -> int:

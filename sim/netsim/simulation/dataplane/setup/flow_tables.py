@@ -415,7 +415,10 @@ class ConntrackAndIpvsRegistry:
             rows = copies.backend_addresses_and_weights = np.zeros((len(names), 2), np.int64)
             if copies.scheduler:
                 rows[:, 0] = [self.get_source_address(name, reach.network) for name in names]
-            rows[:, 1], copies.initial_count = np.where(listed, 1, -1), sum(listed)
+                tasks = map(self.model.tasks.get, names)
+                weights = [task.ipvs_weight if task else 1 for task in tasks]
+                rows[:, 1] = np.where(listed, weights, -1)
+            copies.initial_count = sum(listed)
         return copies.backend_addresses_and_weights if copies.scheduler else copies.initial_count
 
     def _register_backend_list(
@@ -462,7 +465,8 @@ class ConntrackAndIpvsRegistry:
         A caller with `discovery` sees the change at its next poll.
         """
         kind, operation = BACKEND_CHANGE_BY_COMMAND_KIND[command.kind]
-        change = BackendChange(kind, operation, command.subject, command.value, command.network)
+        weight = command.value * self.model.tasks[command.subject].ipvs_weight
+        change = BackendChange(kind, operation, command.subject, weight, command.network)
         nodes = range(len(self.model.nodes)) if command.nodes is None else command.nodes.tolist()
         for node in nodes:
             self._past_changes[node].append(change)

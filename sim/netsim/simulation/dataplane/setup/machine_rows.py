@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKETS
 from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import (
@@ -155,6 +156,7 @@ def add_nodes(builder: TableRows) -> None:
         cost, kernel = node.profile.cost, node.profile.kernel
         send_window_bytes, receive_window_bytes = get_tcp_window_limits(kernel)
         machine = resources.cores_by_machine[node_cores[0].node]
+        resolver = builder.topology.scenario.nodes[node.group].resolver
         builder.nodes.add(
             first_core_id=rows[machine[0]],
             core_count=len(node_cores),
@@ -181,6 +183,9 @@ def add_nodes(builder: TableRows) -> None:
             conntrack_buckets=int(kernel["nf_conntrack_buckets"]),
             conntrack_max=int(kernel["nf_conntrack_max"]),
             can_reuse_time_wait_nat_ports=can_evict_closing_nat_entries(kernel["version"]),
+            masquerade_port_count=int(kernel["masquerade_ports"]),
+            resolver_interval_ps=PS_PER_S // resolver.qps if resolver.qps else 0,
+            resolver_refilled_at_ps=-tables.NEVER,
             marks_late_duplicates_invalid=marks_late_duplicates_invalid(kernel),
             **builder.templates.build_node_row_routing_fields(node),
         )

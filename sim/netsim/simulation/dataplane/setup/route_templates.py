@@ -56,7 +56,13 @@ NODE_ROW_LINK_FIELD_NAMES = (
 
 def _get_route_kind(reach: Reachability) -> tuple[object, ...]:
     """Return the properties of a way to reach a target that determine its packet routes."""
-    return reach.kind, reach.network, reach.egress_network, reach.uses_container_address
+    return (
+        reach.kind,
+        reach.network,
+        reach.egress_network,
+        reach.uses_container_address,
+        reach.external,
+    )
 
 
 def _describe_route_ends(model: Model, names: SourceIngressTargetNodes) -> tuple[object, ...]:

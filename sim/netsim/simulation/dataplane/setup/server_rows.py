@@ -32,6 +32,7 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
         is_tracked = builder.topology.model.tracks_connections(server.task)
         builder.server_templates[template_key] = builder.servers.make_template(
             conntrack_namespace_id=NULL_ROW_INDEX if is_tracked else 0,
+            refreshes_ipvs_entries=server.task.refreshes_ipvs_entries,
             icmp_checked_at_ps=-tables.NEVER // 2,
             max_threads=work.threads or 0,
             waiting_threads=NULL_ROW_INDEX,

@@ -26,6 +26,7 @@ from netsim.simulation.dataplane.tables.ids import (
     ConnectionRoutesId,
     CoreId,
     DnsCostId,
+    ExternalHostId,
     HealthCheckId,
     LimitId,
     LinkId,
@@ -43,6 +44,7 @@ from netsim.simulation.dataplane.tables.ids import (
     UrlRouteId,
     WorkloadId,
 )
+from netsim.simulation.dataplane.tables.routes import FIRST_EXTERNAL_TARGET
 from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSessionSettings
 
 
@@ -113,6 +115,14 @@ class TableRows:
         )
         self.node_ids = {name: NodeId(i) for i, name in enumerate(topology.model.nodes)}
         self.server_ids = {name: ServerId(i) for i, name in enumerate(topology.servers)}
+        self.external_hosts = RowBuffer[ExternalHostId](tables.ExternalHost)
+        self.external_host_ids = {
+            host: self.external_hosts.add(
+                response_time_distribution=self.add_distribution(spec.response_time)
+            )
+            for name, spec in topology.scenario.external.items()
+            for host in topology.scenario.list_external_hosts(name)
+        }
         self.link_ids: dict[str, LinkId] = {}
         self.route_tables = RouteTables(self.node_ids, self.link_ids)
         self.templates = RouteTemplateBuilder(topology, self.route_tables)
@@ -174,9 +184,10 @@ class TableRows:
     def encode_destination_name_as_int(self, name: str) -> int:
         """Encode the name of a request's destination as one integer for compiled code.
 
-        A task becomes its server ID, a node becomes -2 minus its node ID, and an external host
-        becomes `NULL_ROW_INDEX`. `route_cache.get_target_node` decodes the value.
+        `route_cache.get_target_node` describes the encoding.
         """
+        if name in self.external_host_ids:
+            return FIRST_EXTERNAL_TARGET - self.external_host_ids[name]
         if name in self.server_ids:
             return self.server_ids[name]
         return -2 - self.node_ids[name] if name in self.node_ids else NULL_ROW_INDEX

@@ -35,6 +35,7 @@ from netsim.simulation.dataplane.tables.applications import (
     OVERFLOW_BLOCK,
     OVERFLOW_DROP_OLDEST,
     OVERFLOW_REJECT,
+    ExternalHost,
     HealthCheckRow,
     HealthCheckStep,
     MessageQueue,
@@ -93,6 +94,7 @@ from netsim.simulation.dataplane.tables.ids import (
     CoreId,
     DnsCostId,
     EventId,
+    ExternalHostId,
     HealthCheckId,
     HopId,
     LimitId,
@@ -262,6 +264,7 @@ class ApplicationTables(Row, line=False):
     int_lists: Table[int, Any]  # Variable-length lists. Fields named `*_offset` point into it.
     dns_costs: Table[DnsCostId, DnsCostRow]
     servers: Table[ServerId, ServerRow]
+    external_hosts: Table[ExternalHostId, ExternalHost]
     task_limits: Table[TaskLimitsId, TaskConnectionAndDnsLimits]
     health_checks: Table[HealthCheckId, HealthCheckRow]
     url_route_handlers: Table[UrlRouteId, UrlRouteHandlerRow]

@@ -72,6 +72,7 @@ class ServerRow(Row):
     newest_worker_id: WorkerId
     is_listening: int
     is_using_startup_cpu: int
+    refreshes_ipvs_entries: int  # See `Task.refreshes_ipvs_entries`.
     icmp_credit_ps: Ps  # See `handlers.vip_outage`, also for the next three fields.
     icmp_checked_at_ps: Ps
     vip_replied_at_ps: Ps
@@ -232,3 +233,12 @@ class UdpSocket(Row):
     same_node_skb_truesize_bytes: int  # Charged to a receive buffer on the same node.
     via_nic_skb_truesize_bytes: int  # Charged when the datagram came through a NIC.
     last_latency_ps: Ps  # Or `UNSET`.
+
+
+class ExternalHost(Row, line=False):
+    """One address of an external service."""
+
+    response_time_distribution: int
+    fault_delay_ps: Ps  # As in `ServerRow`, like the next two fields.
+    error_probability: int
+    is_refusing: int

@@ -106,6 +106,8 @@ class ClientResolver(Row, line=False):
     # If several services share the target's name: one client row for each of them.
     same_dns_name_clients_offset: int
     same_dns_name_service_count: int
+    queries_per_lookup: int
+    next_address_ps: Ps  # 0 if it uses one address, or `NEVER` if each gets the whole timeout.
 
 
 class ClientTarget(Row, line=False):
@@ -245,7 +247,7 @@ class DnsCostRow(Row, line=False):
     answer_cpu_ps: Ps  # On a thread of dockerd's embedded DNS server.
     per_record_cpu_ps: Ps
     wakeup_ps: Ps
-    upstream_delay_ps: Ps
+    upstream_delay_ps: Ps  # 0 for a name that dockerd knows.
     nxdomain_delay_ps: Ps
     max_udp_records: int  # A larger answer is requested again over TCP.
     # The share of answers that a race in the resolver loses.

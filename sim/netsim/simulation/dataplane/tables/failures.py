@@ -35,6 +35,7 @@ class Reason:
     RESET, IPVS_EXPIRED, INVALID_PACKET, SOCKET_BUFFER_FULL, QUEUE_FULL = range(30, 35)
     RATE_LIMIT, CONCURRENCY_LIMIT, DEGRADED_TASK = range(35, 38)  # A client, for the limits.
     FAILED_CALL = 38  # The request's row in `RunState.request_failures` has the reason.
+    LATE_RESPONSE, RESOLVER_LIMIT = range(39, 41)
 
 
 class ConnectionPhase:

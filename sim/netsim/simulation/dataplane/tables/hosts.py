@@ -166,6 +166,9 @@ class NodeRow(Row):
     hypervisor_port_link_id: LinkId
     conntrack_max: int
     can_reuse_time_wait_nat_ports: int
+    masquerade_port_count: int
+    resolver_interval_ps: Ps  # One query's share of the upstream resolver's rate limit, or 0.
+    resolver_refilled_at_ps: Ps  # When the token bucket of that limit is full again.
     marks_late_duplicates_invalid: int  # Whether conntrack marks late duplicates as invalid.
     drop_rules_as_sender: int  # Bit masks from `network.traffic.encode_drop_rules_as_node_masks`.
     drop_rules_as_receiver: int

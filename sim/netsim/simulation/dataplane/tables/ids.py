@@ -66,6 +66,10 @@ class EventId(DistinctInt):
     """A row of `RunState.events`."""
 
 
+class ExternalHostId(DistinctInt):
+    """A row of `RunState.external_hosts`."""
+
+
 class HealthCheckId(DistinctInt):
     """A row of `RunState.health_checks`."""
 

@@ -118,6 +118,9 @@ class RequestAttempt(Row):
     dns_record_count: int
     is_dns_query_forwarded: int  # Whether dockerd has passed the query upstream.
     is_dns_query_refused: int
+    dropped_dns_query_count: int  # By the upstream resolver.
+    failed_address_count: int  # See `handlers.next_address`, also for the next field.
+    first_backend_index: int
     workload_id: WorkloadId  # For a bulk flow, like the next field.
     bulk_bytes: int
     connection_routes_id: ConnectionRoutesId  # For a datagram, like the next three fields.

@@ -5,11 +5,20 @@ from __future__ import annotations
 from typing import Any
 
 from netsim.core.jit.records import Row
-from netsim.simulation.dataplane.tables.ids import Ps, RouteId, ServerId, StageId, TemplateId
+from netsim.simulation.dataplane.tables.ids import (
+    ExternalHostId,
+    Ps,
+    RouteId,
+    ServerId,
+    StageId,
+    TemplateId,
+)
 
 # The values of `RouteTemplate.nat_port_pool_id`: no source NAT, a port space for each destination,
 # or `FIRST_PER_NODE_SNAT_POOL_CODE` plus the role of the node whose address is used.
 NO_SNAT_PORT_POOL, SNAT_PORT_POOL_PER_DESTINATION, FIRST_PER_NODE_SNAT_POOL_CODE = range(3)
+#: This minus an `ExternalHostId` encodes a destination; see `route_cache.get_target_node`.
+FIRST_EXTERNAL_TARGET = -(1 << 32)
 
 
 class RouteRow(Row):
@@ -100,6 +109,7 @@ class ConnectionRoutesRow(RouteIdsByPacketKind):
     crosses_nic: int
     esp_flow_hash: int  # Shared by all connections if IPsec hides their ports. Otherwise 0.
     template_id: TemplateId
+    external_host_id: ExternalHostId
 
 
 class RouteTemplate(RouteIdsByPacketKind, behind=7):

@@ -77,6 +77,7 @@ class RunSettings(Row, line=False):
     simulates_fin_packets: int  # False if closing a connection costs no CPU time on any node.
     dns_retry_ps: Ps
     max_dns_attempts: int
+    resolver_burst_ps: Ps
     max_call_depth: int  # Cuts off endless cycles of asynchronous calls. 0: no limit.
 
 
