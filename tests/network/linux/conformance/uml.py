@@ -29,7 +29,7 @@ def describe_missing_tools() -> str:
     return ", ".join(missing)
 
 
-def run_script(script: Path, *args: str, timeout_s: int = 240) -> str:
+def run_script(script: Path, *args: str, timeout_s: int = 240, more_modules: str = "") -> str:
     """Run a Python script as the init process of a UML kernel and return the console output."""
     with tempfile.TemporaryDirectory() as folder:
         version = next(KERNEL_MODULE_DIR.iterdir())
@@ -43,7 +43,7 @@ def run_script(script: Path, *args: str, timeout_s: int = 240) -> str:
             "export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root\n"
             "mount -t proc none /proc\nmount -t sysfs none /sys\n"
             "mount -t tmpfs none /run\nip link set lo up\n"
-            f"for m in veth ip_vs {modules}; do modprobe -d {folder} $m; done\n"
+            f"for m in veth ip_vs {modules} {more_modules}; do modprobe -d {folder} $m; done\n"
             f"{sys.executable} {script} {' '.join(args)}\nbusybox poweroff -f\n"
         )
         init.chmod(0o755)
