@@ -74,6 +74,7 @@ nodes:
 """,
         {
             "NodeGroup": "Node group",
+            "ResolverSpec": "Resolver",
             "NicSpec": "NIC",
             "BondSpec": "Bond",
             "Burst": "Burst credit",
@@ -233,6 +234,19 @@ outside:
             "VrrpSpec": "VRRP",
             "TrackScript": "Track script",
         },
+    ),
+    ReferenceSection(
+        "External services",
+        """\
+nodes:
+  node: {role: manager, resolver: {latency: 1ms, qps: 1024}}
+external:
+  payments: {rtt: 30ms, response_time: 200ms, addresses: 2}
+services:
+  web:
+    calls: [{to: payments, share: 5%, timeout: 3s}]
+""",
+        {"ExternalSpec": "External service"},
     ),
     ReferenceSection(
         "Physical network",

@@ -1,4 +1,4 @@
-"""Measure NAT port exhaustion and weighted IPVS schedulers on a real kernel. Needs root and nft.
+"""Measure NAT port exhaustion and weighted IPVS schedulers on a real kernel. Needs root.
 
     python -m validation.connection_lab [--uml] EXPERIMENT >> tests/data/egress/measured.jsonl
 
@@ -27,7 +27,7 @@ from pathlib import Path
 
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None)
-NAT_MODULES = "nf_tables nft_chain_nat nft_masq"
+NAT_MODULES = "iptable_nat xt_MASQUERADE"
 
 
 class Namespace:
@@ -92,6 +92,9 @@ def measure_nat(ports: int, hold_s: float, duration_s: float, rates: list[float]
     lab = Lab(
         "nft 'add table ip nat; add chain ip nat out { type nat hook postrouting priority 100; };"
         f"add rule ip nat out ip protocol tcp masquerade to :1024-{1023 + ports}'"
+        # User-mode Linux has no nftables for IPv4.
+        " || iptables-legacy -t nat -A POSTROUTING -p tcp -j MASQUERADE"
+        f" --to-ports 1024-{1023 + ports}"
     )
     lanes = {(n, n * rate): Counter() for n in (1, 2) for rate in rates}
     for lane, ((addresses, rate), counts) in enumerate(lanes.items()):
@@ -150,6 +153,9 @@ def main() -> None:
         text = run_script(Path(__file__), options.experiment, more_modules=NAT_MODULES)
         print("\n".join(line for line in text.splitlines() if line.startswith("{")) or text)
         return
+    table_size = Path("/proc/sys/net/netfilter/nf_conntrack_max")
+    if "rootfstype=hostfs" in Path("/proc/cmdline").read_text():  # A guest's default is too small.
+        table_size.write_text("65536")
     random.seed(1)
     resource.setrlimit(resource.RLIMIT_NOFILE, (20_000, 20_000))
     kernel = ".".join(os.uname().release.split(".")[:2])

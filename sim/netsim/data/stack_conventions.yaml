@@ -36,6 +36,10 @@ patterns:
   # Variables that a build hands to the browser.
   browser_variable: '^(vite|next_public|nuxt_public|react_app|vue_app|expo_public|public)_'
   address_variable: '_(url|uri|host|endpoint)$'
+  # A host name or IP address that is neither the container's, its node's nor a placeholder.
+  remote_host: '^(?!127\.|0\.|tasks\.|.*(localhost|docker\.internal)$)([a-z0-9-]+\.)+[a-z0-9]+$'
+  # Variables with the application's own address, or with one that no request waits for.
+  unused_address: '^(app_|backend_|server_)?api_|public|external_ur|site|docs|test|sentry|otel|telemetry|migrat|shadow|direct_|backup'
   env_template: '[._-](example|sample|template|dist|tmpl)\b|^(example|sample|template)(?=\.)'
   # Paths of mounts.
   data_file: '\.(db|sqlite3?|duckdb|rdb|aof)$|acme\.json$'
@@ -44,3 +48,12 @@ patterns:
   system_source: '^/$|^/(etc|proc|sys|dev|run|var/run|usr|lib)\b'
   log_target: '/logs?/?$|^/var/log/|^/tmp/?$'
   certificates: 'acme|cert|letsencrypt|ssl|tls|caddy|traefik'
+
+# Services outside the swarm. The first `pattern` that is found in a variable's name or in the scheme
+# of its URL gives the kind. `share` is the part of the requests that call it.
+# Source: assumed, for a data store in the same region and an API on the internet. Confidence: low.
+external:
+  cache: {pattern: 'redis|valkey|memcache|cache', rtt: 1ms, response_time: 100us, share: 1}
+  database: {pattern: 'postgres|^pg|mysql|maria|mongo|mssql|sqlserver|jdbc|database|datasource|(^|[_.-])db', rtt: 1ms, response_time: 2ms, share: 1}
+  search: {pattern: 'elastic_?search|opensearch|solr|meili|typesense', rtt: 1ms, response_time: 10ms, share: 0.1}
+  api: {pattern: '[_.-](api|endpoint|gateway|service)([_. -]|$)|//api\.', rtt: 30ms, response_time: 100ms, share: 0.1}

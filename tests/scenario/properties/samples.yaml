@@ -25,6 +25,14 @@ requests:
       routes: {/a: {}, /b: {work: {cpu: {exponential: {mean: 1ms}}}}}
   load:
     users: {from: outside, to: "web:80", rate: {constant: 3/s}, response_size: 1kB}
+external:
+  duration: 1s
+  warmup: 0s
+  nodes: {a: {role: manager, resolver: {}}}
+  external: {bank: {addresses: 2}}
+  services: {web: {}}
+  load:
+    pay: {from: web, to: bank, rate: {constant: 3/s}, dns: {cache: 1s, next_address: 250ms}}
 retries:
   duration: 1s
   warmup: 0s

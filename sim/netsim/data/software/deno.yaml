@@ -3,7 +3,7 @@ extends: [node]
 images: [deno]
 commands: [deno]
 calls.dns:
-  value: {next_address: 2min}
+  value: {next_address: 2m}
   source: >-
     measured with fetch in Deno 2.9: it moves on after a refusal, but not within 20 s of silence. It
     is assumed to wait about as long as the kernel

@@ -57,7 +57,7 @@ def find_hosts_and_ports_in_setting(text: str, key: str = "") -> Iterator[tuple[
     if _OWN_OR_CLIENT_ADDRESS_VARIABLE_PATTERN.search(key):
         return
     plain = text.strip().strip("\"'")
-    if key and _HOST_LIST_PATTERN.fullmatch(plain) and _is_address_name(key, plain):
+    if key and _HOST_LIST_PATTERN.fullmatch(plain) and is_address_name(key, plain):
         for part in re.split(r"[,;\s]+", plain):
             yield _split_host_port(part)
     for match in _URL_PATTERN.finditer(text):
@@ -75,7 +75,7 @@ def find_hosts_and_ports_in_setting(text: str, key: str = "") -> Iterator[tuple[
         yield match[1], None
 
 
-def _is_address_name(key: str, value: str) -> bool:
+def is_address_name(key: str, value: str) -> bool:
     """Return whether the name of a variable or option says that its value is an address.
 
     A name without a separator must start with a kind of backend or with the host itself, as in

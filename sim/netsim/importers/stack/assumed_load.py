@@ -65,6 +65,9 @@ def find_sustainable_rate(
     response_s: dict[str, float] = {}
     utilizations, total_cpus = [], 0.0
     for name in TopologicalSorter(dict.fromkeys(rates, ()) | calls).static_order():
+        if name in draft.external:
+            response_s[name] = sum(map(parse_duration, draft.external[name].values())) / PS_PER_S
+            continue
         work: Any = draft.services[name].get("work")
         cpu_s = parse_duration(work["cpu"]["exponential"]["mean"]) / PS_PER_S if work else 0.0
         response_s[name] = cpu_s + sum(
@@ -88,7 +91,8 @@ def find_sustainable_rate(
 
 def _count_calls_per_request(draft: ScenarioDraft) -> dict[str, dict[str, float]]:
     calls: dict[str, dict[str, float]] = {
-        name: {call.to: call.count for call in calls} for name, calls in draft.calls.items()
+        name: {call.to: call.count * call.share for call in calls}
+        for name, calls in draft.calls.items()
     }
     for name, settings in draft.services.items():
         routes: Any = settings.get("routes") or {}

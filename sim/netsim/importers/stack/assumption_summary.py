@@ -47,6 +47,8 @@ def summarize_assumptions(
         inputs.append(message("stack.assumed_load", rate_per_s=rate_per_s))
     if EXTERNAL_PROXY_SERVICE_NAME in get_mapping_entries(tree.get_child("services")) and load:
         inputs.append(message("stack.assumed_proxy", service=EXTERNAL_PROXY_SERVICE_NAME))
+    if external := [str(item.path[1]) for item in assumptions if item.path[0] == "external"]:
+        inputs.append(message("stack.assumed_external", services=external))
     inputs += _describe_largest_cpu_time(assumptions)
     if not inputs:
         return

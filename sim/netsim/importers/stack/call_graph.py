@@ -60,6 +60,7 @@ class StackCall:
         client_options: The options of that preset which the caller's connection URI sets.
         shared_name: The name that the caller uses, if several services have it on its networks.
         connection: The call's `connection` settings, if the import assumes them.
+        share: The fraction of the requests that make the call.
     """
 
     source: str
@@ -75,6 +76,7 @@ class StackCall:
     client_options: dict[str, str] | None = None
     shared_name: str | None = None
     connection: dict[str, int] | None = None
+    share: float = 1
 
 
 @dataclass(slots=True)
@@ -156,7 +158,7 @@ def infer_calls(stack: Stack) -> list[StackCall]:
 def list_proxies(stack: Stack) -> dict[str, StackProxy]:
     """Return the configuration of each proxy and connection pooler in a stack."""
     if stack.proxy_cache is None:
-        stack.proxy_cache = read_proxies(stack, _HostResolver(stack).list_services)
+        stack.proxy_cache = read_proxies(stack, HostResolver(stack).list_services)
     return stack.proxy_cache
 
 
@@ -167,7 +169,7 @@ def _has_known_calls(stack: Stack, name: str) -> bool:
 
 def list_replica_sets(stack: Stack) -> list[StackReplicaSet]:
     """Return the replica sets that the services of a stack form."""
-    resolver = _HostResolver(stack)
+    resolver = HostResolver(stack)
     return find_replica_sets(
         stack, lambda source, host: next(iter(resolver.list_services(source, host)), None)
     )
@@ -213,7 +215,7 @@ def _list_aliases(network: YamlEntry) -> list[str]:
     return [str(node.value) for node in get_list_items(network.value.get_child("aliases"))]
 
 
-class _HostResolver:
+class HostResolver:
     """Finds the services that a host name such as `web`, `tasks.web` or `shop_web` refers to."""
 
     def __init__(self, stack: Stack) -> None:
@@ -248,12 +250,12 @@ class _HostResolver:
 
 
 def _add_explicit_calls(graph: CallCollector) -> None:
-    resolver = _HostResolver(graph.stack)
+    resolver = HostResolver(graph.stack)
     for name, service in graph.stack.services.items():
         if _has_known_calls(graph.stack, name):
             continue
         stored = _find_variables_only_written_to_config(service)
-        for key, text, node in _iter_settings_that_may_hold_addresses(graph.stack, service):
+        for key, text, node in iter_settings_that_may_hold_addresses(graph.stack, service):
             for host, port in () if key in stored else find_hosts_and_ports_in_setting(text, key):
                 targets = resolver.list_services(name, host)
                 if not targets or (name, targets[0]) in graph.calls:
@@ -272,7 +274,7 @@ def _format_address(key: str, host: str, port: int | None) -> str:
 
 def _add_calls_from_env_templates(graph: CallCollector) -> None:
     """Add the calls of applications and workers that a file such as `.env.example` shows."""
-    stack, resolver = graph.stack, _HostResolver(graph.stack)
+    stack, resolver = graph.stack, HostResolver(graph.stack)
     for name, service in stack.services.items():
         if graph.roles[name] not in ("app", "worker") or is_for_operators(service):
             continue
@@ -331,7 +333,7 @@ def _find_variables_only_written_to_config(service: StackService) -> set[str]:
     return written - used
 
 
-def _iter_settings_that_may_hold_addresses(
+def iter_settings_that_may_hold_addresses(
     stack: Stack, service: StackService
 ) -> Iterator[tuple[str, str, YamlNode]]:
     """Yield the key, text and YAML node of each service setting that could name another host.
@@ -361,7 +363,7 @@ def _iter_settings_that_may_hold_addresses(
 
 def _add_upstream_calls(graph: CallCollector) -> None:
     """Add a call from each proxy to each server in its configuration."""
-    resolver = _HostResolver(graph.stack)
+    resolver = HostResolver(graph.stack)
     for name, proxy in list_proxies(graph.stack).items():
         for call in proxy.calls if name != OUTER_TRAEFIK else ():
             for to, (host, port, directive) in call.servers.items():

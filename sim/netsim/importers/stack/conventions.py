@@ -23,6 +23,11 @@ def get_pattern(name: str) -> re.Pattern[str]:
     return re.compile(_load_conventions()["patterns"][name], re.IGNORECASE)
 
 
+def get_external_kinds() -> dict[str, dict[str, Any]]:
+    """Return how each kind of external service is recognized, and what is assumed about it."""
+    return dict(_load_conventions()["external"])
+
+
 def is_named_like(kind: str, service: StackService) -> bool:
     """Return whether a word of a service's name, or its image's whole name, is of a `kind`.
 

@@ -6,6 +6,7 @@ it to see whether it matters.
 
 from __future__ import annotations
 
+import itertools
 import math
 import os
 from collections.abc import Sequence
@@ -15,11 +16,18 @@ from typing import Any
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.units import parse_events_per_second, parse_memory
 from netsim.importers.stack.assumed_load import ServiceCapacity, find_sustainable_rate
-from netsim.importers.stack.call_graph import CONFIDENCE_INFERRED, StackCall, list_proxies
+from netsim.importers.stack.call_graph import (
+    CONFIDENCE_ASSUMED,
+    CONFIDENCE_INFERRED,
+    StackCall,
+    list_proxies,
+)
 from netsim.importers.stack.conventions import (
+    get_external_kinds,
     is_for_operators,
 )
 from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
+from netsim.importers.stack.external import find_external_addresses
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import estimate_cluster_nodes
 from netsim.importers.stack.programs import (
@@ -69,6 +77,7 @@ class ScenarioDraft:
         assumptions: The values that were estimated.
         header_comment_sentences: Sentences for the comment at the top of the file.
         networks: The settings of each network. Empty if the scenario refers to a stack file.
+        external: The settings of each service outside the swarm.
         queues: The settings of each message queue.
         replica_sets: The settings of each replica set.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
@@ -87,6 +96,7 @@ class ScenarioDraft:
     assumptions: list[Assumption] = field(default_factory=list)
     header_comment_sentences: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
+    external: dict[str, dict[str, str]] = field(default_factory=dict)
     queues: dict[str, object] = field(default_factory=dict)
     replica_sets: dict[str, dict[str, Any]] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
@@ -169,6 +179,7 @@ def build_scenario_draft(
         )
     tree = build_call_tree(stack, graph, machines.unschedulable_services)
     _add_services(draft, stack, translator, tree)
+    _add_external_services(draft, stack, translator)
     _add_job_queues(draft, stack, translator, graph)
     for name in machines.unschedulable_services:
         if "global" not in stack.services[name].mode:
@@ -261,6 +272,28 @@ def _add_services(
             settings["image"] = {"job_duration": "30s"}
             path = f"services.{translator.names[name]}.image.job_duration"
             draft.record_assumption(path, "30s", "run time of one task of this job", ("1s", "1h"))
+
+
+def _add_external_services(draft: ScenarioDraft, stack: Stack, translator: StackTranslator) -> None:
+    """Add the calls that leave the swarm, for the services that receive requests."""
+    names: dict[tuple[str, str], str] = {}
+    for service in stack.services.values():
+        if (calls := draft.calls.get(translator.names[service.name])) is None:
+            continue
+        for kind, host, key, node in find_external_addresses(stack, service):
+            facts = get_external_kinds()[kind]
+            if (kind, host) not in names:
+                options = (f"external-{kind}-{n}".removesuffix("-1") for n in itertools.count(1))
+                name = next(x for x in options if x not in (*draft.services, *draft.external))
+                names[kind, host] = name
+                draft.external[name] = {each: facts[each] for each in ("rtt", "response_time")}
+                reason = f"{key} of {service.name} points outside the swarm; rtt is assumed too"
+                path = f"external.{name}.response_time"
+                draft.record_assumption(path, facts["response_time"], reason)
+            cost = identify_service(service).facts["cost"].get("calls", {}).get(kind, {})
+            evidence = key, node.file, node.line, CONFIDENCE_ASSUMED
+            call = StackCall(service.name, names[kind, host], *evidence, "request")
+            calls.append(replace(call, count=cost.get("count", 1), share=facts["share"]))
 
 
 def _add_job_queues(

@@ -144,6 +144,7 @@ class ImportedStack:
         return {
             "services": services,
             "replica_sets": self.draft.replica_sets,
+            **({"external": self.draft.external} if self.draft.external else {}),
             **({"traces": self.traces} if self.traces else {}),
             **{
                 key: [finding.model_dump(mode="json", context=render) for finding in findings]

@@ -115,6 +115,8 @@ def format_draft_as_yaml_blocks(
         lines = list(_format_service(draft, name, assumptions, is_standalone=not files))
         if lines:
             parts.append(YamlBlock(f"services.{name}", tuple(lines)))
+    if draft.external:
+        parts.append(_format_section("external", draft.external, assumptions, "response_time"))
     if draft.queues:
         parts.append(YamlBlock("queues", (f"queues: {format_single_line_yaml(draft.queues)}",)))
     if draft.load:
@@ -218,6 +220,7 @@ def _format_service(
             target = {"to": call.shared_name or draft.get_target_name(call.to)}
             keys = _complete_call(draft, name, target, is_standalone=is_standalone)
             keys |= {"connection": call.connection} if call.connection else {}
+            keys |= {"share": f"{call.share:.0%}"} if call.share < 1 else {}
             entry = f"      - {{{format_single_line_yaml(keys)[1:-1]}{count}{client}}}"
             yield f"{entry:<{_COMMENT_COLUMN}} # {text}"
 
@@ -305,6 +308,7 @@ def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
             "networks",
             "replica_sets",
             "containers",
+            "external",
             "queues",
         ):
             parts.append((top[1], [line] if top[1] != "services" else []))

@@ -125,4 +125,5 @@ assumed_nodes: >-
   {{ count | plural("node" if group == "node" else group ~ " node") }} with {{ cpus | plural("CPU") }}
 assumed_load: "{{ rate_per_s | rps }}"
 assumed_proxy: "a reverse proxy in front of the stack ({{ service }})"
+assumed_external: "calls that leave the swarm ({{ services | listed(limit=3) }})"
 assumed_cpu: "{{ cpu_s | duration }} of CPU time per request for {{ services | listed(limit=3) }}"

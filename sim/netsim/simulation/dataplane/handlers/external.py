@@ -7,7 +7,7 @@ from netsim.simulation.dataplane.handlers.attempt import draw_duration_ps
 from netsim.simulation.dataplane.handlers.latency_breakdown import add_elapsed_time_to_latency
 from netsim.simulation.dataplane.handlers.messages import create_and_start_message_transfer
 from netsim.simulation.dataplane.handlers.opcodes import MessageKind, ServerSocketState
-from netsim.simulation.dataplane.handlers.primitives import schedule_after
+from netsim.simulation.dataplane.handlers.primitives import push_operation, schedule_after
 from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.server import fail_at_random
 from netsim.simulation.dataplane.handlers.tcp_connection import get_connection_routes
@@ -38,6 +38,9 @@ def receive_external_request(run: RunState, attempt_id: AttemptId) -> None:
                 run, host.response_time_distribution, attempt.entity_key, RESPONSE_TIME_RANDOM_KEY
             )
     attempt.serving_phase, attempt.server_arrived_at_ps = ServingPhase.WAITING, run.now_ps
+    if attempt.io_wait_ps == 0:
+        push_operation(run, Event.send_external_response(attempt_id))
+        return
     schedule_after(
         run,
         attempt.io_wait_ps,
