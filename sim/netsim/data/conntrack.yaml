@@ -10,4 +10,4 @@ udp_s: {value: 30, unit: s, source: "nf_conntrack_udp_timeout: the timeout of a 
 udp_ipvs_s: {value: 300, unit: s, source: "udp_timeouts[IP_VS_UDP_S_NORMAL] in net/netfilter/ipvs/ip_vs_proto_udp.c: 5 minutes", confidence: high}
 scan_s: {value: 60, unit: s, source: "GC_SCAN_INTERVAL_MAX in net/netfilter/nf_conntrack_core.c: the maximum interval between garbage collector scans, which is shorter if the average timeout is", confidence: medium}
 entry_bytes: {value: 320, unit: B, source: "nf_conntrack in /proc/slabinfo of 64-bit kernels: 256 or 320 bytes by configuration", confidence: medium}
-usable_nat_ports: {value: 0.9, unit: share, source: "The share of a NAT port range that is in use when nf_nat_l4proto_unique_tuple starts to fail, because it gives up after 248 ports. Rounded from a simulation of that search", confidence: medium}
+usable_nat_ports: {value: 0.9, unit: share, source: "The share of a NAT port range that is in use when nf_nat_l4proto_unique_tuple starts to fail, because it gives up after 248 ports. Estimated; on Linux 6.1 and 7.3, 0.1% of the SYNs were lost from 0.8 to 1.0 (docs/validation.md)", confidence: medium}

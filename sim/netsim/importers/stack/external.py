@@ -51,15 +51,15 @@ def _iter_addresses(stack: Stack, service: StackService) -> Iterator[ExternalAdd
             and not any(host in str(router.value) for router in routers)
         )
 
-    unset = stack.origins.get(service.name, stack).unset_variable_paths.values()
-    unset_keys = {path[-1] for paths in unset for path in paths if path[1:2] == (service.name,)}
+    unset = stack.origins.get(service.name, stack).unset_variable_paths
+    unset_keys = {*unset, *(path[-1] for paths in unset.values() for path in paths)}
     unknown: dict[str, YamlNode] = {}
     for key, text, node in iter_settings_that_may_hold_addresses(stack, service):
         if kind := _classify(key, text):
             hosts = [host for host, _ in find_hosts_and_ports_in_setting(text, key)]
             if hosts and is_remote(hosts[0]):
                 yield ExternalAddress(kind, hosts[0], key, node)
-            elif not text and key in unset_keys:
+            elif not any(hosts[:1]) and key in unset_keys:
                 unknown[key] = node
     # An example value says nothing about the host, but a store that the stack lacks is elsewhere.
     unknown |= iter_template_variables(stack, service, is_unconfigured=False)

@@ -23,7 +23,7 @@ ipvs_backend_removed: >-
 ipvs_entry_expired: >-
   {{ packets | plural("packet") }} on open connections got a TCP reset because IPVS had no entry for the
   connection. IPVS drops an entry after 900 s without traffic, or when its backend is removed. Set
-  net.ipv4.tcp_keepalive_time below 900 s, close idle connections (`idle: 10min`), or bypass IPVS with
+  net.ipv4.tcp_keepalive_time below 900 s, close idle connections (`idle: 10m`), or bypass IPVS with
   `endpoint_mode: dnsrr` or host-mode ports.
 scheduler_interpreted: >-
   The IPVS scheduler {{ scheduler }} could not be compiled and runs as Python code, which is slower:
