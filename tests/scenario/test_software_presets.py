@@ -145,10 +145,17 @@ def test_backend_list_settings_apply_only_without_vip(mode: str, target: str) ->
 
 
 @pytest.mark.parametrize(
-    ("image", "selection"), [("node:20", "nearest"), ("node:20-alpine", "any")]
+    ("image", "network", "selection"),
+    [
+        ("node:20", "{}", "any"),
+        ("node:20", "{ipv6: true}", "nearest"),
+        ("node:20-alpine", "{ipv6: true}", "any"),
+    ],
 )
-def test_only_glibc_images_prefer_nearest_address(image: str, selection: str) -> None:
-    (call,) = load_with(f"image: '{image}'", "endpoint_mode: dnsrr").services["proxy"].calls
+def test_only_glibc_with_ipv6_prefers_nearest(image: str, network: str, selection: str) -> None:
+    text = TEXT.replace("PROXY", f"image: '{image}'").replace("WEB", "endpoint_mode: dnsrr")
+
+    (call,) = loads(text, overrides={"networks.net": network}).services["proxy"].calls
 
     assert call.dns.address_selection == selection
 
