@@ -50,6 +50,7 @@ nav:
       - howto/runtimes.md
       - howto/failures.md
       - howto/long-lived-connections.md
+      - howto/external.md
       - howto/limits.md
       - howto/job-queues.md
       - howto/sessions.md
