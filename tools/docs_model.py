@@ -54,7 +54,7 @@ Queues are first in, first out unless the table says otherwise.
 | `NODE/cpuK` | Softirq work first; then threads, which share 3 ms slices (EEVDF) | Unlimited |
 | `NODE/NIC.rxK` | Packets in a receive queue | The ring size, then drops |
 | `NODE/backlogK` | Skbs that RPS has steered to this CPU | `netdev_max_backlog`, then drops |
-| `NODE/NIC.tx` | Skbs to transmit | TCP Small Queues; ring and qdisc size, then drops |
+| `NODE/NIC.tx` | Skbs to transmit | TCP Small Queues; qdisc size, then drops |
 | `switch/NODE` | Skbs at the port to a node (cut-through after one packet) | Buffer, tail drop |
 | `switch/fabric` | Skbs at the backplane, if `fabric.rate` is set | Buffer, tail drop |
 | `switch/RACK.upK`, `switch/RACK.downK` | Skbs between a leaf and spine K | Buffer, tail drop |
@@ -84,18 +84,19 @@ SIMPLIFICATIONS = """\
 
 ### TCP
 
-- ACKs are simulated as packets only while the sender is waiting for them, one for each skb sent. A
-  lost ACK is replaced by the next one, a round trip later.
-- The receiver pays CPU time for ACKs (`tcp.ack`, plus the receive stages in reverse) only for skbs
-  of several packets. The sender's cost is part of `tcp.send`. ACKs cost nothing on intermediate
-  nodes or within one node.
+- Each direction of a connection is one byte stream with one window. Messages arrive in order.
+- A receiver sends one ACK for each skb of several packets. The ACK of a single segment waits up to
+  40 ms for data that can carry it. The first 16 ACKs, also after a pause, are not delayed unless
+  the receiver answers promptly. Only these are sent for each packet by a receiver without GRO,
+  which external hosts are taken to be.
+- An ACK passes each hop as a packet only if the sender waits for it, and then only in a bulk flow,
+  during a link fault or after a drop. Other ACKs load all links and cores on their route at once,
+  raise no interrupt and are never lost. A delayed one is charged when the connection is next used.
 - Congestion control follows Linux's arithmetic, with windows in whole packets and a 4 ms jiffy.
-  Packets are never reordered, so a loss is detected as soon as later data is acknowledged, or by
-  the retransmission timer. The timer doubles after each timeout that no ACK follows.
+  It includes SACK, RACK, proportional rate reduction and `tcp_slow_start_after_idle`. Packets are
+  never reordered, and a delay alone causes no retransmission.
 - One tail loss probe is sent two round trips and two jiffies after the last packet or ACK, plus
-  200 ms if only one packet is in flight. It resends the first lost packet and never sends new data.
-- After a loss, the window is reduced at once (no proportional rate reduction), and only once for
-  all data in flight. Recovery lasts until all of that data has arrived.
+  200 ms if only one packet is in flight. It carries new data, or else the first lost packet.
 - BBR is version 1 without policer detection. A sender that waits for a CPU counts as sending.
 - Messages of up to 45 packets are sent in skbs as large as the window allows. For larger messages,
   an skb holds about one millisecond of data, or more if the round trip is below 2 ms (TSO
@@ -106,15 +107,16 @@ SIMPLIFICATIONS = """\
   rate. The limit is at least two skbs and, except with BBR, at most `tcp_limit_output_bytes`.
   It is doubled for retransmissions. The model counts payload where the kernel counts
   `skb->truesize`, and the sender learns at once when data has left the NIC.
-- TCP Small Queues does not apply to messages of one skb, or to traffic that is routed on its way to
-  the NIC, such as egress from a bridge, because routing detaches an skb from its socket.
-- There are no delayed ACKs, and Nagle's algorithm does not delay small writes. A sender would wait
-  for a delayed ACK only after a timeout, and that ACK is immediate because it fills a gap.
+- With `pfifo_fast`, TCP Small Queues does not apply to traffic that is routed on its way to the
+  NIC, or bridged while `bridge-nf-call-iptables` is 1. Both detach an skb from its socket.
+- Nagle's algorithm does not delay small writes.
+- A connection is in the accept queue while its first request waits for a worker. A full queue drops
+  SYNs and first segments. Half-open connections have no limit, as with SYN cookies.
 - A bulk sender writes `write_size` bytes at a time. TCP splits each write into full skbs, the
   remaining full segments, and a partial segment. The profile's `held` value is the extra CPU time
   for that split. Skbs are always full without `write_size`, after the sender has waited for its
   window, from external clients, and on loopback.
-- The window is the smaller of the sender's `tcp_wmem_max` and half of the receiver's
+- The window is the smaller of 5/6 of the sender's `tcp_wmem_max` and half of the receiver's
   `tcp_rmem_max`, minus the unread data, from the start. Linux starts at 64 KiB but grows the window
   fast enough that it does not limit slow start.
 - A lost SYN is repeated after 1, 2, 3, 4, 5, 7 and 11 s, or after 1, 3 and 7 s before Linux 6.5.
@@ -129,9 +131,9 @@ SIMPLIFICATIONS = """\
 - `connect()` tries all even ports before the odd ones, and each port in use costs `port_probe_s`.
   This matters from 235 new connections per second to one address, and only once TIME_WAIT has
   filled, so use a `warmup` of 60 s. A search that finds no port costs no CPU time.
-- A new connection costs six packets and a socket at each end (`tcp.socket`, which includes closing
+- A new connection costs eight packets and a socket at each end (`tcp.socket`, which includes closing
   it). The client pays when it sends the SYN, and the server when it reads the first request. The
-  client's two empty ACKs travel together with its FIN.
+  client's last ACK travels together with its FIN.
 - Closing sends no packets after a timeout, when the process exits, or if the profile gives
   `tcp.socket` no cost. A lost FIN is not retransmitted.
 - The pool of a call opens a connection only if none is idle, and reuses the one that has been idle
@@ -143,12 +145,13 @@ SIMPLIFICATIONS = """\
 
 ### NICs and offloads
 
-- All flows of a NIC share one transmit queue, as with `pfifo_fast` on a single-queue NIC. On a real
+- All flows of a NIC share one transmit queue, of 1,000 skbs with `pfifo_fast`. On a real
   multi-queue NIC, a small request could overtake a bulk transfer.
-- With `qdisc: fq_codel`, a flow whose queue is empty (one of 1,024, by hash) goes ahead of all but
+- With the default `fq_codel`, a flow whose queue is empty (one of 1,024) goes ahead of all but
   the two skbs that the NIC has already taken. This delays later arrivals, but not skbs that are
-  already waiting. Backlogged flows are served in arrival order, and CoDel drops nothing. A NIC with
-  burst credit always has a single queue.
+  already waiting. Backlogged flows are served in arrival order. CoDel drops nothing: TCP Small
+  Queues stands in for it, also for routed and bridged traffic of the node itself, but not for UDP
+  or the routing mesh. A NIC with burst credit always has a single queue.
 - TSO and GRO work on up to 45 packets at a time. The per-packet cost includes GRO's misses.
 - The kernel segments packets in software (`gso.segment`) if the NIC lacks `tso` or `tx-checksum`,
   or lacks `udp-tunnel-tso` for VXLAN and Geneve. The `gso` setting has no effect, as TCP always

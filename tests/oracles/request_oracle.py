@@ -60,6 +60,7 @@ class MessagePath:
             start time)).
         wake_ps: Time until the receiving thread wakes up.
         read_ps: CPU time of the receiving thread.
+        packets: The number of packets.
     """
 
     send_ps: int
@@ -67,6 +68,17 @@ class MessagePath:
     hops: tuple[Any, ...]
     wake_ps: int
     read_ps: int
+    packets: int
+
+
+@dataclass
+class AckState:
+    """When one end of a connection last received data, and whether it delays its ACKs."""
+
+    received_ps: float = -math.inf
+    owes_ack: bool = False
+    is_interactive: bool = False
+    quick_acks: int = 0
 
 
 @dataclass(eq=False)
@@ -78,12 +90,18 @@ class OracleConnection:
         ingress_node: The node through which the connection enters the routing mesh.
         flow_hash: The hash from which NICs select a receive queue.
         served: The number of completed requests.
+        acks: The state of the end that sends requests, and of the one that sends responses.
+        rtt_ps: The round-trip time of the handshake.
     """
 
     peer: Task | None = None
     ingress_node: str | None = None
     flow_hash: int = 0
     served: int = 0
+    acks: dict[str, AckState] = field(
+        default_factory=lambda: {REQUEST: AckState(), RESPONSE: AckState()}
+    )
+    rtt_ps: int = 0
 
 
 @dataclass(eq=False)
@@ -277,12 +295,15 @@ class OracleSimulation:
         yield from self.use_cpu(
             self.get_client_node(client), client.thread, request.send_ps + request.cold_start_ps
         )
+        self.note_sending(client, connection, REQUEST)
         yield from self.transmit(request, connection)
         yield from self.serve(connection, client, attempt, request, response)
         if attempt.is_finished:
             return
+        self.note_sending(client, connection, RESPONSE)
         yield from self.transmit(response, connection)
         yield response.wake_ps
+        self.acknowledge(client, connection, REQUEST, response.packets)
         yield from self.use_cpu(self.get_client_node(client), client.thread, response.read_ps)
         if not attempt.is_finished:
             connection.served += 1
@@ -316,11 +337,60 @@ class OracleSimulation:
         syn, syn_ack = (
             self.get_path(client, connection, message, 0) for message in (SYN, RESPONSE)
         )
+        began_ps = self.clock.now_ps
         yield from self.use_cpu(node, client.thread, syn.send_ps + syn.cold_start_ps)
         yield from self.transmit(syn, connection)
         yield self.send_from_softirq(syn_ack, connection, peer.node)
         yield from self.transmit(syn_ack, connection)
         yield syn_ack.wake_ps
+        connection.rtt_ps = self.clock.now_ps - began_ps
+        self.charge_acks(client, connection, REQUEST, 1)
+
+    def note_sending(self, client: RequestSender, connection: OracleConnection, end: str) -> None:
+        """Let a message carry the ACK that its sender owes, unless that has timed out."""
+        state = connection.acks[end]
+        if self.clock.now_ps - state.received_ps < load_tcp_constants().delayed_ack_ps:
+            state.is_interactive = True
+        elif state.owes_ack:
+            state.is_interactive = False
+            self.charge_acks(client, connection, end, 1)
+        state.owes_ack = False
+
+    def acknowledge(
+        self, client: RequestSender, connection: OracleConnection, end: str, packets: int
+    ) -> None:
+        """Send the ACKs for a message that has reached one end, or delay them."""
+        state, tcp = connection.acks[end], load_tcp_constants()
+        if self.clock.now_ps - state.received_ps > tcp.rto_min_ps + connection.rtt_ps:
+            state.quick_acks = tcp.quick_acks
+        count = int(packets > 1)
+        if state.quick_acks and not state.is_interactive:
+            has_gro = end == RESPONSE or client.name != OUTSIDE_ENDPOINT
+            count = 1 if has_gro else min(packets, state.quick_acks)
+        state.received_ps, state.owes_ack = self.clock.now_ps, not count
+        state.quick_acks = max(0, state.quick_acks - count)
+        if count:
+            self.charge_acks(client, connection, end, count, is_prepaid=packets > 1)
+
+    def charge_acks(
+        self,
+        client: RequestSender,
+        connection: OracleConnection,
+        end: str,
+        count: int,
+        *,
+        is_prepaid: bool = False,
+    ) -> None:
+        """Load the path of ACKs. The stage `tcp.ack` of a long message pays for sending one."""
+        path = self.get_path(client, connection, end, 0)
+        node = self.get_client_node(client) if end == REQUEST else connection.peer.node
+        if node is not None and not (is_prepaid and path.hops):
+            self.get_receive_core(connection, node).run_softirq(count * path.send_ps)
+        for resource, demand in (hop for hop in path.hops if not isinstance(hop, int)):
+            if isinstance(resource, FifoLink):
+                resource.occupy(self.clock.now_ps, count * demand[0])
+            else:
+                self.get_receive_core(connection, resource).run_softirq(count * demand[0])
 
     def send_from_softirq(
         self, path: MessagePath, connection: OracleConnection, node: SwarmNode, packets: int = 1
@@ -333,14 +403,14 @@ class OracleSimulation:
         return core.run_softirq(packets * path.send_ps + interrupt_ps)
 
     def close(self, client: RequestSender, connection: OracleConnection) -> ProcessGenerator:
-        """Send the client's handshake ACK, FIN and last ACK, and then the server's FIN."""
+        """Send the client's FIN and last ACK, and then the server's FIN."""
         forward, back = (
             self.get_path(client, connection, message, 0) for message in (REQUEST, RESPONSE)
         )
         node = self.get_client_node(client)
         if node is not None:
-            yield self.send_from_softirq(forward, connection, node, 3)
-        yield from self.transmit(triple_packets(forward), connection)
+            yield self.send_from_softirq(forward, connection, node, 2)
+        yield from self.transmit(double_packets(forward), connection)
         yield self.send_from_softirq(back, connection, connection.peer.node)
         yield from self.transmit(back, connection)
 
@@ -357,6 +427,7 @@ class OracleSimulation:
         work, node = task.spec.work, task.node
         accepts = 0 if connection.served else node.profile.cost("tcp.socket").fixed_ps
         yield request.wake_ps  # Applies even if all workers are busy.
+        self.acknowledge(client, connection, RESPONSE, request.packets)
         worker = yield self.workers[task.name].get
         yield from self.use_cpu(node, worker, accepts + request.read_ps)
         yield from self.use_cpu(
@@ -393,7 +464,11 @@ class OracleSimulation:
             if thread.core is None or thread not in thread.core.threads:
                 thread.core = min(
                     self.cores[node.name],
-                    key=lambda core: (len(core.threads), core is not thread.core),
+                    key=lambda core: (
+                        len(core.threads),
+                        core.softirq_until_ps > self.clock.now_ps,
+                        core is not thread.core,
+                    ),
                 )
             yield partial(thread.core.run, thread, work_ps)
 
@@ -497,17 +572,17 @@ class OracleSimulation:
                 read_ps += cost
             else:
                 send_ps, cold_start_ps = send_ps + cost, cold_start_ps + stage.cold_start_ps
-        return MessagePath(send_ps, cold_start_ps, tuple(hops), wake_ps, read_ps)
+        return MessagePath(send_ps, cold_start_ps, tuple(hops), wake_ps, read_ps, packets)
 
 
-def triple_packets(path: MessagePath) -> MessagePath:
-    """Return the path for three back-to-back packets without payload."""
+def double_packets(path: MessagePath) -> MessagePath:
+    """Return the path for two back-to-back packets without payload."""
     hops = [
         hop
         if isinstance(hop, int)
-        else (hop[0], (3 * hop[1][0], *hop[1][1:3], 3))
+        else (hop[0], (2 * hop[1][0], *hop[1][1:3], 2))
         if isinstance(hop[0], FifoLink)
-        else (hop[0], (3 * hop[1][0], hop[1][1]))
+        else (hop[0], (2 * hop[1][0], hop[1][1]))
         for hop in path.hops
     ]
     return replace(path, hops=tuple(hops))

@@ -59,14 +59,16 @@ class FifoLink:
     """A FIFO transmitter with a tail-drop queue."""
 
     def __init__(self, spec: LinkSpec) -> None:
-        self.rate_bps, self.buffer_bytes, self.ring_packets = (
-            spec.rate_bps,
-            spec.buffer_bytes,
-            spec.ring_packets,
-        )
-        self.busy_until_ps = self.bytes = self.packets = 0
-        # (departure time, bytes, packets) of each queued skb.
-        self.waiting: deque[tuple[int, int, int]] = deque()
+        self.rate_bps, self.buffer_bytes = spec.rate_bps, spec.buffer_bytes
+        self.limit_skbs = spec.limit_skbs
+        self.busy_until_ps = self.bytes = 0
+        self.waiting: deque[tuple[int, int]] = deque()  # The departure time and bytes of each skb.
+
+    def occupy(self, now_ps: int, size_bytes: int) -> None:
+        """Spend the time that sending some bytes takes."""
+        if self.rate_bps:
+            start = max(now_ps, self.busy_until_ps)
+            self.busy_until_ps = start + size_bytes * 8 * SECOND_PS // self.rate_bps
 
     def send(
         self, now_ps: int, lag_ps: int, sizes: tuple[int, int, int, int]
@@ -83,25 +85,21 @@ class FifoLink:
         """
         if not self.rate_bps:
             return 0, lag_ps
-        total, first, last, packets = sizes
+        total, first, last, _ = sizes
         while self.waiting and self.waiting[0][0] <= now_ps:
-            _, sent_bytes, number = self.waiting.popleft()
-            self.bytes, self.packets = self.bytes - sent_bytes, self.packets - number
-        if (
-            self.buffer_bytes
-            and self.bytes + total > self.buffer_bytes
-            or self.ring_packets
-            and self.packets + packets > self.ring_packets
-        ):
+            self.bytes -= self.waiting.popleft()[1]
+        is_full = self.buffer_bytes and self.bytes + total > self.buffer_bytes
+        if is_full or len(self.waiting) == self.limit_skbs:
             return None
         start = max(now_ps, self.busy_until_ps)
         first_ps, total_ps, last_ps = (
             size * 8 * SECOND_PS // self.rate_bps for size in (first, total, last)
         )
-        self.busy_until_ps = max(start + total_ps, now_ps + lag_ps + last_ps)
-        self.waiting.append((self.busy_until_ps, total, packets))
-        self.bytes, self.packets = self.bytes + total, self.packets + packets
-        return start + first_ps - now_ps, self.busy_until_ps - start - first_ps
+        self.occupy(now_ps, total)
+        self.waiting.append((self.busy_until_ps, total))
+        self.bytes += total
+        end = max(start + total_ps, now_ps + lag_ps + last_ps)
+        return start + first_ps - now_ps, end - start - first_ps
 
 
 @dataclass(eq=False)

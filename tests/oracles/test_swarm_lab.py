@@ -43,6 +43,15 @@ def test_bytes_and_connection_entries_of_each_node_match_linux(workload: str) ->
     assert simulated == pytest.approx(measured, rel=tables.MAX_COUNTER_ERROR)
 
 
+@pytest.mark.parametrize("workload", read_counters(DEVICES))
+def test_packet_count_matches_linux(workload: str) -> None:
+    measured, simulated = (
+        sum(counters["nic_packets"] for counters in nodes.values())
+        for nodes in (read_counters(DEVICES)[workload], simulate_counters(DEVICES, workload))
+    )
+    assert simulated == pytest.approx(measured, rel=tables.MAX_COUNTER_ERROR)
+
+
 def test_speed_of_a_profile_scales_the_work_of_dockerd(tmp_path: Path) -> None:
     def measure_start_s(speed: float) -> float:
         (tmp_path / "host.yaml").write_text(f"base: stock\nspeed: {speed}")

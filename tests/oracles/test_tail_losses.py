@@ -42,13 +42,18 @@ def simulate_latency_ms(
     return float((log.finish_ps[0] - log.start_ps[0]) / MILLISECOND_PS)
 
 
-@pytest.mark.parametrize("lost", [2, 4])
-def test_tail_loss_is_repaired_by_probe_instead_of_timeout(lost: int, tmp_path: Path) -> None:
-    """The probe is sent two RTTs and two jiffies after the last ACK; its ACK triggers the rest."""
+@pytest.mark.parametrize(("lost", "rounds"), [(2, 1), (4, 2)])
+def test_tail_loss_is_repaired_by_probe_instead_of_timeout(
+    lost: int, rounds: int, tmp_path: Path
+) -> None:
+    """The probe is sent two RTTs and two jiffies after the last ACK; its ACK triggers the rest.
+
+    They follow in slow start, at first two at a time (RFC 6937).
+    """
     extra_ms = simulate_latency_ms(tmp_path, 10, 10 - lost + 0.5) - simulate_latency_ms(
         tmp_path, 10, 1000
     )
-    assert extra_ms == pytest.approx(RTT_MS + 2 * RTT_MS + JIFFIES_MS + RTT_MS, abs=0.2)
+    assert extra_ms == pytest.approx(RTT_MS + 2 * RTT_MS + JIFFIES_MS + rounds * RTT_MS, abs=0.2)
 
 
 def test_loss_of_only_last_packet_is_repaired_by_timeout(
@@ -61,7 +66,7 @@ def test_loss_of_only_last_packet_is_repaired_by_timeout(
 
 def test_loss_followed_by_later_packet_is_repaired_in_one_rtt(tmp_path: Path) -> None:
     """The initial window is ten packets, so the eleventh is sent after the first ACK."""
-    extra_ms = simulate_latency_ms(tmp_path, 11, 6.5) - simulate_latency_ms(tmp_path, 11, 1000)
+    extra_ms = simulate_latency_ms(tmp_path, 11, 8.5) - simulate_latency_ms(tmp_path, 11, 1000)
     assert extra_ms == pytest.approx(RTT_MS, abs=0.2)
 
 
@@ -133,6 +138,4 @@ def test_probe_that_repairs_only_loss_halves_window() -> None:
     flow.on_send(0)
     flow.on_loss_probe_ack(0)
     assert flow.cwnd == 5
-    assert flow.state.loss_recovery_state == CA_STATE_RECOVERY
-    flow.on_ack(50 * MILLISECOND_PS, 1, 1, flow.on_send(30 * MILLISECOND_PS), 20 * MILLISECOND_PS)
     assert flow.state.loss_recovery_state == CA_STATE_OPEN

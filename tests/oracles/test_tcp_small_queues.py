@@ -27,7 +27,7 @@ SCENARIO_TEMPLATE = """netsim: 1
 duration: 2s
 warmup: 1s
 nodes:
-  a: {{role: manager, cores: 8, profile: zero.yaml, nic: {{rate: 1Gbit}}}}
+  a: {{role: manager, cores: 8, profile: tsq.yaml, nic: {{rate: 1Gbit, qdisc: pfifo_fast}}}}
   b: {{count: 4, cores: 8, profile: zero.yaml, nic: {{rate: 10Gbit}}}}
 fabric: {{latency: {latency}, buffer: 64MiB}}
 networks: {{net: {{driver: overlay}}}}
@@ -50,6 +50,7 @@ def simulate_requests_with_bulk(
     template: str = SCENARIO_TEMPLATE,
 ) -> tuple[RunRecord, float]:
     """Return the record of a run and its median request latency in seconds."""
+    (folder / "tsq.yaml").write_text("base: zero\nkernel: {bridge-nf-call-iptables: 0}")
     scenario = load_scenario_text(
         template.format(flows=flows, latency=latency, control=control), folder
     )
@@ -79,7 +80,7 @@ def test_fq_codel_makes_request_delay_independent_of_flow_count(flows: int, tmp_
 
     The exceptions are requests that hash to the same of the 1,024 queues as a bulk flow.
     """
-    template = SCENARIO_TEMPLATE.replace("rate: 1Gbit}}", "rate: 1Gbit, qdisc: fq_codel}}")
+    template = SCENARIO_TEMPLATE.replace("pfifo_fast", "fq_codel")
     record, median_s = simulate_requests_with_bulk(tmp_path, flows, template=template)
     skb_time_s = SKB_PACKETS * FRAME_BYTES * 8 / 1e9
     assert skb_time_s < median_s < 2 * skb_time_s

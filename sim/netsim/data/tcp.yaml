@@ -5,6 +5,9 @@ unit_bytes: {value: 65160, unit: B, source: "45 segments of 1448 B: the largest 
 send_buffer_bytes: {value: 2621440, unit: B, source: "net.ipv4.tcp_wmem[1..2] autotuning, 16 KiB to 4 MiB; the data that a write can leave in the socket", confidence: low}
 rto_min_s: {value: 0.2, unit: s, source: "TCP_RTO_MIN in include/net/tcp.h", confidence: high}
 tlp_least_s: {value: 0.008, unit: s, source: "TCP_TIMEOUT_MIN in include/net/tcp.h, 2 jiffies of 4 ms: the margin that tcp_schedule_loss_probe adds to two RTTs", confidence: high}
+delayed_ack_s: {value: 0.04, unit: s, source: "TCP_ATO_MIN and TCP_DELACK_MIN in include/net/tcp.h", confidence: high}
+quick_acks: {value: 16, unit: count, source: "TCP_MAX_QUICKACKS in include/net/tcp.h: the ACKs that are not delayed at the start and after a pause", confidence: high}
+reordering_packets: {value: 3, unit: packets, source: "net.ipv4.tcp_reordering: after this many later packets, RACK does not wait for a missing one", confidence: high}
 rto_max_s: {value: 120, unit: s, source: "TCP_RTO_MAX in include/net/tcp.h", confidence: high}
 syn_timeout_s: {value: 1, unit: s, source: "TCP_TIMEOUT_INIT, RFC 6298: the wait for the first SYN-ACK; it doubles after `tcp_syn_linear_timeouts` retries", confidence: high}
 syn_retries: {value: 6, unit: count, source: "net.ipv4.tcp_syn_retries", confidence: high}

@@ -42,7 +42,7 @@ class LinkSpec:
     Attributes:
         rate_bps: The line rate.
         buffer_bytes: The buffer of a switch port.
-        ring_packets: The capacity of a NIC's transmit ring and qdisc together.
+        limit_skbs: The capacity of a NIC's transmit ring and qdisc together.
         baseline_bps: The rate of a burstable NIC once its credit is used up.
         credit_bytes: The initial burst credit.
         packets_per_s: The maximum rate of wire packets.
@@ -52,7 +52,7 @@ class LinkSpec:
 
     rate_bps: int | None
     buffer_bytes: int | None = None
-    ring_packets: int | None = None
+    limit_skbs: int | None = None
     baseline_bps: int | None = None
     credit_bytes: int = 0
     packets_per_s: int | None = None

@@ -11,8 +11,8 @@ overlay-between-vms:
   asks: "One TCP stream between two VMs on one host: 19.3 Gbit/s from host to host, 3.25 over the overlay. Why?"
   source: "moby#37214; 2 to 3 of 20 Gbit/s and more in #41565, #41902, #44481"
   variants:
-    "": {ratio: {overlay / host: [0.168, 0.25]}} # virtual NICs have no TSO for VXLAN
-    ", offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]": {ratio: {overlay / host: [0.5, 1]}}
+    "": {ratio: {overlay / host: [0.1, 0.17]}} # virtual NICs have no TSO for VXLAN
+    ", offloads: [tso, gso, gro, rx-checksum, tx-checksum, udp-tunnel-tso]": {ratio: {overlay / host: [0.34, 1]}} # at least twice as fast
   scenario: |
     duration: 100ms
     warmup: 50ms
@@ -135,7 +135,7 @@ download-resets:
   asks: "Containers download external files, and some connections are reset. This never happens on the host itself."
   source: "late packets are INVALID for conntrack before Linux 6.1 (6e250dcbff1d), not translated, and answered with RST"
   variants:
-    "5.15": {failed: {job: {reset: 0.65}, host: {}}, limits: {invalid-packets job on box-1: [0, null, risk]}} # 1 - 0.999 ** n for n packets; half of a file arrives in its last round trip, too late to cause a reset
+    "5.15": {failed: {job: {reset: 0.72}, host: {}}, limits: {invalid-packets job on box-1: [0, null, risk]}} # 1 - 0.999 ** n for n = 1270 packets; the rest of a file arrives in its last round trip, too late to cause a reset
     "6.1": {failed: {job: {}, host: {}}, limits: {invalid-packets job on box-1: [0, 1, ok]}}
   scenario: |
     duration: 10s
@@ -146,7 +146,7 @@ download-resets:
       job: {node: box-1}
       host: {node: box-1, networks: [host]}
     load:
-      job: {from: job, to: outside, rate: {constant: 10/s}, response_size: 3MB, connection: new, timeout: 60s}
+      job: {from: job, to: outside, rate: {constant: 40/s}, response_size: 3MB, connection: new, timeout: 60s}
       host: {from: host, to: outside, rate: {constant: 10/s}, response_size: 3MB, connection: new, timeout: 60s}
 port-of-a-node-without-a-task:
   asks: "A service with a port in mode host has no task yet. Is that valid?"

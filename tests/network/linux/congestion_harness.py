@@ -114,9 +114,9 @@ class CongestionHarness:
         """Record the first RTT sample."""
         _set_handshake_rtt(self._cells, rtt_ps)
 
-    def mark_cwnd_limited(self, now_ps: int) -> None:
+    def mark_cwnd_limited(self) -> None:
         """Record that the congestion window is blocking the sender."""
-        self.state.cwnd_limited_at_ps = now_ps
+        self.state.is_cwnd_limited = 1
 
     def on_send(self, now_ps: int) -> int:
         """Send an skb and return the unique send time that identifies it."""

@@ -33,7 +33,7 @@ def run_round_trips(
             (sender.on_send(now_ps), min(packets_per_ack, cwnd - first))
             for first in range(0, cwnd, packets_per_ack)
         ]
-        sender.mark_cwnd_limited(now_ps + 2 * cwnd)
+        sender.mark_cwnd_limited()
         now_ps += rtt_ps
         for sent_ps, packets in skbs:
             sender.on_ack(now_ps, packets, cwnd, sent_ps, now_ps - sent_ps)

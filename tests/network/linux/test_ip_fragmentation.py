@@ -142,8 +142,8 @@ LAB_SCENARIO_YAML = """netsim: 1
 duration: 60ms
 warmup: 20ms
 nodes:
-  m: {role: manager, count: 2, cores: 2, profile: before.yaml, nic: {rate: 100Gbit, mtu: 1400}}
-hypervisors: {hv: {cores: 2, nodes: [m-*]}}
+  m: {role: manager, count: 2, cores: 1, profile: before.yaml, nic: {rate: 100Gbit, mtu: 1400}}
+hypervisors: {hv: {cores: 1, nodes: [m-*]}}
 networks: {shop: {driver: overlay, attachable: true}}
 containers: {a: {node: m-1, networks: [shop]}, b: {node: m-2, networks: [shop]}}
 load: {bulk: {from: a, to: b, bulk: 4TiB, write_size: 128KiB}}
@@ -151,7 +151,10 @@ load: {bulk: {from: a, to: b, bulk: 4TiB, write_size: 128KiB}}
 
 
 def test_throughput_of_fragmenting_overlay_matches_measurement(tmp_path: Path) -> None:
-    """The lab measured 2.26 Gbit/s on two cores. The profile was not fitted to this value."""
+    """The lab measured 2.26 Gbit/s over a veth pair. The profile was not fitted to this value.
+
+    A veth receives on the sender's core, so one core does nearly all the work.
+    """
     (tmp_path / "before.yaml").write_text("name: before\nbase: lab\nkernel: {version: 5.4}\n")
     scenario = load_scenario_text(LAB_SCENARIO_YAML, tmp_path)
     record = run_to_completion(DataPlane(Topology(scenario, build_model(scenario), 1, 0)))

@@ -86,8 +86,8 @@ def test_guests_share_the_bandwidth_of_the_hypervisor_nic(tmp_path: Path) -> Non
     response_bits = 65_536 * 1538 / 1448 * 8  # Bits per response, without an overlay.
     outbound = result.all_resources["a/eth0.tx"].utilization.value
     assert (
-        100 * response_bits / 1e9 < outbound < 100 * response_bits / 1e9 * 1.01
-    )  # Requests to m-3 and m-4 add a little.
+        100 * response_bits / 1e9 < outbound < 100 * response_bits / 1e9 * 1.03
+    )  # Half of the requests go on to m-3 and m-4, each with up to 20 ACKs of 140 B.
     inbound = result.all_resources["switch/a"].utilization.value
     assert 0.9 < inbound / (100 * 65_536 * 1538 / 1398 * 8 / 2 / 1e9) < 1.15
     rows = {row["name"]: row for row in result.to_dict()["failure_domains"]}

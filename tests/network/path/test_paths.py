@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from netsim.analysis.loading import loads
@@ -18,6 +20,7 @@ from netsim.network.path.trace import trace
 from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.scenario.schema.targets import Target
 from netsim.simulation.dataplane.setup.route import compute_stage_cost_ps
+from tests.helpers import load_scenario_text
 
 SCENARIO = """
 netsim: 1
@@ -333,18 +336,22 @@ containers:
     )
 
 
-def test_tcp_small_queues_applies_only_to_unrouted_packets_from_the_sending_node() -> None:
-    """Routing detaches an skb from its socket (skb_orphan in ip_rcv_core)."""
-    request, reply = round_trip("web.1", "web.2", "web.2")
-    assert request.tsq_limit_bytes == reply.tsq_limit_bytes == 1 << 20
-    assert round_trip("one", "two", "two")[0].tsq_limit_bytes == 0
-    routed, _ = round_trip("one", "outside", "outside")
-    assert "ip.forward" in stage_names(routed)
-    assert routed.tsq_limit_bytes == 0
-    request, reply = round_trip("outside", "web:8080", "web.2", via="m-1")
-    assert request.tsq_limit_bytes == 0
-    assert reply.tsq_limit_bytes == 1 << 20
-    assert round_trip("outside", "web:8080", "web.1", via="m-1")[1].tsq_limit_bytes == 0
+@pytest.mark.parametrize(
+    ("qdisc", "br_netfilter", "limited"),
+    [("pfifo_fast", 1, set()), ("pfifo_fast", 0, {"web.1"}), ("fq_codel", 1, {"web.1", "one"})],
+)
+def test_routing_and_br_netfilter_lift_tcp_small_queues_in_a_fifo(
+    qdisc: str, br_netfilter: int, limited: set[str], tmp_path: Path
+) -> None:
+    """Both detach an skb from its socket (skb_orphan)."""
+    profile = tmp_path / "host.yaml"
+    profile.write_text(f"base: stock\nkernel: {{bridge-nf-call-iptables: {br_netfilter}}}")
+    text = SCENARIO.format(profile=profile)
+    model = build_model(load_scenario_text(text, tmp_path, {"nodes.m.nic.qdisc": qdisc}))
+    for src, dst in ("web.1", "web.2"), ("one", "outside"):
+        reach = determine_how_target_is_reached(model, src, Target.parse(dst))
+        path = build_request_packet_path(model, reach, src, dst, None)
+        assert path.tsq_limit_bytes == (1 << 20 if src in limited else 0)
 
 
 @pytest.mark.parametrize(

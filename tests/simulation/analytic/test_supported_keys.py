@@ -34,13 +34,13 @@ def test_bulk_only_scenario_is_supported() -> None:
         (BULK_ONLY + "faults: [{at: 1s, crash: node-2}]", "faults"),
         (BULK_ONLY + "operations: [{at: 1s, scale: {web: 2}}]", "operations"),
         (BULK_ONLY + "outside: {loss: 1%}", "outside.loss"),
-        (BULK_ONLY.replace("1Gbit", "1Gbit, qdisc: fq_codel"), "nodes.node.nic.qdisc"),
+        (BULK_ONLY + "outside: {rate: 10Mbit}", "outside.rate"),
         (
             BULK_ONLY.replace("[net],", "[net], work: {background_threads: 1},"),
             "services.web.work.background_threads",
         ),
     ],
-    ids=["requests", "faults", "operations", "loss", "fair-queuing", "busy-threads"],
+    ids=["requests", "faults", "operations", "loss", "client-rate", "busy-threads"],
 )
 def test_unsupported_key_is_named(text: str, key: str) -> None:
     scenario = loads(text)

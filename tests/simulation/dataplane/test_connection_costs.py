@@ -8,7 +8,8 @@ import pytest
 
 from netsim.network.linux.host_profile import load_profile
 from netsim.results.records.run_record import RunRecord
-from tests.helpers import load_scenario_text, simulate_with_log
+from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
+from tests.simulation.dataplane.planes import build_plane
 
 SCENARIO = """netsim: 1
 duration: 1s
@@ -90,3 +91,16 @@ def test_encrypted_traffic_between_two_nodes_uses_one_rx_queue(
         if name.startswith("n-2/eth0.rx") and resource.served
     ]
     assert len(used_queues) == queue_count
+
+
+def test_idle_connection_holds_no_stream_and_no_congestion_state(tmp_path: Path) -> None:
+    text = SCENARIO.format(
+        connection="{pool: 20}", profile="stock", network="ov", encrypted="false"
+    )
+    plane = build_plane(text.replace("100B", "50kB"), tmp_path)
+    plane.advance(SECOND_PS * 995 // 1000)
+    run = plane.memory.run
+    assert run.connections.rows - run.connections.left == 20
+    assert 8 * run.connections.width <= 576
+    for table in (run.tcp_streams, run.congestion_states, run.transfers):
+        assert table.left == table.rows

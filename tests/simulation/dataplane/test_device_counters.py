@@ -145,15 +145,15 @@ def test_crashed_node_counts_nothing_while_its_peer_retransmits(tmp_path: Path) 
 
 def test_overloaded_nic_has_a_full_queue_and_drops_the_rest(tmp_path: Path) -> None:
     load = "from: client, to: tasks.web, datagram: 1134B, rate: {constant: 10000/s}"
-    plane = build(tmp_path, load, nic="{rate: 10Mbit, ring: 256, qdisc: pfifo_fast}")
+    plane = build(tmp_path, load, nic="{rate: 10Mbit, qdisc: pfifo_fast}")
     plane.advance(SECOND_PS)
     host = attach_hosts(plane)["m-1"]
     frame_s = (1134 + 28 + 88) * 8 / 10e6
-    assert host.nic.queue_delay_s == pytest.approx((10_240 + 256) * frame_s, abs=2 * frame_s)
+    assert host.nic.queue_delay_s == pytest.approx((1000 + 2) * frame_s, abs=2 * frame_s)
     assert host.nic.tx_packets == pytest.approx(1 / frame_s, abs=1)
     assert host.nic.tx_bytes == host.nic.tx_packets * 1250
-    # Of 20,000 datagrams since the start of the warm-up, 2000 have left and the queue is full.
-    assert host.nic.tx_drops == pytest.approx(20_000 - 2000 - (10_240 + 256), abs=2)
+    # The queue has filled in the warm-up, so all that is not sent is dropped.
+    assert host.nic.tx_drops == pytest.approx(10_000 - 1000, abs=2)
     assert host.vxlan.tx_packets == pytest.approx(10_000, abs=1)
 
 

@@ -103,11 +103,11 @@ def test_dispatch_covers_events_of_all_modules() -> None:
 
 
 def test_first_parameter_decides_which_row_is_kept_alive() -> None:
-    kinds = Event.send_syn, Event.resume_transfer, Event.release_worker
-    mask = registry.HOLDS_ATTEMPT | registry.HOLDS_TRANSFER
+    kinds = Event.send_syn, Event.resume_stream, Event.release_worker
+    mask = registry.HOLDS_ATTEMPT | registry.HOLDS_STREAM
     assert [kind.opcode & mask for kind in kinds] == [
         registry.HOLDS_ATTEMPT,
-        registry.HOLDS_TRANSFER,
+        registry.HOLDS_STREAM,
         0,
     ]
 

@@ -36,7 +36,7 @@ load:
     connection: {pool: 1}}
   proxy: {from: n-2, to: 'localhost:81', rate: {constant: 7/s}, request_size: 100B,
     response_size: 100B, connection: {pool: 1}}
-  mesh: {from: n-1, to: 'localhost:8080', rate: {constant: 7/s}, request_size: 100B,
+  mesh: {from: n-1, to: 'localhost:8080', rate: {constant: 11/s}, request_size: 100B,
     response_size: 100B, connection: {pool: 1}}
   nat: {from: a, to: h, rate: {constant: 7/s}, request_size: 100B, response_size: 100B,
     connection: {pool: 1}}

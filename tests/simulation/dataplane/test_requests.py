@@ -196,7 +196,7 @@ def measure_kernel_listen_capacity(backlog: int) -> int:
 )
 @pytest.mark.parametrize("backlog", [1, 3])
 def test_listen_queue_capacity_matches_real_kernel(backlog: int, tmp_path: Path) -> None:
-    """Twelve clients connect at once. Those that do not fit time out before the SYN is answered."""
+    """The worker accepts the first of 11 clients. Those that do not fit get no SYN-ACK."""
     text = f"""
 netsim: 1
 duration: 800ms
@@ -204,12 +204,12 @@ warmup: 0s
 nodes: {{m: {{role: manager, cores: 8}}}}
 services: {{web: {{ports: ["80:80"],
   work: {{workers: 1, backlog: {backlog}, cpu: 0s, io_wait: 60s}}}}}}
-load: {{users: {{from: outside, to: "web:80", users: 12, think_time: 1ms, connection: new,
+load: {{users: {{from: outside, to: "web:80", rate: {{constant: 15/s}}, connection: new,
   timeout: 900ms}}}}
 """
     outcomes = count_user_outcomes(simulate_with_log(load_scenario_text(text, tmp_path)))
     capacity = measure_kernel_listen_capacity(backlog)
-    assert outcomes == {"timeout": capacity, "backlog_full": 12 - capacity}
+    assert outcomes == {"timeout": 1 + capacity, "backlog_full": 10 - capacity}
 
 
 def test_full_listen_queue_drops_syn(tmp_path: Path) -> None:

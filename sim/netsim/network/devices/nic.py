@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from netsim.network.devices.counters import CounterSource, LinkCounters, require_counter_source
-from netsim.network.linux.qdisc import count_flow_queues
+from netsim.network.linux.qdisc import FAIR_QDISCS, count_flow_queues, get_queue_limit_skbs
 from netsim.network.node import SwarmNode
 from netsim.network.path_builder import PathBuilder, convert_to_per_packet_cost
 from netsim.network.stage import LinkSpec, StageExecutionContext
@@ -35,8 +35,6 @@ class Nic:
 
     #: Preamble 8, Ethernet header 14, FCS 4, inter-frame gap 12 (IEEE 802.3).
     header_bytes = 38
-    #: The limit of fq_codel, the qdisc in front of the transmit ring (net/sched/sch_fq_codel.c).
-    qdisc_limit_packets = 10_240
 
     def __init__(self, node: SwarmNode, source: CounterSource | None = None) -> None:
         self.node = node
@@ -51,9 +49,9 @@ class Nic:
         link = LinkSpec(nic.rate, packets_per_s=None if nic.pps is None else round(nic.pps))
         if nic.burst is not None:
             link = replace(link, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
-        ring_packets = nic.ring + cls.qdisc_limit_packets
+        limit_skbs = get_queue_limit_skbs(nic.qdisc)
         return (
-            replace(link, ring_packets=ring_packets, flow_queue_count=count_flow_queues(nic.qdisc)),
+            replace(link, limit_skbs=limit_skbs, flow_queue_count=count_flow_queues(nic.qdisc)),
             replace(link, buffer_bytes=port_buffer_bytes),
         )
 
@@ -237,11 +235,18 @@ class Nic:
 
         The limit applies only if the packet still belongs to its socket when it reaches the NIC. It
         does across veths, bridges and tunnels (since Linux 4.19, commit 9c4c325252c5), but not
-        after IP receive processing (skb_orphan in ip_rcv_core, net/ipv4/ip_input.c).
+        after IP receive processing (skb_orphan in ip_rcv_core, net/ipv4/ip_input.c), nor after a
+        bridge with br_netfilter (setup_pre_routing in net/bridge/br_netfilter_hooks.c).
+
+        With fq_codel, the limit also stands in for CoDel, which keeps such a flow's queue short.
         """
+        kernel, orphaning = self.node.profile.kernel, set[str]()
+        if self.node.nic.qdisc not in FAIR_QDISCS:
+            orphaning = {"ip.forward", "ip.recv"}
+            if kernel["bridge-nf-call-iptables"]:
+                orphaning.add("bridge")
         if path.stages[0].stage == "tcp.send" and all(
-            stage.context == StageExecutionContext.THREAD
-            and stage.stage not in ("ip.forward", "ip.recv")
+            stage.context == StageExecutionContext.THREAD and stage.stage not in orphaning
             for stage in path.stages
         ):
-            path.tsq_limit_bytes = int(self.node.profile.kernel["tcp_limit_output_bytes"])
+            path.tsq_limit_bytes = int(kernel["tcp_limit_output_bytes"])

@@ -27,6 +27,11 @@ def count_flow_queues(qdisc: str) -> int:
     return _load_constants()[f"{qdisc}_queues"] if qdisc in FAIR_QDISCS else 0
 
 
+def get_queue_limit_skbs(qdisc: str) -> int:
+    """Return how many packet buffers (skbs) a qdisc and the NIC behind it hold together."""
+    return _load_constants()[f"{qdisc}_limit_skbs"] + get_nic_ring_backlog_skbs()
+
+
 def get_nic_ring_backlog_skbs() -> int:
     """Return how many packet buffers (skbs) wait in the transmit ring of a congested NIC."""
     return _load_constants()["nic_ring_skbs"]

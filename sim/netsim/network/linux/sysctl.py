@@ -28,6 +28,8 @@ VALID_RANGE_BY_KERNEL_SETTING: dict[str, tuple[float, float]] = {
     "tcp_wmem_max": (1 << 16, 1 << 31),
     "tcp_max_tw_buckets": (0, 1 << 31),
     "tcp_tw_reuse": (0, 2),
+    "tcp_slow_start_after_idle": (0, 1),
+    "bridge-nf-call-iptables": (0, 1),
     "tcp_syn_linear_timeouts": (0, 127),
     "tcp_keepalive_time": (1, 1 << 31),
     "nf_conntrack_tcp_be_liberal": (0, 1),
@@ -130,9 +132,10 @@ def get_tcp_window_limits(kernel: Mapping[str, float]) -> tuple[int, int]:
     """Return the largest TCP send window and receive window that the sysctls allow, in bytes.
 
     The receive window is half of the largest receive buffer, because the rest is overhead
-    (Documentation/networking/ip-sysctl.rst).
+    (Documentation/networking/ip-sysctl.rst). The send buffer is five sixths full on average:
+    its writer sleeps until a third of it is free (sk_stream_min_wspace in include/net/sock.h).
     """
-    return int(kernel["tcp_wmem_max"]), int(kernel["tcp_rmem_max"]) // 2
+    return int(kernel["tcp_wmem_max"]) * 5 // 6, int(kernel["tcp_rmem_max"]) // 2
 
 
 def count_ephemeral_ports(kernel: Mapping[str, float]) -> int:

@@ -17,6 +17,9 @@ class TcpConstants:
     send_buffer_bytes: int
     rto_min_ps: int
     tlp_least_ps: int
+    delayed_ack_ps: int
+    quick_acks: int
+    reordering_packets: int
     rto_max_ps: int
     syn_timeout_ps: int
     syn_retries: int

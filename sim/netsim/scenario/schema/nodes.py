@@ -140,7 +140,7 @@ class NicSpec(SchemaModel):
         default=None, description="Number of receive queues. Default: one per core, up to 8."
     )
     ring: Annotated[int, make_integer_range_parser(1, 65536)] = Field(
-        default=1024, description="Number of descriptors in each transmit and receive ring."
+        default=1024, description="Number of descriptors in each receive ring."
     )
     offloads: tuple[Annotated[str, choice(*NIC_OFFLOAD_NAMES)], ...] = Field(
         default=("tso", "gso", "gro", "rx-checksum", "tx-checksum", "udp-tunnel-tso"),
@@ -149,9 +149,10 @@ class NicSpec(SchemaModel):
         "hypervisor, the default list lacks `udp-tunnel-tso`.",
     )
     qdisc: Annotated[str, choice("pfifo_fast", "fq_codel")] = Field(
-        default="pfifo_fast",
+        default="fq_codel",
         description="Transmit queueing discipline (`net.core.default_qdisc`). `pfifo_fast` sends "
-        "in arrival order. `fq_codel`, which systemd sets, serves flows in turn.",
+        "in arrival order. `fq_codel` serves flows in turn. It is the default of systemd since "
+        "version 217 (`sysctl.d/50-default.conf`).",
     )
     bond: BondSpec | None = Field(
         default=None, description="Bond several links into this NIC. Default: a single link."
@@ -474,8 +475,19 @@ class OutsideSpec(SchemaModel):
         default=20 * PS_PER_MS,
         description="Round-trip time between a client and the edge of the swarm.",
     )
+    rate: BitsPerSecond | None = Field(
+        default=None,
+        description="Bandwidth of each client's own link, in each direction. Default: unlimited.",
+    )
+    buffer: PositiveSizeBytes = Field(
+        default=256 * 2**10,
+        description="Queue size of a client's link with a `rate`. Packets that do not fit are "
+        "dropped.",
+    )
     loss: ZeroToOneFraction = Field(
-        default=0.0, description="Fraction of the packets from external clients that are lost."
+        default=0.0,
+        description="Fraction of the packets to and from external hosts that are lost, in each "
+        "direction.",
     )
     reorder: ZeroToOneFraction = Field(
         default=0.0,
@@ -489,9 +501,9 @@ class OutsideSpec(SchemaModel):
     )
 
     @property
-    def has_packet_faults(self) -> bool:
-        """Whether packets from external clients can be lost or reordered."""
-        return self.loss > 0 or self.reorder > 0
+    def has_impaired_links(self) -> bool:
+        """Whether the links of external clients have a rate, or lose or reorder packets."""
+        return self.rate is not None or self.loss > 0 or self.reorder > 0
 
 
 class ClusterStore(SchemaModel):

@@ -12,7 +12,7 @@ from netsim.scenario.schema.types import (
     make_schema_error,
 )
 
-_SYSCTL_PREFIX_PATTERN = re.compile(r"^net\.(core|netfilter|ipv4(\.vs|\.neigh\.default)?)\.")
+_SYSCTL_PREFIX_PATTERN = re.compile(r"^net\.(core|bridge|netfilter|ipv4(\.vs|\.neigh\.default)?)\.")
 _PORT_RANGE_PATTERN = re.compile(r"\s*(\d{1,5})\s+(\d{1,5})\s*")
 
 
@@ -53,6 +53,10 @@ class Sysctls(SchemaModel):
         default=None,
         description="Idle seconds before a TCP keepalive probe. Below 900, IPVS keeps the "
         "container's connections. This assumes that its program sets `SO_KEEPALIVE`.",
+    )
+    tcp_slow_start_after_idle: Annotated[int, make_integer_range_parser(0, 1)] | None = Field(
+        default=None,
+        description="Whether a connection's congestion window shrinks while it sends nothing.",
     )
 
     @classmethod

@@ -12,12 +12,11 @@ from dataclasses import dataclass
 from netsim.core.jit.interpreted import Interpreter
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers import bulk, tcp_send
-from netsim.simulation.dataplane.handlers.opcodes import MessageKind
 from netsim.simulation.dataplane.setup.connection_routes import ConnectionRoutes
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import RunState
-from netsim.simulation.dataplane.tables.ids import AttemptId, TransferId
-from netsim.simulation.dataplane.tables.in_flight import TcpTransfer
+from netsim.simulation.dataplane.tables.ids import AttemptId, StreamId
+from netsim.simulation.dataplane.tables.tcp import TcpStream
 
 #: A data plane handler. Its first argument is the simulation state.
 DataPlaneEventHandler = Callable[..., None]
@@ -67,7 +66,7 @@ class BulkConnectionOpener:
     def __init__(self, world: Topology) -> None:
         self._world = world
         hooks = {
-            tcp_send.start_transfer: self._wrap_to_record_bulk_routes,
+            tcp_send.send_written_data: self._wrap_to_record_bulk_routes,
             bulk.finish_bulk_flow: self._wrap_to_record_connect_failures,
         }
         self.plane = DataPlane(world, None, Interpreter(hooks))
@@ -90,19 +89,19 @@ class BulkConnectionOpener:
         return self.flows[self._workloads[attempt.workload_id], index]
 
     def _wrap_to_record_bulk_routes(
-        self, start_transfer: DataPlaneEventHandler
+        self, send_written_data: DataPlaneEventHandler
     ) -> DataPlaneEventHandler:
         """Return a data plane handler that records a bulk transfer's route instead of sending it.
 
-        All other transfers, such as handshakes, are passed on to `start_transfer`.
+        All other transfers, such as handshakes, are passed on to `send_written_data`.
         """
 
-        def start_or_record(run: RunState, transfer_id: TransferId) -> None:
-            transfer = run.transfers[transfer_id]
-            if transfer.kind == MessageKind.BULK:
-                self._copy_endpoints_and_routes_to_flow(run, transfer)
+        def start_or_record(run: RunState, stream_id: StreamId) -> None:
+            stream = run.tcp_streams[stream_id]
+            if stream.is_bulk:
+                self._copy_endpoints_and_routes_to_flow(run, stream)
             else:
-                start_transfer(run, transfer_id)
+                send_written_data(run, stream_id)
 
         return start_or_record
 
@@ -123,10 +122,11 @@ class BulkConnectionOpener:
 
         return record_and_end
 
-    def _copy_endpoints_and_routes_to_flow(self, run: RunState, transfer: TcpTransfer) -> None:
+    def _copy_endpoints_and_routes_to_flow(self, run: RunState, stream: TcpStream) -> None:
         """Save the sender, receiver and packet routes of a bulk transfer's new connection."""
+        transfer = run.transfers[stream.transfers.head]
         flow = self._find_flow(run, transfer.attempt_id)
-        connection = run.connections[transfer.connection_id]
+        connection = run.connections[stream.connection_id]
         client, network = self._builder.client_and_network_by_row[connection.client_id]
         if connection.connection_routes_id not in self._routes_by_row:
             reach = client.get_reachability(network)

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Mapping
 
 from pydantic import BaseModel
 
-from netsim.network.linux.qdisc import FAIR_QDISCS
 from netsim.scenario.engine_defects import load_engine_defects
 from netsim.scenario.schema import connection, ingress, load, networks, nodes, services, work
 from netsim.scenario.schema.external import ResolverSpec
@@ -90,11 +89,6 @@ def find_unsupported_scenario_setting(scenario: Scenario) -> str | None:
     """
     keys = list(_find_unsupported_setting_paths(scenario, ""))
     keys += [f"load.{name}.sessions" for name in scenario.sessions]
-    keys += [
-        f"nodes.{name}.nic.qdisc"
-        for name, group in scenario.nodes.items()
-        if group.nic.qdisc in FAIR_QDISCS
-    ]
     releases = [scenario.release(group) for group in scenario.nodes]
     if any(
         defect.drops and defect.affects_swarm_with_releases(releases)

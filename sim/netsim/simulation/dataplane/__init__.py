@@ -13,7 +13,7 @@ A request passes through these modules of `handlers`:
 2. `connection_pool` assigns a slot. `connect` reuses its connection or opens one after `dns`.
 3. `tcp_handshake` sends the SYN through IPVS and conntrack, and retransmits it if it is dropped.
    `tcp_connection` accepts the connection at the server, and later closes it.
-4. `tcp_send` sends what the congestion window allows, and `tcp_loss` recovers from losses.
+4. `tcp_send` sends a `tcp_stream`, `tcp_receive` acknowledges it, and `tcp_loss` repairs it.
 5. `skb` and `packets` move the packets from hop to hop: links are in `nic_tx`, softirq in `nic_rx`.
 6. `server` gives the request to a worker, which uses a core (`cpu`), calls others and responds.
 7. `requests` records the outcome, with every picosecond attributed by `latency_breakdown`.

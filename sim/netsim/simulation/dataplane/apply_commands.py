@@ -420,7 +420,7 @@ def sync_link_conditions_to_tables(plane: DataPlaneState, changed_node: str | No
     run.link_fault_count = (
         len(conditions.faulty_links)
         + (run.external_lb.floating_vip_node_id != NO_FLOATING_VIP)
-        + (run.outside.loss_probability + run.outside.reorder_probability > 0)
+        + run.outside.has_impaired_links
         + (run.outside.path_mtu_cache_size > 0)
     )
     if run.link_fault_count:

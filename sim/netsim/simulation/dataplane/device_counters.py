@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from itertools import pairwise
 
 import numpy as np
@@ -27,16 +27,13 @@ from netsim.simulation.dataplane.handlers.run_queue import compute_core_load_sco
 from netsim.simulation.dataplane.tables.ids import ResourceId
 
 CPU_CONTEXTS = (StageExecutionContext.THREAD, StageExecutionContext.SOFTIRQ)
-LINK_CONTEXTS = (StageExecutionContext.LINK,)
 
 
 def attach_hosts(plane: DataPlane) -> Mapping[str, Host]:
     """Return an object for each node through which its network devices' counters can be read.
 
     The keys are node names, and hostnames work too. The counters follow the running simulation.
-    Call this before it starts, because some ACKs are counted only from then on.
     """
-    plane.memory.run.counts_implied_acks = 1
     return _Hosts(plane)
 
 
@@ -87,7 +84,7 @@ class DataPlaneCounters:
             direction: "inbound" or "outbound" as seen from the container, or "" for both.
         """
         memory, packets, size_bytes = self._memory, 0, 0
-        hops = self._select_hops(CPU_CONTEXTS, memory.builder.node_ids[node])
+        hops = self._select_hops(memory.builder.node_ids[node])
         columns = ["first_stage_id", "passed_packet_count", "passed_payload_bytes"]
         for first_stage_id, count, payload_bytes in hops[columns].tolist():
             for key in memory.builder.route_tables.device_counters[first_stage_id]:
@@ -102,10 +99,7 @@ class DataPlaneCounters:
         run = self._memory.run
         link = run.links[self._memory.builder.link_ids[resource]]
         row = run.resources[link.resource_counters_id]
-        hops = self._select_hops(LINK_CONTEXTS, self._memory.builder.link_ids[resource])
-        acks = hops["passed_packet_count"]
-        packets = row.sent_packet_count + int(acks.sum())
-        size_bytes = row.sent_bytes + int(acks @ hops["overhead_bytes"])
+        packets, size_bytes = row.sent_packet_count, row.sent_bytes
         newest = link.busy_until_ps, link.newest_skb_bytes, link.newest_skb_packet_count
         queued = [*self._memory.list_queue_entries(link.older_queued_skbs.head), newest]
         # The row counts an skb when it is queued. Each one starts when its predecessor has left.
@@ -168,13 +162,13 @@ class DataPlaneCounters:
             task: counts[row] for task, row in memory.builder.server_ids.items() if row in counts
         }
 
-    def _select_hops(self, contexts: Sequence[int], link_or_node_id: int) -> npt.NDArray[np.void]:
+    def _select_hops(self, node_id: int) -> npt.NDArray[np.void]:
         memory = self._memory
         # Compiled code appends hops, so `free` is the number of rows in use.
         rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
         hops = rows.ravel().view(tables.HopRow.DTYPE)
-        hops = hops[hops["link_or_node_id"] == link_or_node_id]
-        return np.asarray(hops[np.isin(hops["context"], contexts)])
+        hops = hops[hops["link_or_node_id"] == node_id]
+        return np.asarray(hops[np.isin(hops["context"], CPU_CONTEXTS)])
 
     def _get_conntrack_node(self, node: str) -> ConntrackNode:
         flow_tables = self._memory.topology.flow_tables

@@ -53,7 +53,7 @@ class RandomKeyPurpose:
         CALL,
         SKB,
         ACK,
-        ACK_REPLACING_LOST_ACK,
+        DELAYED_ACK,
         DRAW,
         WORKER,
         EXTRA_THREAD,

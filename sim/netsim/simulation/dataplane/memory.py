@@ -64,6 +64,7 @@ EVENTS_BETWEEN_PROGRESS_REPORTS = 500_000
 FREE_LIST_LINK_OFFSET_BY_TABLE = {
     **dict.fromkeys(("skbs", "attempts", "requests", "transfers", "connections"), 0),
     **dict.fromkeys(("pool_slots", "subchannels", "threads", "workers", "limit_buckets"), 0),
+    **dict.fromkeys(("tcp_streams", "congestion_states"), 0),
     "queue_entries": tables.QueueEntry.PLACES["next_id"],
     "events": tables.QueuedEvent.PLACES["next_id"],
 }
@@ -251,6 +252,10 @@ class DataPlaneMemory:
         )
         init_row(
             self.run.outside,
+            has_impaired_links=scenario.outside.has_impaired_links,
+            port_id=self.builder.link_ids[f"switch/{OUTSIDE_ENDPOINT}"],
+            rate_bps=scenario.outside.rate or 0,
+            buffer_bytes=scenario.outside.buffer,
             loss_probability=round(scenario.outside.loss * PROBABILITY_FIXED_POINT_SCALE),
             reorder_probability=round(scenario.outside.reorder * PROBABILITY_FIXED_POINT_SCALE),
             send_window_bytes=send_window,
@@ -313,6 +318,7 @@ class DataPlaneMemory:
 
         `contents` holds the rows that Python has built, such as those of nodes and links.
         """
+        outside = self.topology.scenario.outside
         return {
             **{name: len(rows) for name, rows in contents.items()},
             **self.row_capacity_by_table,
@@ -322,6 +328,7 @@ class DataPlaneMemory:
             },
             "busy_ps_by_time_slice": len(self.builder.resources.rows)
             * self.run.timeline.slice_count,
+            "client_links": outside.clients if outside.rate else 0,
             "event_heap": self.row_capacity_by_table["events"],
             "timing_wheel_buckets": tables.TIMING_WHEEL_BUCKET_COUNT,
             "occupied_wheel_buckets_bitmap": tables.TIMING_WHEEL_BUCKET_COUNT >> 6,

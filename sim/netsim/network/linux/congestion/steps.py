@@ -1,8 +1,7 @@
 """The rules that all congestion controls share: window growth, loss recovery and timeouts.
 
-`flow` is the state of one direction of a connection. An skb is identified by its send time, which
-is made unique. If only its last packets are lost, they get that time plus one picosecond: the ACK
-of the earlier packets then says nothing about them, but the ACK of any later skb does.
+`flow` is the state of one direction of a connection. A packet is identified by its send time, which
+is made unique.
 """
 
 from __future__ import annotations
@@ -56,7 +55,7 @@ def init_congestion_state(
     flow.cwnd = packets
     flow.ssthresh = INFINITE_SSTHRESH
     flow.recovery_point_ps = -NEVER_PS
-    flow.cwnd_limited_at_ps = -NEVER_PS
+    flow.usage_until_ps = -NEVER_PS
     flow.last_sent_ps = -NEVER_PS
     flow.newest_acked_sent_ps = -NEVER_PS
     flow.random_key = random_key
@@ -73,6 +72,45 @@ def set_handshake_rtt(flow: CongestionState, rtt_ps: int) -> None:
     """Initialize a connection's round-trip time estimates with the time of its TCP handshake."""
     flow.srtt_ps = max(rtt_ps, 1)
     flow.min_rtt_ps = max(rtt_ps, 1)
+
+
+def has_history(flow: CongestionState) -> bool:
+    """Return whether an idle sender must remember more than its window and its RTT."""
+    return flow.ssthresh != INFINITE_SSTHRESH or flow.algorithm == ALGORITHM_BBR
+
+
+def get_send_window(flow: CongestionState) -> int:
+    """Return how many packets may be in flight now."""
+    is_reducing = flow.loss_recovery_state == CA_STATE_RECOVERY and flow.algorithm != ALGORITHM_BBR
+    return flow.recovery_cwnd if is_reducing else flow.cwnd
+
+
+def record_window_usage(flow: CongestionState, in_flight: int, is_limited: int) -> None:
+    """Note how much of its window a sender uses after it has sent (tcp_cwnd_validate)."""
+    if (
+        is_limited
+        or flow.newest_acked_sent_ps >= flow.usage_until_ps
+        or (not flow.is_cwnd_limited and in_flight > flow.max_in_flight)
+    ):
+        flow.is_cwnd_limited, flow.max_in_flight = is_limited, in_flight
+        flow.usage_until_ps = flow.last_sent_ps
+
+
+def reduce_rate_proportionally(flow: CongestionState, delivered: int, in_flight: int) -> None:
+    """Set the window of a recovery after an ACK of `delivered` packets (RFC 6937).
+
+    The kernel's function is tcp_cwnd_reduction.
+    """
+    if flow.loss_recovery_state != CA_STATE_RECOVERY:
+        return
+    flow.prr_delivered += delivered
+    if in_flight > flow.ssthresh:
+        quota = -(-flow.ssthresh * flow.prr_delivered // flow.prior_cwnd) - flow.prr_sent
+    else:
+        quota = min(
+            flow.ssthresh - in_flight, max(flow.prr_delivered - flow.prr_sent, delivered) + 1
+        )
+    flow.recovery_cwnd = in_flight + max(quota, 0 if flow.prr_sent else 1)
 
 
 def compute_skb_packets(flow: CongestionState) -> int:
@@ -115,16 +153,19 @@ def compute_tsq_limit_bytes(flow: CongestionState, skb_bytes: int, mss: int, max
     return limit if flow.algorithm == ALGORITHM_BBR else min(limit, max_bytes)
 
 
-def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
+def on_send(flow: CongestionState, now_ps: int, is_only_skb: int, packets: int = 1) -> int:
     """Record that TCP sends a packet buffer (skb), and return its send time in picoseconds.
 
-    The time is `now_ps`, or slightly later so that no two of the flow's buffers share a send time.
+    The time is `now_ps`, or slightly later so that no two of the flow's packets share a send time.
     `is_only_skb` is nonzero if nothing else is in flight.
 
     With BBR, this also stores a snapshot of the delivery counters in `flow`. The caller must save
     it with the skb and restore it when the skb is acknowledged.
     """
-    flow.last_sent_ps = max(now_ps, flow.last_sent_ps + 2)
+    sent_ps = max(now_ps, flow.last_sent_ps + 2)
+    flow.last_sent_ps = sent_ps + packets - 1
+    if flow.loss_recovery_state == CA_STATE_RECOVERY:
+        flow.prr_sent += packets
     if flow.algorithm == ALGORITHM_BBR:
         if is_only_skb:
             flow.bbr.last_acked_skb_sent_ps = flow.last_sent_ps
@@ -132,7 +173,7 @@ def on_send(flow: CongestionState, now_ps: int, is_only_skb: int) -> int:
         flow.delivered_packets_at_skb_send = pack_delivery_snapshot(flow)
         flow.last_delivery_before_skb_sent_ps = flow.bbr.last_delivery_at_ps
         flow.rate_sample_send_start_ps = flow.bbr.last_acked_skb_sent_ps
-    return flow.last_sent_ps
+    return sent_ps
 
 
 def needs_rate_samples(flow: CongestionState) -> bool:
@@ -197,7 +238,7 @@ def on_ack(
         return
     # Only a window that was fully used grows (tcp_is_cwnd_limited in include/net/tcp.h).
     slow_start = flow.cwnd < flow.ssthresh
-    if 2 * in_flight > flow.cwnd if slow_start else flow.cwnd_limited_at_ps >= sent_ps:
+    if flow.is_cwnd_limited or (slow_start and 2 * max(in_flight, flow.max_in_flight) > flow.cwnd):
         _grow_window(flow, now_ps, packets)
 
 
@@ -266,6 +307,8 @@ def on_loss(
 def _start_recovery(flow: CongestionState, in_flight: int) -> None:
     """Enter loss recovery. The window is reduced only once for all packets now in flight."""
     flow.recovery_point_ps = flow.last_sent_ps + 1
+    flow.prior_cwnd, flow.prr_delivered, flow.prr_sent = flow.cwnd, 0, 0
+    flow.recovery_cwnd = in_flight + 1
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_recovery_start(flow, in_flight)
     else:
@@ -315,12 +358,13 @@ def compute_loss_probe_time(
 
 
 def on_loss_probe_ack(flow: CongestionState, in_flight: int) -> None:
-    """Start loss recovery when an ACK shows that a tail loss probe replaced a lost packet.
+    """Reduce the window when an ACK shows that a tail loss probe replaced a lost packet.
 
     The kernel's function is tcp_process_tlp_ack.
     """
-    if flow.loss_recovery_state == CA_STATE_OPEN:
+    if flow.loss_recovery_state == CA_STATE_OPEN and flow.algorithm != ALGORITHM_BBR:
         _start_recovery(flow, in_flight)
+        flow.loss_recovery_state = CA_STATE_OPEN
 
 
 def on_timeout(flow: CongestionState) -> None:
@@ -329,7 +373,7 @@ def on_timeout(flow: CongestionState) -> None:
         bbr.on_timeout(flow)
     elif flow.loss_recovery_state == CA_STATE_OPEN:
         _reduce_ssthresh(flow)
-    flow.cwnd = 1
+    flow.prior_cwnd, flow.cwnd = flow.cwnd, 1
     flow.acks_toward_cwnd_increment = 0
     flow.recovery_point_ps = flow.last_sent_ps + 1
     flow.loss_recovery_state = CA_STATE_LOSS
@@ -364,4 +408,4 @@ def on_idle_restart(
         while idle_ps > rto_ps and window > initial_cwnd:
             window //= 2
             idle_ps -= rto_ps
-        flow.cwnd = max(window, initial_cwnd)
+        flow.cwnd = max(window, min(flow.cwnd, initial_cwnd))

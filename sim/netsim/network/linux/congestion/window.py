@@ -81,17 +81,24 @@ class CongestionState(Row):
     ssthresh: int
     recovery_point_ps: int  # Losses of skbs sent up to this time belong to the current recovery.
     loss_recovery_state: int  # One of the CA_STATE_* constants.
-    cwnd_limited_at_ps: int  # When the window last limited the sender.
+    is_cwnd_limited: int  # Whether the window has limited the sender in this round trip.
+    max_in_flight: int  # The most packets in flight in this round trip.
+    usage_until_ps: int  # That round trip ends with the ACK of the packet sent at this time.
     srtt_ps: int  # The smoothed RTT, or 0 if unknown.
     last_sent_ps: int  # When the last skb was sent.
     newest_acked_sent_ps: int  # When the newest acknowledged skb was sent.
     next_send_ps: int  # With pacing, the earliest time for the next skb.
+    min_rtt_ps: int  # 0 if there is no sample.
     cubic: CubicState  # A short message reads no further than its `growth_epoch_start_ps`.
     #: Packets acknowledged toward the next increment (snd_cwnd_cnt).
     acks_toward_cwnd_increment: int
     unrecovered_lost_packet_count: int  # Unrepaired lost packets of the current recovery.
     lost_packets_for_next_recovery: int  # Lost packets that were sent after the recovery began.
-    min_rtt_ps: int  # 0 if there is no sample.
+    # Proportional rate reduction: the window before the recovery, and the packets since.
+    prior_cwnd: int
+    prr_delivered: int
+    prr_sent: int
+    recovery_cwnd: int
     random_key: int  # The key for this connection's random numbers.
     # The delivery snapshot of the skb being acknowledged, or NO_RATE_SAMPLE.
     delivered_packets_at_skb_send: int

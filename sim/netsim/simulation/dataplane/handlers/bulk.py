@@ -36,13 +36,13 @@ from netsim.simulation.dataplane.handlers.requests import (
 from netsim.simulation.dataplane.handlers.skb import free_skb
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     accept_connection,
-    get_connection_routes,
 )
+from netsim.simulation.dataplane.handlers.tcp_receive import receive_segment
 from netsim.simulation.dataplane.handlers.tcp_send import (
-    acknowledge_segment,
     compute_skb_thread_cpu_time_ps,
     get_bulk_io_batch_packet_count,
 )
+from netsim.simulation.dataplane.handlers.tcp_stream import DUPLICATE_SEGMENT, has_complete_message
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -54,7 +54,7 @@ from netsim.simulation.dataplane.tables.ids import (
     Ps,
     SkbId,
     StageId,
-    TransferId,
+    StreamId,
     WorkloadId,
 )
 
@@ -119,67 +119,68 @@ def send_bulk_data(run: RunState, attempt_id: AttemptId) -> None:
     transfer_id = create_and_start_message_transfer(
         run, attempt_id, attempt.bulk_bytes, RandomKeyPurpose.REQUEST, MessageKind.BULK
     )
-    transfer = run.transfers[transfer_id]
+    transfer, stream = run.transfers[transfer_id], run.tcp_streams[conn.client_socket.stream_id]
+    stream.is_bulk = 1
     transfer.writer_thread_id = get_client_thread_id(run, attempt_id)
     if transfer.writer_thread_id != NULL_ROW_INDEX:
         transfer.write_bytes = run.workloads[attempt.workload_id].write_bytes
     if server_id != NULL_ROW_INDEX:
         accept_connection(run, conn)
-        transfer.reader_thread_id = create_non_worker_thread(run, server_id)
+        stream.reader_thread_id = create_non_worker_thread(run, server_id)
 
 
 def is_bulk_flow_data_skb(run: RunState, skb_id: SkbId) -> bool:
     """Return whether an skb carries data of a bulk flow."""
     skb = run.skbs[skb_id]
-    return skb.kind == PacketKind.DATA and run.transfers[skb.owner_id].kind == MessageKind.BULK
+    return skb.kind == PacketKind.DATA and run.tcp_streams[skb.owner_id].is_bulk != 0
 
 
 @event(unit="bulk")
 def receive_bulk_skb(run: RunState, skb_id: SkbId) -> None:
     """Deliver an skb of a bulk flow to the receiving socket, and wake the reader."""
     skb = run.skbs[skb_id]
-    transfer_id = skb.owner_id
-    size_bytes = skb.data_or_acked_bytes
+    stream_id = skb.owner_id
+    size_bytes = skb.payload_bytes
     if try_deliver_segment(run, skb):
-        transfer = run.transfers[transfer_id]
-        attempt = run.attempts[transfer.attempt_id]
-        if primitives.is_in_measured_period(run):
+        stream = run.tcp_streams[stream_id]
+        attempt = run.attempts[run.transfers[stream.transfers.head].attempt_id]
+        if primitives.is_in_measured_period(run) and skb.transmission_id != DUPLICATE_SEGMENT:
             run.workloads[attempt.workload_id].goodput_bytes += size_bytes
-        if transfer.arrived_bytes >= transfer.size_bytes and not attempt.is_finished:
+        if stream.sent_offset == stream.written_offset and not attempt.is_finished:
             # The latency breakdown of the last skb stands for the whole flow.
             primitives.copy_ints(
                 run.request_breakdowns[attempt.request_id],
                 run.skb_breakdowns[skb_id],
                 COMPONENT_COUNT,
             )
-        if transfer.reader_thread_id == NULL_ROW_INDEX:
-            acknowledge_bulk_data(run, transfer_id, size_bytes, skb.transmission_id, skb.sent_at_ps)
+        if stream.reader_thread_id == NULL_ROW_INDEX:
+            acknowledge_bulk_data(run, stream_id, size_bytes, skb.transmission_id, skb.sent_at_ps)
         else:
             primitives.append_queue_entry(
                 run,
-                transfer.unread_skbs,
+                stream.unread_skbs,
                 size_bytes + (skb.skb_count_after_gro << UNREAD_SKB_SIZE_BIT_WIDTH),
                 skb.transmission_id,
                 skb.sent_at_ps,
             )
-            if transfer.unread_skbs.head == transfer.unread_skbs.tail:
-                start_skb_read(run, transfer_id, is_awake=False)
+            if stream.unread_skbs.head == stream.unread_skbs.tail:
+                start_skb_read(run, stream_id, is_awake=False)
     free_skb(run, skb_id)
 
 
-def start_skb_read(run: RunState, transfer_id: TransferId, *, is_awake: bool) -> None:
+def start_skb_read(run: RunState, stream_id: StreamId, *, is_awake: bool) -> None:
     """Start the CPU work with which a bulk TCP receiver reads its oldest unread packet buffer.
 
     `is_awake` is True if the receiving thread has just read another buffer, so that it may continue
     within the same system call. Otherwise, if generic receive offload (GRO) delivered the data in
     several pieces, the thread pays the fixed receive costs once for each piece.
     """
-    transfer = run.transfers[transfer_id]
-    size_and_count = run.queue_entries[transfer.unread_skbs.head].first
+    stream = run.tcp_streams[stream_id]
+    size_and_count = run.queue_entries[stream.unread_skbs.head].first
     size_bytes = size_and_count & ((1 << UNREAD_SKB_SIZE_BIT_WIDTH) - 1)
     skb_count_after_gro = size_and_count >> UNREAD_SKB_SIZE_BIT_WIDTH
-    route = run.routes[get_connection_routes(run, transfer.connection_id).request_route_id]
-    continues_syscall = is_awake and get_bulk_io_batch_packet_count(run, transfer_id) > 0
+    route = run.routes[stream.route_id]
+    continues_syscall = is_awake and get_bulk_io_batch_packet_count(run, stream) > 0
     cost_ps = compute_skb_thread_cpu_time_ps(
         run,
         route,
@@ -193,35 +194,36 @@ def start_skb_read(run: RunState, transfer_id: TransferId, *, is_awake: bool) ->
             route.first_receive_stage_id, route.first_receive_stage_id + route.receive_stage_count
         ):
             cost_ps += (skb_count_after_gro - 1) * run.stages[stage_id].fixed_ps
-    start_cpu_work(run, transfer.reader_thread_id, cost_ps, Event.finish_skb_read(transfer_id))
+    start_cpu_work(run, stream.reader_thread_id, cost_ps, Event.finish_skb_read(stream_id))
 
 
 @event(unit="bulk")
-def finish_skb_read(run: RunState, transfer_id: TransferId) -> None:
+def finish_skb_read(run: RunState, stream_id: StreamId) -> None:
     """Acknowledge the skb that a bulk flow's receiver has just read, and start to read the next."""
-    unread = run.transfers[transfer_id].unread_skbs
+    unread = run.tcp_streams[stream_id].unread_skbs
     size_and_count, transmission_id, sent_at_ps = primitives.pop_linked_queue_front(run, unread)
     acknowledge_bulk_data(
         run,
-        transfer_id,
+        stream_id,
         size_and_count & ((1 << UNREAD_SKB_SIZE_BIT_WIDTH) - 1),
         transmission_id,
         sent_at_ps,
     )
     if unread.head != NULL_ROW_INDEX:
-        start_skb_read(run, transfer_id, is_awake=True)
+        start_skb_read(run, stream_id, is_awake=True)
 
 
 def acknowledge_bulk_data(
-    run: RunState, transfer_id: TransferId, size_bytes: int, transmission_id: int, sent_at_ps: Ps
+    run: RunState, stream_id: StreamId, size_bytes: int, transmission_id: int, sent_at_ps: Ps
 ) -> None:
-    """Acknowledge a segment of a bulk TCP transfer that the receiving application has read.
+    """Acknowledge a segment of a bulk TCP stream that the receiving application has read.
 
-    The transfer finishes after its last byte. The ACK echoes the segment's `transmission_id` and
-    `sent_at_ps`, which the sender needs to measure the RTT and detect losses.
+    The flow finishes after its last byte.
     """
-    if acknowledge_segment(run, transfer_id, size_bytes, transmission_id, sent_at_ps):
-        attempt_id = run.transfers[transfer_id].attempt_id
+    stream = run.tcp_streams[stream_id]
+    receive_segment(run, stream_id, transmission_id, size_bytes, sent_at_ps)
+    if has_complete_message(run, stream):
+        attempt_id = run.transfers[stream.transfers.head].attempt_id
         attempt = run.attempts[attempt_id]
         if not attempt.is_finished:
             merge_into_attempt_latency(

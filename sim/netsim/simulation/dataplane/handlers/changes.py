@@ -131,7 +131,7 @@ def drop_worker_queue(run: RunState, server_id: ServerId) -> None:
         primitives.count_drop_at_resource(run, server.resource_counters_id)
         if op == Event.start_request_processing.opcode:
             leave_accept_queue(run, run.connections[run.attempts[row_id].connection_id])
-        primitives.release_operation_attempt_or_transfer(run, op, row_id)
+        primitives.release_operation_attempt_or_stream(run, op, row_id)
 
 
 @accesses_free_rows
@@ -518,5 +518,5 @@ def drop_link_backlog(run: RunState, link_id: LinkId) -> None:
     if link.switch_buffer_id != NULL_ROW_INDEX:
         run.switch_buffers[link.switch_buffer_id].used_bytes -= link.backlog_bytes
     link.backlog_bytes = 0
-    link.backlog_packets = 0
+    link.backlog_skbs = 0
     link.busy_until_ps = -NEVER

@@ -1,7 +1,6 @@
 """Reuses or opens the connection for an attempt, and chooses its ingress node and routes."""
 
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
-from netsim.network.linux.congestion.steps import init_congestion_state
 from netsim.network.linux.conntrack import steps
 from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_backend_of_nth_dns_record
@@ -46,6 +45,7 @@ from netsim.simulation.dataplane.handlers.route_cache import (
     get_task_namespace_id,
 )
 from netsim.simulation.dataplane.handlers.tcp_connection import close_gracefully
+from netsim.simulation.dataplane.handlers.tcp_stream import init_socket
 from netsim.simulation.dataplane.handlers.vip_outage import note_reply_through_vip
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
@@ -56,7 +56,6 @@ from netsim.simulation.dataplane.random_streams import uniform
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_NONE,
     NEVER,
-    TCP,
     AttemptKind,
     ClientRow,
     RunState,
@@ -358,6 +357,9 @@ def connect_to_address(
         run, attempt_id, ingress_node_index, backend_index, connection_routes_id, flow_id
     )
     run.connections[attempt.connection_id].client_id = network_row_id
+    # Each workload starts at another host, so that only chance makes two of them share a link.
+    host_index = machine_index + (client.socket.flow_hash_random_seed & 0xFFFFFFFF)
+    run.connections[slot.connection_id].external_host_index = host_index
     attempt.syn_sent_at_ps = run.now_ps
     if attempt.kind != AttemptKind.DATAGRAM:
         push_operation(run, Event.start_syn_send_cpu_work(attempt_id, 0))
@@ -393,7 +395,7 @@ def create_connection(
         reference_count=2,  # The attempt and its pool slot each hold one.
         last_used_ps=run.now_ps,
         server_id=NULL_ROW_INDEX,
-        blocked_response_transfer_id=NULL_ROW_INDEX,
+        congestion_algorithm=client.socket.congestion_algorithm,
         retransmit_at_ps=-NEVER,
         held_bucket_id=NULL_ROW_INDEX,
     )
@@ -402,13 +404,8 @@ def create_connection(
     busy_ports = conntrack_state_at(run.conntrack_tables_address).busy_ports_in_last_port_search
     if busy_ports > 0 and client.node_id != NULL_ROW_INDEX:
         conn.port_search_cpu_ps = busy_ports * run.nodes[client.node_id].cpu_per_used_port_tried_ps
-    for direction in range(2):
-        init_congestion_state(
-            conn.server_congestion_state if direction else conn.client_congestion_state,
-            client.socket.congestion_algorithm,
-            TCP.initial_window_packets,
-            conn.flow_hash + direction,
-        )
+    init_socket(conn.client_socket)
+    init_socket(conn.server_socket)
     return conn_id
 
 

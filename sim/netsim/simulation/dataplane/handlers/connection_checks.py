@@ -86,21 +86,7 @@ def send_ping(run: RunState, attempt_id: AttemptId) -> None:
         return
     timeout_ps = manager.keepalive_timeout_ps
     schedule_channel_event(run, manager, timeout_ps, Event.handle_ping_timeout(attempt_id))
-    transmit_ping_or_defer(run, attempt_id)
-
-
-@event(unit="channels")
-def transmit_ping_or_defer(run: RunState, attempt_id: AttemptId) -> None:
-    """Put a keepalive probe on the wire, or hold it while TCP waits to retransmit earlier data."""
-    attempt = run.attempts[attempt_id]
-    conn = run.connections[attempt.connection_id]
-    if conn.is_closed:
-        return
-    if is_waiting_for_tcp_retransmit(run, conn):
-        manager = get_connection_manager(run, attempt.client_id)
-        wait_ps = conn.retransmit_at_ps + 2 * conn.handshake_rtt_ps - run.now_ps
-        schedule_channel_event(run, manager, wait_ps, Event.transmit_ping_or_defer(attempt_id))
-    elif try_forward_on_open_connection(run, attempt_id):
+    if is_waiting_for_tcp_retransmit(run, conn) or try_forward_on_open_connection(run, attempt_id):
         create_and_start_message_transfer(
             run, attempt_id, PING_BYTES, RandomKeyPurpose.REQUEST, MessageKind.PING
         )

@@ -144,7 +144,7 @@ def start_cpu_work(run: RunState, thread_id: ThreadId, cost_ps: Ps, done: Operat
     if cost_ps == 0:
         primitives.push_operation(run, done)
         return
-    primitives.retain_operation_attempt_or_transfer(run, done[0], done[1])
+    primitives.retain_operation_attempt_or_stream(run, done[0], done[1])
     thread = run.threads[thread_id]
     thread.remaining_ps = cost_ps
     thread.work_started_ps = run.now_ps
@@ -297,7 +297,7 @@ def discard_cpu_work(run: RunState, thread_id: ThreadId) -> None:
         Event.finish_dockerd_work.opcode,
     ):
         primitives.free_row(run, run.threads, thread_id)
-    primitives.release_operation_attempt_or_transfer(run, op, subject_id)
+    primitives.release_operation_attempt_or_stream(run, op, subject_id)
 
 
 def remove_killed_thread_from_core(run: RunState, core_id: CoreId, thread_id: ThreadId) -> None:
@@ -610,9 +610,8 @@ def handle_running_thread_stop(
     if thread.completion_opcode & HOLDS_ATTEMPT:
         end_attempt_with_deferred_outcome(run, thread.completion_object_id, thread_id)
     elif thread.completion_opcode == Event.handle_skb_written.opcode:
-        end_attempt_with_deferred_outcome(
-            run, run.transfers[thread.completion_object_id].attempt_id, thread_id
-        )
+        transfer_id = run.tcp_streams[thread.completion_object_id].writing_transfer_id
+        end_attempt_with_deferred_outcome(run, run.transfers[transfer_id].attempt_id, thread_id)
     primitives.push_operation_without_retaining(
         run,
         (thread.completion_opcode, thread.completion_object_id, thread.completion_operand, wait_ps),

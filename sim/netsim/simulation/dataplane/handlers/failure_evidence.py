@@ -150,7 +150,7 @@ def find_slowest_link(
                     return Reason.PACKET_LOSS, link_id
                 if link.fault_delay_ps > longest_ps:
                     reason, place_id, longest_ps = Reason.LINK_DELAY, link_id, link.fault_delay_ps
-                if link.backlog_packets and link.busy_until_ps > run.now_ps + longest_ps:
+                if link.backlog_skbs and link.busy_until_ps > run.now_ps + longest_ps:
                     reason, place_id = Reason.LINK_FULL, link_id
                     longest_ps = link.busy_until_ps - run.now_ps
     return reason, place_id

@@ -2,7 +2,13 @@
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.handlers.opcodes import PacketKind
-from netsim.simulation.dataplane.tables import ConnectionRow, RequestAttempt, RequestRow, RunState
+from netsim.simulation.dataplane.tables import (
+    ConnectionRow,
+    RequestAttempt,
+    RequestRow,
+    RunState,
+    Skb,
+)
 from netsim.simulation.dataplane.tables.ids import AttemptId, RequestId, SkbId
 
 
@@ -13,15 +19,19 @@ def note_connection_drop(
     conn.drop_reason, conn.drop_place_id, conn.dropped_at_ps = reason, place_id, run.now_ps
 
 
-def note_drop(run: RunState, skb_id: SkbId, reason: int, place_id: int) -> None:
-    """Call `note_connection_drop` for the connection of a dropped skb."""
-    skb = run.skbs[skb_id]
+def get_skb_connection(run: RunState, skb: Skb) -> ConnectionRow:
+    """Return the connection that an skb belongs to."""
     conn_id = skb.owner_id
     if skb.kind <= PacketKind.SYN_RESET:
         conn_id = run.attempts[skb.owner_id].connection_id
     elif skb.kind <= PacketKind.ACK:
-        conn_id = run.transfers[skb.owner_id].connection_id
-    note_connection_drop(run, run.connections[conn_id], reason, place_id)
+        conn_id = run.tcp_streams[skb.owner_id].connection_id
+    return run.connections[conn_id]
+
+
+def note_drop(run: RunState, skb_id: SkbId, reason: int, place_id: int) -> None:
+    """Call `note_connection_drop` for the connection of a dropped skb."""
+    note_connection_drop(run, get_skb_connection(run, run.skbs[skb_id]), reason, place_id)
 
 
 def add_open_call(run: RunState, attempt_id: AttemptId, request_id: RequestId) -> None:

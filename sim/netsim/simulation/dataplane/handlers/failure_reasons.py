@@ -20,6 +20,7 @@ from netsim.simulation.dataplane.handlers.attempt import (
 from netsim.simulation.dataplane.handlers.failure_notes import note_connection_drop
 from netsim.simulation.dataplane.handlers.primitives import call_unit, copy_ints
 from netsim.simulation.dataplane.handlers.registry import Event, event
+from netsim.simulation.dataplane.handlers.tcp_stream import is_response_blocking_worker
 from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL
 from netsim.simulation.dataplane.tables import (
     NEVER,
@@ -428,7 +429,7 @@ def examine_server(
         blame_wait(run, failure, attempt, run.servers[server_id].fault_delay_ps)
     if step == Step.SERVER and attempt.serving_phase == ServingPhase.RESPONDED:
         conn = run.connections[attempt.connection_id]
-        if conn.blocked_response_transfer_id != NULL_ROW_INDEX and not attempt.is_finished:
+        if is_response_blocking_worker(run, conn) and not attempt.is_finished:
             # The worker waits until the client has the data.
             examine_transport(run, failure, attempt_id, attempt.server_arrived_at_ps)
     return examine_calls(run, failure, attempt), Step.POOL

@@ -48,7 +48,7 @@ def list_lazy_handlers_to_precompile(scenario: Scenario) -> list[LazilyCompiledF
     # The analysis simulates a node failure if there is more than one node.
     if (
         scenario.has_task_changes
-        or scenario.outside.has_packet_faults
+        or scenario.outside.has_impaired_links
         or len(scenario.node_names()) > 1
     ) and scenario.workloads:
         units.append(UNITS["link_faults"])

@@ -4,36 +4,55 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
 from netsim.network.stage import StageExecutionContext
 from netsim.network.traffic import TrafficKind
+from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.failure_notes import (
+    get_skb_connection,
     note_connection_drop,
     note_drop,
 )
 from netsim.simulation.dataplane.handlers.mesh_mtu import SKB_FITS_PATH_MTU, discover_path_mtu
 from netsim.simulation.dataplane.handlers.nic_tx import (
+    count_fragments_per_packet,
+    count_wire_bytes,
     dequeue_transmitted_skbs,
+    enqueue_at_link,
     select_link_id,
-    transmit_skb_over_link,
+    serialize,
+    trim_to_fit,
 )
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     count_arrival_at_resource,
     count_drop_at_resource,
     is_traffic_blocked,
-    schedule_event,
 )
-from netsim.simulation.dataplane.handlers.registry import Event, event
-from netsim.simulation.dataplane.handlers.skb import free_skb, get_hop, get_next_hop
+from netsim.simulation.dataplane.handlers.registry import event
+from netsim.simulation.dataplane.handlers.skb import (
+    add_elapsed_time_to_skb_latency,
+    free_skb,
+    get_hop,
+    get_next_hop,
+)
+from netsim.simulation.dataplane.handlers.tcp_stream import fail_stream_after
+from netsim.simulation.dataplane.handlers.wire_loss import forward_over_lossy_wire
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
-    SimultaneousEventPriority,
     derive_key,
     hash_name,
 )
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
-from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, VIP_UNASSIGNED, RunState
+from netsim.simulation.dataplane.setup.route import BYTE_TRANSMIT_TIME_AT_1_BPS_PS
+from netsim.simulation.dataplane.tables import (
+    NEVER,
+    NO_FLOATING_VIP,
+    VIP_UNASSIGNED,
+    HopRow,
+    RunState,
+    Skb,
+)
 from netsim.simulation.dataplane.tables.failures import Reason
-from netsim.simulation.dataplane.tables.ids import HopId, LinkId, NodeId, SkbId
+from netsim.simulation.dataplane.tables.ids import HopId, LinkId, NodeId, Ps, SkbId
 
 REORDER_RANDOM_KEY = hash_name("late")
 
@@ -67,7 +86,7 @@ def is_entering_node_without_floating_vip(run: RunState, skb_id: SkbId) -> bool:
     """
     skb = run.skbs[skb_id]
     if skb.kind in (PacketKind.DATA, PacketKind.ACK):
-        if run.transfers[skb.owner_id].is_server_to_client != (skb.kind == PacketKind.ACK):
+        if run.tcp_streams[skb.owner_id].is_server_to_client != (skb.kind == PacketKind.ACK):
             return False
     elif skb.kind not in (PacketKind.SYN, PacketKind.UDP):
         return False
@@ -108,16 +127,9 @@ def reset_or_drop_skb_after_vip_move(run: RunState, skb_id: SkbId) -> int:
         or run.external_lb.floating_vip_node_id == VIP_UNASSIGNED
     ):
         return DropCause.SILENT
-    transfer = run.transfers[skb.owner_id]
-    time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps // 2 + 1
-    key = derive_key(transfer.entity_key, RandomKeyPurpose.RESET, skb.transmission_id)
-    schedule_event(
-        run,
-        time_ps,
-        SimultaneousEventPriority.TIMEOUT,
-        key,
-        Event.handle_connection_failure(transfer.attempt_id, RequestOutcome.RESET),
-    )
+    stream = run.tcp_streams[skb.owner_id]
+    wait_ps = run.connections[stream.connection_id].handshake_rtt_ps // 2 + 1
+    fail_stream_after(run, stream, wait_ps, RequestOutcome.RESET)
     free_skb(run, skb_id)
     return DropCause.NONE
 
@@ -167,17 +179,61 @@ def transmit_with_faults(run: RunState, skb_id: SkbId, hop_id: HopId) -> int:
         cause = discover_path_mtu(run, skb_id, hop_id, run.links[link_id].node_id)
         if cause != SKB_FITS_PATH_MTU:
             return cause
-    loss_probability = run.links[link_id].loss_probability
-    if (
-        run.outside.loss_probability | run.outside.reorder_probability
-        and is_external_skb_entering_first_node(run, skb_id)
-    ):
-        maybe_reset_on_late_duplicate_packet(run, skb_id, run.links[link_id].node_id)
+    return transmit_over_impaired_link(run, skb_id, hop_id, link_id)
+
+
+def transmit_over_impaired_link(
+    run: RunState, skb_id: SkbId, hop_id: HopId, link_id: LinkId
+) -> int:
+    """Send an skb over a link with its added delay and loss, and return the `DropCause`.
+
+    At the edge of the swarm, this includes the link of the external host.
+    """
+    skb, hop, link = run.skbs[skb_id], run.hops[hop_id], run.links[link_id]
+    is_inbound = run.outside.has_impaired_links != 0 and is_external_skb_entering_first_node(
+        run, skb_id
+    )
+    if is_inbound:
+        maybe_reset_on_late_duplicate_packet(run, skb_id, link.node_id)
+    first_out_ps, loss_probability = enqueue_at_link(run, skb_id, hop_id), link.loss_probability
+    if first_out_ps == NEVER:
+        return DropCause.RESOURCE
+    if is_inbound or link_id == run.outside.port_id:
         loss_probability = max(loss_probability, run.outside.loss_probability)
-    cause = transmit_skb_over_link(run, skb_id, hop_id, loss_probability)
-    if cause == DropCause.SILENT:
-        note_drop(run, skb_id, Reason.PACKET_LOSS, link_id)
-    return cause
+        first_out_ps = cross_client_link(run, skb, hop, first_out_ps, is_inbound=is_inbound)
+        if first_out_ps == NEVER:
+            return DropCause.RESOURCE
+    first_out_ps += link.fault_delay_ps
+    skb.last_packet_arrival_ps += link.fault_delay_ps
+    add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.WIRE, first_out_ps)
+    fragments = count_fragments_per_packet(skb, hop)
+    if forward_over_lossy_wire(run, skb_id, first_out_ps, fragments, loss_probability):
+        return DropCause.NONE
+    note_drop(run, skb_id, Reason.PACKET_LOSS, link_id)
+    return DropCause.SILENT
+
+
+def cross_client_link(
+    run: RunState, skb: Skb, hop: HopRow, arrival_ps: Ps, *, is_inbound: bool
+) -> Ps:
+    """Queue an skb at its external client's link, which its first packet reaches at `arrival_ps`.
+
+    Return when that packet has left, or `NEVER` if the queue is full.
+    """
+    outside, conn = run.outside, get_skb_connection(run, skb)
+    if outside.rate_bps == 0 or run.clients[conn.client_id].node_id != NULL_ROW_INDEX:
+        return arrival_ps
+    busy_until_ps = run.client_links[conn.external_host_index % run.client_links.rows]
+    start_ps = max(arrival_ps, busy_until_ps[int(is_inbound)] - NEVER)
+    byte_ps = BYTE_TRANSMIT_TIME_AT_1_BPS_PS / outside.rate_bps
+    free_bytes = outside.buffer_bytes - int((start_ps - arrival_ps) / byte_ps)
+    if count_wire_bytes(skb, hop.overhead_bytes) > free_bytes and not trim_to_fit(
+        run, skb, free_bytes, outside.rate_bps, hop.overhead_bytes
+    ):
+        return NEVER
+    transmit_ps = Ps(1 + count_wire_bytes(skb, hop.overhead_bytes) * byte_ps)
+    busy_until_ps[int(is_inbound)] = NEVER + start_ps + transmit_ps
+    return Ps(start_ps + serialize(run, skb, start_ps, transmit_ps, hop.overhead_bytes))
 
 
 def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: NodeId) -> None:
@@ -194,8 +250,8 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: 
         or not run.nodes[node_id].marks_late_duplicates_invalid
     ):
         return
-    transfer = run.transfers[skb.owner_id]
-    conn = run.connections[transfer.connection_id]
+    stream = run.tcp_streams[skb.owner_id]
+    conn = run.connections[stream.connection_id]
     if (
         conn.is_closed
         or conn.flow_id < 0
@@ -212,16 +268,8 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: 
     )
     for packet in range(skb.packet_count):
         if uniform(key, packet) * PROBABILITY_FIXED_POINT_SCALE < run.outside.reorder_probability:
-            time_ps = run.now_ps + conn.handshake_rtt_ps + 1
             note_connection_drop(run, conn, Reason.INVALID_PACKET, node_id)
-            reset_key = derive_key(transfer.entity_key, RandomKeyPurpose.RESET, skb.transmission_id)
-            schedule_event(
-                run,
-                time_ps,
-                SimultaneousEventPriority.TIMEOUT,
-                reset_key,
-                Event.handle_connection_failure(transfer.attempt_id, RequestOutcome.RESET),
-            )
+            fail_stream_after(run, stream, conn.handshake_rtt_ps + 1, RequestOutcome.RESET)
             return
 
 

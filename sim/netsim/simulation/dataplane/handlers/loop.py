@@ -21,7 +21,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     call_unit,
     get_unit_address,
     push_operation_without_retaining,
-    release_operation_attempt_or_transfer,
+    release_operation_attempt_or_stream,
 )
 from netsim.simulation.dataplane.handlers.registry import (
     HANDLER_MASK,
@@ -109,7 +109,7 @@ def run_events_until(
         if is_route_missing(run):
             push_operation_without_retaining(run, (op, subject_id, first_operand, second_operand))
             return LoopStatus.NEEDS_PACKET_ROUTES_BUILT
-        release_operation_attempt_or_transfer(run, op, subject_id)
+        release_operation_attempt_or_stream(run, op, subject_id)
 
 
 def count_free_event_rows(run: RunState) -> int:
@@ -133,6 +133,8 @@ def count_free_rows_in_fullest_table(run: RunState) -> int:
     return min(
         packet_rows,
         request_rows,
+        run.tcp_streams.left,
+        run.congestion_states.left,
         run.threads.left,
         run.workers.left,
         run.subchannels.left,

@@ -36,9 +36,9 @@ def discover_path_mtu(run: RunState, skb_id: SkbId, hop_id: HopId, node_id: Node
     skb = run.skbs[skb_id]
     if skb.kind != PacketKind.DATA:
         return SKB_FITS_PATH_MTU
-    transfer = run.transfers[skb.owner_id]
-    conn = run.connections[transfer.connection_id]
-    if transfer.size_bytes <= run.routes[skb.route_id].mss_bytes:
+    stream = run.tcp_streams[skb.owner_id]
+    conn = run.connections[stream.connection_id]
+    if stream.written_offset - stream.received_offset <= stream.mss_bytes:
         return SKB_FITS_PATH_MTU
     if is_traffic_blocked(run, node_id, node_id, TrafficKind.ICMP):
         conn.exceeded_mtu = 1

@@ -34,20 +34,17 @@ from netsim.simulation.dataplane.handlers.opcodes import (
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     call_unit,
+    free_first_transfer,
     free_row,
     push_operation,
-    release_transfer,
+    release_stream,
 )
 from netsim.simulation.dataplane.handlers.registry import Event, event
-from netsim.simulation.dataplane.handlers.skb import (
-    create_skb,
-    forward_skb,
-    free_skb,
-    get_loss_count_from_transmission_id,
-)
+from netsim.simulation.dataplane.handlers.skb import create_skb, forward_skb, free_skb
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_connection,
     get_connection_routes,
+    overflows_accept_queue,
     remove_connection_from_server_counts,
     send_fin,
 )
@@ -56,25 +53,29 @@ from netsim.simulation.dataplane.handlers.tcp_handshake import (
     handle_syn_ack,
     schedule_syn_retry,
 )
-from netsim.simulation.dataplane.handlers.tcp_loss import (
-    handle_ack,
-    handle_lost_ack,
-    record_lost_segment,
+from netsim.simulation.dataplane.handlers.tcp_loss import handle_ack
+from netsim.simulation.dataplane.handlers.tcp_receive import receive_segment
+from netsim.simulation.dataplane.handlers.tcp_send import finish_skb_write
+from netsim.simulation.dataplane.handlers.tcp_stream import (
+    append_transfer,
+    has_complete_message,
+    make_stream_key,
+    open_stream,
+    schedule_stream_timer,
 )
-from netsim.simulation.dataplane.handlers.tcp_send import (
-    acknowledge_segment,
-    create_transfer,
-    finish_skb_write,
-)
+from netsim.simulation.dataplane.handlers.tcp_timers import record_lost_skb
 from netsim.simulation.dataplane.handlers.tsq import uncharge_dropped_skb_from_tsq
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     CONNECT_ONLY,
+    NEVER,
     SKB_TRACKS_LATENCY_AND_TSQ,
     TCP,
     AttemptKind,
     RunState,
     Skb,
+    TcpStream,
+    TcpTransfer,
 )
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
@@ -82,6 +83,7 @@ from netsim.simulation.dataplane.tables.ids import (
     NodeId,
     Ps,
     SkbId,
+    StreamId,
     ThreadId,
     TransferId,
 )
@@ -96,9 +98,10 @@ def create_and_start_message_transfer(
     which gives each message of a request its own random draws.
     """
     key = derive_key(run.attempts[attempt_id].entity_key, tag, 0)
-    transfer_id = create_transfer(run, attempt_id, size_bytes, key, kind)
-    push_operation(run, Event.start_transfer(transfer_id))
-    return transfer_id
+    is_server = kind in (MessageKind.SERVER_HELLO, MessageKind.RESPONSE, MessageKind.PONG)
+    stream_id = open_stream(run, run.attempts[attempt_id].connection_id, key, is_server=is_server)
+    push_operation(run, Event.send_written_data(stream_id))
+    return append_transfer(run, run.tcp_streams[stream_id], attempt_id, size_bytes, kind)
 
 
 @event()
@@ -175,31 +178,35 @@ def push_release_worker_operation(run: RunState, attempt_id: AttemptId) -> None:
     )
 
 
-def release_worker_blocked_on_write(run: RunState, transfer_id: TransferId) -> None:
-    """Release the worker that was blocked while writing a large response, if there is one."""
-    transfer = run.transfers[transfer_id]
-    if not transfer.blocks_server_worker:
-        return
+def release_worker_blocked_on_write(
+    run: RunState, stream_id: StreamId, transfer: TcpTransfer
+) -> None:
+    """Release the worker that was blocked while writing a large response."""
     transfer.blocks_server_worker = 0
-    run.connections[transfer.connection_id].blocked_response_transfer_id = NULL_ROW_INDEX
-    attempt_id = transfer.attempt_id
-    if not has_server_exited(run, attempt_id):
-        push_release_worker_operation(run, attempt_id)
-    release_transfer(run, transfer_id)
+    if not has_server_exited(run, transfer.attempt_id):
+        push_release_worker_operation(run, transfer.attempt_id)
+    release_stream(run, stream_id)
 
 
 @event()
-def handle_skb_written(run: RunState, transfer_id: TransferId, size_bytes: int) -> None:
+def handle_skb_written(run: RunState, stream_id: StreamId, size_bytes: int) -> None:
     """Send an skb that a thread has written, or free its worker if the connection has closed."""
-    if not finish_skb_write(run, transfer_id, size_bytes):
-        release_worker_blocked_on_write(run, transfer_id)
+    finish_skb_write(run, stream_id, size_bytes)
+    if run.connections[run.tcp_streams[stream_id].connection_id].is_closed:
+        abort_writes(run, stream_id)
 
 
 @event()
-def abort_transfer(run: RunState, transfer_id: TransferId) -> None:
-    """Free the worker that waits to write more of a response to a closed connection."""
-    if not run.transfers[transfer_id].is_writing:
-        release_worker_blocked_on_write(run, transfer_id)
+def abort_writes(run: RunState, stream_id: StreamId) -> None:
+    """Free the workers that wait to write more to a closed connection, one in each event."""
+    stream = run.tcp_streams[stream_id]
+    transfer_id = stream.transfers.head
+    while transfer_id != NULL_ROW_INDEX and not run.transfers[transfer_id].blocks_server_worker:
+        transfer_id = run.transfers[transfer_id].next_id
+    if transfer_id != NULL_ROW_INDEX and stream.writing_transfer_id == NULL_ROW_INDEX:
+        release_worker_blocked_on_write(run, stream_id, run.transfers[transfer_id])
+        again = Event.abort_writes(stream_id)
+        schedule_stream_timer(run, stream, run.now_ps + 1, RandomKeyPurpose.ABORT, again)
 
 
 @event()
@@ -230,7 +237,7 @@ def send_request(run: RunState, attempt_id: AttemptId) -> None:
         run.transfers[transfer_id].writer_thread_id = thread_id
         return
     conn_id = run.attempts[attempt_id].connection_id
-    prefetch(run.connections[conn_id].client_congestion_state, 2)  # Needed after the write.
+    prefetch(run.connections[conn_id].client_socket, 3)  # Needed after the write.
     route_id = get_connection_routes(run, conn_id).request_route_id
     cost_ps = compute_and_record_message_cpu_ps(
         run,
@@ -255,21 +262,39 @@ def compute_and_record_tls_cpu_ps(
     )
 
 
-def handle_complete_message(run: RunState, transfer_id: TransferId, skb_id: SkbId) -> None:
+@event()
+def deliver_messages(run: RunState, skb_id: SkbId) -> None:
+    """Pass on the messages that an skb has completed, one in each event, and free the skb."""
+    stream_id = run.skbs[skb_id].owner_id
+    stream = run.tcp_streams[stream_id]
+    if has_complete_message(run, stream):
+        transfer = run.transfers[stream.transfers.head]
+        if transfer.blocks_server_worker:  # First, so that it runs after the message's operations.
+            release_worker_blocked_on_write(run, stream_id, transfer)
+        handle_complete_message(run, stream, skb_id)
+        free_first_transfer(run, stream)
+    if has_complete_message(run, stream):
+        again = Event.deliver_messages(skb_id)
+        schedule_stream_timer(run, stream, run.now_ps + 1, RandomKeyPurpose.MESSAGE, again)
+    else:
+        free_skb(run, skb_id)
+
+
+def handle_complete_message(run: RunState, stream: TcpStream, skb_id: SkbId) -> None:
     """Take the next step of a request once all bytes of one of its messages have arrived.
 
     For example, a complete request goes to a worker, and a complete response is read by the client.
     `skb_id` is the packet buffer that completed the message.
     """
-    transfer = run.transfers[transfer_id]
-    attempt_id, kind, conn_id = transfer.attempt_id, transfer.kind, transfer.connection_id
+    transfer = run.transfers[stream.transfers.head]
+    attempt_id, kind, conn_id = transfer.attempt_id, transfer.kind, stream.connection_id
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
     if kind == MessageKind.RESPONSE and attempt.is_finished:
         return
     # An exit resets only open connections, but a closed one may still have data in flight.
     if (
         conn.is_closed
-        and not transfer.is_server_to_client
+        and not stream.is_server_to_client
         and conn.server_id != NULL_ROW_INDEX
         and has_server_exited(run, attempt_id)
     ):
@@ -383,28 +408,26 @@ def handle_reset(run: RunState, conn_id: ConnectionId) -> None:
 
 
 def try_deliver_segment(run: RunState, skb: Skb) -> bool:
-    """Deliver a TCP segment. Return False if the server has exited or is unreachable.
+    """Return whether a socket takes a TCP segment that has reached its host.
 
-    A server that has exited replies with an RST. A segment for an unreachable server is lost.
-
+    A server that has exited replies with an RST. The segment is lost if the server is unreachable,
+    or if it would complete a handshake while the accept queue is full.
     """
-    transfer = run.transfers[skb.owner_id]
-    conn_id = transfer.connection_id
-    peer = run.connections[conn_id].server_socket_state
-    if transfer.is_server_to_client or peer < ServerSocketState.RESET:
-        transfer.arrived_bytes += skb.data_or_acked_bytes
+    stream = run.tcp_streams[skb.owner_id]
+    conn = run.connections[stream.connection_id]
+    if stream.is_server_to_client:
         return True
-    if peer == ServerSocketState.RESET:
-        update_conntrack_on_server_reset(run, conn_id)
-        send_reset(
-            run,
-            conn_id,
-            derive_key(transfer.entity_key, RandomKeyPurpose.RESET, skb.transmission_id),
-        )
-    else:
-        record_lost_segment(
-            run, skb.owner_id, skb.data_or_acked_bytes, skb.transmission_id, skb.sent_at_ps
-        )
+    if conn.server_socket_state == ServerSocketState.RESET:
+        update_conntrack_on_server_reset(run, stream.connection_id)
+        send_reset(run, stream.connection_id, make_stream_key(stream, RandomKeyPurpose.RESET))
+    elif conn.server_socket_state != ServerSocketState.SILENT and (
+        conn.server_socket.last_received_ps > -NEVER
+        or conn.is_shared
+        or conn.server_id == NULL_ROW_INDEX
+        or not overflows_accept_queue(run, conn, conn.server_id)
+    ):
+        return True
+    record_lost_skb(run, skb)  # The RST can be lost too.
     return False
 
 
@@ -424,12 +447,10 @@ def handle_dropped_skb(run: RunState, skb_id: SkbId, cause: int) -> None:
             remove_connection_from_server_counts(run, conn)
             conn.server_id = NULL_ROW_INDEX
         schedule_syn_retry(run, owner_id, retry_count=transmission_id)
-    elif kind == PacketKind.DATA:
+    elif kind in (PacketKind.DATA, PacketKind.ACK):
         if skb.accounting == SKB_TRACKS_LATENCY_AND_TSQ:
             uncharge_dropped_skb_from_tsq(run, skb_id)
-        record_lost_segment(run, owner_id, skb.data_or_acked_bytes, transmission_id, skb.sent_at_ps)
-    elif kind == PacketKind.ACK:
-        handle_lost_ack(run, skb)
+        record_lost_skb(run, skb)
     elif kind == PacketKind.UDP:
         call_unit(run, Event.fail_dropped_datagram(skb_id, cause))
     free_skb(run, skb_id)
@@ -443,25 +464,16 @@ def handle_arrived_skb(run: RunState, skb_id: SkbId) -> None:
     skb = run.skbs[skb_id]
     kind = skb.kind
     owner_id = skb.owner_id
-    size_bytes = skb.data_or_acked_bytes
     transmission_id = skb.transmission_id
     if kind == PacketKind.DATA:
-        if try_deliver_segment(run, skb) and acknowledge_segment(
-            run, owner_id, size_bytes, transmission_id, skb.sent_at_ps
-        ):
-            # Pushed first, so that it runs after the arrival's follow-up operations.
-            release_worker_blocked_on_write(run, owner_id)
-            handle_complete_message(run, owner_id, skb_id)
+        if try_deliver_segment(run, skb):
+            receive_segment(run, owner_id, transmission_id, skb.payload_bytes, skb.sent_at_ps)
+            if skb.acked_stream_id != NULL_ROW_INDEX:
+                handle_ack(run, skb.acked_stream_id, skb.sent_at_ps)
+            deliver_messages(run, skb_id)
+            return
     elif kind == PacketKind.ACK:
-        again = get_loss_count_from_transmission_id(transmission_id) > 0
-        handle_ack(
-            run,
-            owner_id,
-            size_bytes,
-            skb.sent_at_ps,
-            run.now_ps - skb.sent_at_ps,
-            was_retransmitted=again,
-        )
+        handle_ack(run, owner_id, skb.sent_at_ps)
     elif kind == PacketKind.SYN:
         handle_syn(run, owner_id, transmission_id, skb_id)
     elif kind == PacketKind.SYN_ACK:

@@ -9,7 +9,7 @@ from netsim.simulation.dataplane.handlers.nic_tx import (
     compute_sparse_flow_start_ps,
     dequeue_transmitted_skbs,
     is_buffer_full,
-    is_tx_ring_full,
+    is_qdisc_full,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     flush_busy_time_to_time_series,
@@ -36,7 +36,7 @@ def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array
         link = run.links[link_id]
         dequeue_transmitted_skbs(run, link_id)
         samples[link_id, 0] = max(0, compute_sparse_flow_start_ps(run, link) - run.now_ps)
-        samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_tx_ring_full(link, 1)
+        samples[link_id, 1] = is_buffer_full(run, link, wire_bytes) or is_qdisc_full(link)
         samples[link_id, 2] = (
             run.resources[link.resource_counters_id].sent_bytes - link.backlog_bytes
         )

@@ -2,6 +2,7 @@
 
 import numpy as np
 
+from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.gro import (
     count_merged_packets,
@@ -14,7 +15,7 @@ from netsim.simulation.dataplane.handlers.cpu import (
     add_softirq_work,
     compute_duration_with_steal_and_smt_ps,
 )
-from netsim.simulation.dataplane.handlers.opcodes import MessageKind, PacketKind
+from netsim.simulation.dataplane.handlers.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
     append_queue_entry,
     count_arrival_at_resource,
@@ -83,10 +84,11 @@ def select_rfs_core(run: RunState, skb: Skb, node_id: NodeId, core_index: int) -
     For a bulk flow, this is the core of the thread that reads or writes the flow on this node. For
     all other traffic, `core_index` is returned unchanged.
     """
-    if PacketKind.DATA <= skb.kind <= PacketKind.ACK:
-        transfer = run.transfers[skb.owner_id]
-        for thread_id in (transfer.reader_thread_id, transfer.writer_thread_id):
-            if thread_id != NULL_ROW_INDEX and transfer.kind == MessageKind.BULK:
+    if PacketKind.DATA <= skb.kind <= PacketKind.ACK and run.tcp_streams[skb.owner_id].is_bulk:
+        stream = run.tcp_streams[skb.owner_id]
+        writer_id = run.transfers[stream.transfers.head].writer_thread_id
+        for thread_id in (stream.reader_thread_id, writer_id):
+            if thread_id != NULL_ROW_INDEX:
                 thread = run.threads[thread_id]
                 if thread.node_id == node_id and thread.core_index >= 0:
                     return thread.core_index
@@ -166,6 +168,16 @@ def compute_unmerged_gro_extra_cost_ps(
     return (skb.skb_count_after_gro - 1) * per_skb_ps
 
 
+@always_inline
+def select_ring(run: RunState, hop: HopRow, flow_hash: int) -> ReceiveRing:
+    """Return the NIC ring or the RPS backlog in which a flow's packets wait at a hop."""
+    node = run.nodes[hop.link_or_node_id]
+    if hop.rps_mode:
+        core_index = select_rps_core(flow_hash, node.core_count)
+        return run.rings[node.first_ring_id + node.rx_queue_count + core_index]
+    return run.rings[node.first_ring_id + flow_hash % node.rx_queue_count]
+
+
 def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
     """Receive an skb on a node: queue its softirq processing, then send it on to its next hop.
 
@@ -174,24 +186,17 @@ def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
     """
     skb = run.skbs[skb_id]
     now_ps, packets, payload_bytes = run.now_ps, skb.packet_count, skb.payload_bytes
-    ring_slots = packets
+    ring_slots = 1 if hop.rps_mode == 1 else packets
     add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.WIRE, now_ps)
     node_id = hop.link_or_node_id
     node = run.nodes[node_id]
-    ring = run.rings[node.first_ring_id + skb.flow_hash % node.rx_queue_count]
-    if hop.rps_mode:
-        ring = run.rings[
-            node.first_ring_id
-            + node.rx_queue_count
-            + select_rps_core(skb.flow_hash, node.core_count)
-        ]
-        ring_slots = 1 if hop.rps_mode == 1 else packets
+    ring = select_ring(run, hop, skb.flow_hash)
     resource_counters_id = ring.resource_counters_id
     count_arrival_at_resource(run, resource_counters_id)
     dequeue_processed_skbs(run, ring)
     if payload_bytes > hop.max_payload_bytes:  # Its packets exceed the NIC's MTU.
         if skb.kind == PacketKind.DATA:
-            run.connections[run.transfers[skb.owner_id].connection_id].exceeded_mtu = 1
+            run.connections[run.tcp_streams[skb.owner_id].connection_id].exceeded_mtu = 1
         count_drop_at_resource(run, resource_counters_id)
         return False
     if ring.backlog_packets > 0 and ring.backlog_packets + ring_slots > ring.size_packets:

@@ -1,12 +1,12 @@
 """The transmit path: NIC transmit queues and switch ports.
 
 An skb of several packets leaves as a train. The next hop sees the first packet as soon as it has
-been sent. The link stays busy until the last packet has been sent, which cannot happen before that
-packet has arrived. All packets but the last are full.
+been sent. The last packet cannot leave before it has arrived, but other skbs can use the gaps of a
+slow train. All packets but the last are full.
 """
 
 from netsim.core.jit.compiled import always_inline
-from netsim.core.jit.records import NULL_ROW_INDEX, view_as_int64_array
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux import shaping
 from netsim.network.linux.gro import (
     CONCURRENT_FLOW_HASH_BUCKETS,
@@ -14,7 +14,6 @@ from netsim.network.linux.gro import (
 )
 from netsim.network.linux.qdisc import get_nic_ring_backlog_skbs, select_flow_queue
 from netsim.network.stage import select_parallel_link_for_flow
-from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
@@ -26,10 +25,8 @@ from netsim.simulation.dataplane.handlers.primitives import (
     record_queueing_delay,
 )
 from netsim.simulation.dataplane.handlers.skb import add_elapsed_time_to_skb_latency, forward_skb
-from netsim.simulation.dataplane.handlers.tcp_loss import record_partial_loss
+from netsim.simulation.dataplane.handlers.tcp_timers import record_lost_packets
 from netsim.simulation.dataplane.handlers.tsq import record_nic_departure
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
-from netsim.simulation.dataplane.random_streams import PROBABILITY_RESOLUTION, uniform
 from netsim.simulation.dataplane.setup.route import (
     BYTE_TRANSMIT_TIME_AT_1_BPS_PS,
     FRAGMENT_OVERHEAD_BYTES,
@@ -47,12 +44,15 @@ def select_link_id(run: RunState, skb_id: SkbId, hop: HopRow) -> LinkId:
 
     If the hop has parallel links, as a bond has, the packet's flow hash chooses among them.
     """
+    return select_flow_link_id(run, run.skbs[skb_id].flow_hash, hop)
+
+
+def select_flow_link_id(run: RunState, flow_hash: int, hop: HopRow) -> LinkId:
+    """Return the ID of the link that the packets of a flow take at a hop."""
     first = hop.link_or_node_id
     if hop.parallel_link_count == 1:
         return first
-    index = select_parallel_link_for_flow(
-        run.skbs[skb_id].flow_hash, run.links[first].active_parallel_link_count
-    )
+    index = select_parallel_link_for_flow(flow_hash, run.links[first].active_parallel_link_count)
     return first + run.links[first + index].bond_failover_link_offset
 
 
@@ -67,13 +67,13 @@ def dequeue_transmitted_skbs(run: RunState, link_id: LinkId) -> None:
         link.older_queued_skbs.head != NULL_ROW_INDEX
         and run.queue_entries[link.older_queued_skbs.head].first <= now_ps
     ):
-        _, size_bytes, packets = pop_linked_queue_front(run, link.older_queued_skbs)
+        _, size_bytes, _ = pop_linked_queue_front(run, link.older_queued_skbs)
         link.backlog_bytes -= size_bytes
-        link.backlog_packets -= packets
+        link.backlog_skbs -= 1
         served += 1
     if link.busy_until_ps <= now_ps:  # The newest skb leaves last.
         link.backlog_bytes = 0
-        link.backlog_packets = 0
+        link.backlog_skbs = 0
         link.newest_skb_packet_count = 0
         served += 1
     run.resources[link.resource_counters_id].served_count += served
@@ -110,13 +110,9 @@ def is_buffer_full(run: RunState, link: LinkTransmitQueue, wire_bytes: int) -> b
     return link.buffer_bytes >= 0 and link.backlog_bytes + wire_bytes > link.buffer_bytes
 
 
-def is_tx_ring_full(link: LinkTransmitQueue, packets: int) -> bool:
-    """Return whether a NIC's transmit ring is too full for this many packets."""
-    return (
-        link.ring_packets >= 0
-        and link.backlog_packets > 0
-        and link.backlog_packets + packets > link.ring_packets
-    )
+def is_qdisc_full(link: LinkTransmitQueue) -> bool:
+    """Return whether a NIC's transmit queue holds as many skbs as it can."""
+    return 0 <= link.limit_skbs <= link.backlog_skbs
 
 
 def spend_burst_credit(link: LinkTransmitQueue, start_ps: Ps, wire_bytes: int) -> Ps:
@@ -163,50 +159,66 @@ def count_fragments_per_packet(skb: Skb, hop: HopRow) -> int:
     return hop.fragment_count if skb.payload_bytes > hop.max_payload_bytes else 1
 
 
-def draw_lost_packet_count(run: RunState, skb: Skb, loss_probability: int, fragments: int) -> int:
-    """Draw how many of the packets in a packet buffer (skb) a lossy link loses.
+def drop_tail_packets(run: RunState, skb: Skb, kept_packets: int) -> None:
+    """Lose all but the first packets of a data skb."""
+    stream = run.tcp_streams[skb.owner_id]
+    record_lost_packets(run, skb, kept_packets, skb.packet_count - kept_packets)
+    if skb.accounting == tables.SKB_TRACKS_LATENCY_AND_TSQ:
+        stream.tsq_queued_bytes -= skb.payload_bytes - kept_packets * stream.mss_bytes
+    skb.packet_count, skb.payload_bytes = kept_packets, kept_packets * stream.mss_bytes
 
-    Each packet travels as `fragments` IP fragments, and is lost if any of them is.
-    `loss_probability` applies to each fragment, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
+
+def trim_to_fit(
+    run: RunState, skb: Skb, free_bytes: int, rate_bps: int, overhead_bytes: int
+) -> bool:
+    """Drop the packets of an skb that overflow a queue. Return False if it must be dropped whole.
+
+    The queue drains at `rate_bps` while they arrive. Each has `overhead_bytes` of headers.
     """
-    key = derive_key(skb.entity_key ^ run.random_key, RandomKeyPurpose.LOSS, skb.next_hop_index)
-    lost = 0
-    probability = loss_probability * PROBABILITY_RESOLUTION
-    for packet in range(skb.packet_count):
-        for fragment in range(packet * fragments, (packet + 1) * fragments):
-            if uniform(key, fragment) < probability:
-                lost += 1
-                break
-    return lost
-
-
-def drop_tail_packets(run: RunState, skb: Skb, link: LinkTransmitQueue, overhead_bytes: int) -> int:
-    """Drop the last packets of a packet buffer (skb) that only partly fits in a link's queue.
-
-    Return the number of packets that do not fit. If none fits, the skb is left unchanged for the
-    caller to drop. `overhead_bytes` is the size of each packet's headers and framing.
-    """
-    packets, mss_bytes = skb.packet_count, run.routes[skb.route_id].mss_bytes
-    free_bytes = link.buffer_bytes - link.backlog_bytes
+    if skb.kind != PacketKind.DATA or skb.packet_count == 1:
+        return False
     fitting_packets = shaping.count_packets_fitting_in_queue(
         free_bytes,
-        mss_bytes + overhead_bytes,
-        packets,
+        run.routes[skb.route_id].mss_bytes + overhead_bytes,
+        skb.packet_count,
         skb.last_packet_arrival_ps - run.now_ps,
-        link.rate_bps,
+        rate_bps,
     )
-    if 0 < fitting_packets < packets:
-        shrink_skb_by_packets(skb, packets - fitting_packets, mss_bytes)
+    if 0 < fitting_packets < skb.packet_count:
+        drop_tail_packets(run, skb, fitting_packets)
+    return fitting_packets > 0
+
+
+def count_wire_bytes(skb: Skb, overhead_bytes: int) -> int:
+    """Return the size of an skb on the wire, if each packet has `overhead_bytes` of headers."""
+    packets = skb.packet_count
+    return max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
+
+
+@always_inline
+def admit_skb(run: RunState, skb: Skb, link: LinkTransmitQueue, overhead_bytes: int) -> bool:
+    """Return whether a link's queue takes at least a part of an skb, and count any drop."""
+    packets, is_admitted = skb.packet_count, not is_qdisc_full(link)
+    if is_admitted and is_buffer_full(run, link, count_wire_bytes(skb, overhead_bytes)):
+        is_admitted = not link.feature_flags & tables.HAS_SHARED_BUFFER and trim_to_fit(
+            run, skb, link.buffer_bytes - link.backlog_bytes, link.rate_bps, overhead_bytes
+        )
+    if skb.packet_count < packets:  # The tail counts as an skb of its own.
         count_arrival_at_resource(run, link.resource_counters_id)
+    if skb.packet_count < packets or not is_admitted:
         count_drop_at_resource(run, link.resource_counters_id)
-    return packets - fitting_packets
+    return is_admitted
 
 
-def shrink_skb_by_packets(skb: Skb, packets: int, mss_bytes: int) -> None:
-    """Remove `packets` lost packets of `mss_bytes` each from a packet buffer (skb)."""
-    skb.packet_count -= packets
-    skb.payload_bytes -= packets * mss_bytes
-    skb.data_or_acked_bytes -= packets * mss_bytes
+@always_inline
+def count_sent_packets(
+    run: RunState, link: LinkTransmitQueue, start_ps: Ps, packets: int, wire_bytes: int
+) -> None:
+    """Add packets to a link's counters, if it starts to send them in the measured period."""
+    if 0 <= start_ps < run.duration_ps:
+        resource = run.resources[link.resource_counters_id]
+        resource.sent_bytes += wire_bytes
+        resource.sent_packet_count += packets
 
 
 def record_flows_sharing_link_in_skb(
@@ -232,7 +244,7 @@ def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> Ps:
 
     fq_codel sends such an skb before the backlog of other flows.
     """
-    if not link.feature_flags & tables.HAS_FAIR_QUEUEING or link.newest_skb_packet_count == 0:
+    if not link.feature_flags & tables.HAS_FAIR_QUEUEING or link.busy_until_ps <= run.now_ps:
         return link.busy_until_ps
     entry_id, remaining_skbs = link.older_queued_skbs.head, NIC_RING_SKBS - 1
     while entry_id != NULL_ROW_INDEX and remaining_skbs > 0:
@@ -244,172 +256,101 @@ def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> Ps:
     return min(link.busy_until_ps, max(ring_free_at_ps, link.fq_codel_new_flows_sent_at_ps))
 
 
-def send_sparse_flow_skb_ahead_of_backlog(
-    run: RunState, link: LinkTransmitQueue, start_ps: Ps, transmit_ps: Ps
-) -> None:
-    """Reserve link time for a packet buffer that skips the queue because its flow has none queued.
-
-    The fq_codel queueing discipline gives such flows priority. Sending starts at the time
-    `start_ps` and takes `transmit_ps`, and the link stays busy for that much longer.
-    """
-    resource_counters_id = link.resource_counters_id
-    record_busy_time(
-        run, resource_counters_id, link.busy_until_ps, link.busy_until_ps + transmit_ps
-    )
-    record_queueing_delay(run, resource_counters_id, run.now_ps, start_ps - run.now_ps)
-    link.fq_codel_new_flows_sent_at_ps = start_ps + transmit_ps
-    link.busy_until_ps += transmit_ps
-    run.resources[resource_counters_id].served_count += 1
-
-
-def transmit_skb_over_link(
-    run: RunState, skb_id: SkbId, hop_id: HopId, loss_probability: int
-) -> int:
-    """Send an skb over the link of a hop, and start the recovery of any packets that are lost.
-
-    Return `DropCause.NONE` if at least one packet is forwarded. `loss_probability` applies to each
-    frame on the wire, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
-    """
-    cause, tail_dropped, wire_lost = enqueue_at_link(run, skb_id, hop_id, loss_probability)
-    if tail_dropped > 0:
-        record_partial_loss(run, skb_id, tail_dropped, is_tail=True)
-    if wire_lost > 0:
-        record_partial_loss(run, skb_id, wire_lost, is_tail=False)
-    return cause
+def select_start_ps(run: RunState, link: LinkTransmitQueue, flow_hash: int, transmit_ps: Ps) -> Ps:
+    """Return when a busy link with fq_codel starts to send an skb that takes `transmit_ps`."""
+    queue_id = link.first_fq_codel_queue_id + select_flow_queue(flow_hash, link.flow_queue_count)
+    departure_ps, start_ps = run.fq_codel_departure_times_ps[queue_id], link.busy_until_ps
+    if departure_ps[0] <= run.now_ps:
+        start_ps = compute_sparse_flow_start_ps(run, link)
+        link.fq_codel_new_flows_sent_at_ps = start_ps + transmit_ps
+    departure_ps[0] = start_ps + transmit_ps
+    return start_ps
 
 
 @always_inline
-def enqueue_at_link(
-    run: RunState, skb_id: SkbId, hop_id: HopId, loss_probability: int
-) -> tuple[int, int, int]:
-    """Queue an skb for transmission on a link, and schedule its arrival at the next hop.
+def add_to_backlog(
+    run: RunState, link: LinkTransmitQueue, packets: int, wire_bytes: int, busy_ps: Ps
+) -> None:
+    """Add an skb that keeps a link busy for `busy_ps` to the end of its backlog."""
+    if link.newest_skb_packet_count:
+        append_queue_entry(
+            run,
+            link.older_queued_skbs,
+            link.busy_until_ps,
+            link.newest_skb_bytes,
+            link.newest_skb_packet_count,
+        )
+    start_ps = max(run.now_ps, link.busy_until_ps)
+    link.busy_until_ps = start_ps + busy_ps
+    record_busy_time(run, link.resource_counters_id, start_ps, link.busy_until_ps)
+    link.newest_skb_packet_count, link.newest_skb_bytes = packets, wire_bytes
+    link.backlog_bytes += wire_bytes
+    link.backlog_skbs += 1
+    if link.feature_flags & tables.HAS_SHARED_BUFFER:
+        run.switch_buffers[link.switch_buffer_id].used_bytes += wire_bytes
 
-    `loss_probability` applies to each frame on the wire, in units of 1 /
-    `PROBABILITY_FIXED_POINT_SCALE`.
 
-    Returns:
-        A `DropCause`, the number of the skb's packets that did not fit in the link's buffer, and
-        the number lost on the wire. The cause is `NONE` if at least one packet is forwarded.
-    """
-    memory = view_as_int64_array(run)
-    tail_dropped = wire_lost = 0
+def transmit_skb_over_link(run: RunState, skb_id: SkbId, hop_id: HopId) -> int:
+    """Send an skb over the link of a hop. Return a `DropCause`, `NONE` if any packet goes on."""
+    first_packet_out_ps = enqueue_at_link(run, skb_id, hop_id)
+    if first_packet_out_ps == tables.NEVER:
+        return DropCause.RESOURCE
+    forward_skb(run, skb_id, first_packet_out_ps)
+    return DropCause.NONE
+
+
+@always_inline
+def enqueue_at_link(run: RunState, skb_id: SkbId, hop_id: HopId) -> Ps:
+    """Queue an skb at a link. Return when its first packet has left, or `NEVER` if none fits."""
     run.handled_resource_event_count += 1
     skb, hop = run.skbs[skb_id], run.hops[hop_id]
-    now_ps, packets = run.now_ps, skb.packet_count
     link_id = select_link_id(run, skb_id, hop)
     link = run.links[link_id]
-    resource_counters_id = link.resource_counters_id
-    count_arrival_at_resource(run, resource_counters_id)
+    count_arrival_at_resource(run, link.resource_counters_id)
     dequeue_transmitted_skbs(run, link_id)
     fragments = count_fragments_per_packet(skb, hop)
     overhead_bytes = hop.overhead_bytes + (fragments - 1) * FRAGMENT_OVERHEAD_BYTES
-    wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
-    features = link.feature_flags
-    is_overflow = is_buffer_full(run, link, wire_bytes)
-    is_ring_overflow = is_tx_ring_full(link, packets)
-    if (
-        is_overflow
-        and packets > 1
-        and not is_ring_overflow
-        and not features & tables.HAS_SHARED_BUFFER
-        and skb.kind == PacketKind.DATA
-    ):
-        tail_dropped = drop_tail_packets(run, skb, link, overhead_bytes)
-        is_overflow = tail_dropped == packets
-        packets = skb.packet_count
-        wire_bytes = max(skb.payload_bytes + packets * overhead_bytes, MIN_FRAME_BYTES * packets)
-    if is_overflow or is_ring_overflow:
-        count_drop_at_resource(run, resource_counters_id)
-        return DropCause.RESOURCE, 0, 0
+    if not admit_skb(run, skb, link, overhead_bytes):
+        return tables.NEVER
+    packets, wire_bytes = skb.packet_count, count_wire_bytes(skb, overhead_bytes)
+    features, start_ps = link.feature_flags, max(run.now_ps, link.busy_until_ps)
     transmit_ps, credit_wait_ps = compute_transmit_ps(link, wire_bytes), Ps(0)
-    if features:
+    if features & tables.HAS_PACKET_RATE_LIMIT:
         transmit_ps = max(transmit_ps, packets * fragments * link.min_packet_interval_ps)
-    start_ps, flow_queue_cell, sparse_start_ps = max(now_ps, link.busy_until_ps), 0, Ps(0)
-    first_packet_ps = transmit_ps
-    if packets > 1:
-        first_packet_ps = Ps(
-            shaping.compute_first_packet_transmit_ps(
-                transmit_ps,
-                wire_bytes,
-                run.routes[skb.route_id].mss_bytes + overhead_bytes
-                if skb.payload_bytes
-                else wire_bytes // packets,
-            )
-        )
-    if features & tables.HAS_FAIR_QUEUEING:
-        flow_queue_cell = (
-            run.fq_codel_departure_times_ps.first
-            + link.first_fq_codel_queue_id
-            + select_flow_queue(skb.flow_hash, link.flow_queue_count)
-        )
-        sparse_start_ps = compute_sparse_flow_start_ps(run, link)
-    if (
-        flow_queue_cell > 0
-        and memory[flow_queue_cell] <= now_ps < sparse_start_ps < link.busy_until_ps
-    ):
-        start_ps = sparse_start_ps
-        finish_ps = max(
-            start_ps + transmit_ps,
-            skb.last_packet_arrival_ps
-            + shaping.compute_last_packet_transmit_ps(transmit_ps, first_packet_ps, packets),
-        )
-        send_sparse_flow_skb_ahead_of_backlog(run, link, start_ps, transmit_ps)
-    else:
-        if features & tables.HAS_BURST_CREDIT:
-            credit_wait_ps = spend_burst_credit(link, start_ps, wire_bytes)
-        finish_ps = max(
-            start_ps + credit_wait_ps + transmit_ps,
-            skb.last_packet_arrival_ps
-            + shaping.compute_last_packet_transmit_ps(transmit_ps, first_packet_ps, packets),
-        )
-        record_busy_time(
-            run, resource_counters_id, start_ps, start_ps + credit_wait_ps + transmit_ps
-        )
-        record_queueing_delay(run, resource_counters_id, now_ps, start_ps - now_ps)
-        if link.newest_skb_packet_count:
-            append_queue_entry(
-                run,
-                link.older_queued_skbs,
-                link.busy_until_ps,
-                link.newest_skb_bytes,
-                link.newest_skb_packet_count,
-            )
-        link.busy_until_ps = finish_ps
-        link.newest_skb_packet_count = packets
-        link.newest_skb_bytes = wire_bytes
-        link.backlog_bytes += wire_bytes
-        link.backlog_packets += packets
-        if features & tables.HAS_SHARED_BUFFER:
-            run.switch_buffers[link.switch_buffer_id].used_bytes += wire_bytes
-    if flow_queue_cell > 0:
-        memory[flow_queue_cell] = finish_ps
-    resource = run.resources[resource_counters_id]
-    if 0 <= start_ps < run.duration_ps:
-        resource.sent_bytes += wire_bytes
-        resource.sent_packet_count += packets * fragments
+    if features & tables.HAS_BURST_CREDIT:
+        credit_wait_ps = spend_burst_credit(link, start_ps, wire_bytes)
+    count_sent_packets(run, link, start_ps, packets * fragments, wire_bytes)
+    if features & tables.HAS_FAIR_QUEUEING and link.backlog_skbs > 0:
+        start_ps = select_start_ps(run, link, skb.flow_hash, credit_wait_ps + transmit_ps)
+    add_to_backlog(run, link, packets, wire_bytes, credit_wait_ps + transmit_ps)
+    record_queueing_delay(run, link.resource_counters_id, run.now_ps, start_ps - run.now_ps)
+    first_ps = credit_wait_ps + serialize(
+        run, skb, start_ps + credit_wait_ps, transmit_ps, overhead_bytes
+    )
     if skb.accounting == tables.SKB_TRACKS_LATENCY_AND_TSQ:
-        record_nic_departure(run, skb_id, finish_ps)
-    if loss_probability > 0:
-        wire_lost = draw_lost_packet_count(run, skb, loss_probability, fragments)
-        if wire_lost > 0:
-            if wire_lost == packets or skb.kind != PacketKind.DATA:
-                return DropCause.SILENT, tail_dropped, 0
-            shrink_skb_by_packets(skb, wire_lost, run.routes[skb.route_id].mss_bytes)
-    if features & tables.LINK_TRACKS_FLOW_INTERLEAVING and skb.packet_count > 1:
-        record_flows_sharing_link_in_skb(
-            run, skb, link, finish_ps, credit_wait_ps + first_packet_ps
-        )
-    first_packet_out_ps = start_ps + credit_wait_ps + first_packet_ps
+        record_nic_departure(run, skb_id, skb.last_packet_arrival_ps)
+    if features & tables.LINK_TRACKS_FLOW_INTERLEAVING and packets > 1:
+        record_flows_sharing_link_in_skb(run, skb, link, skb.last_packet_arrival_ps, first_ps)
     if skb.accounting:
-        add_elapsed_time_to_skb_latency(run, skb_id, resource.wait_latency_component, start_ps)
-        add_elapsed_time_to_skb_latency(
-            run, skb_id, run.stages[hop.first_stage_id].component, first_packet_out_ps
-        )
-    if run.link_fault_count:
-        finish_ps += link.fault_delay_ps
-        first_packet_out_ps += link.fault_delay_ps
-        add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.WIRE, first_packet_out_ps)
-    skb.last_packet_arrival_ps = finish_ps
+        component = run.resources[link.resource_counters_id].wait_latency_component
+        add_elapsed_time_to_skb_latency(run, skb_id, component, start_ps)
+        component = run.stages[hop.first_stage_id].component
+        add_elapsed_time_to_skb_latency(run, skb_id, component, start_ps + first_ps)
     skb.next_hop_index += 1
-    forward_skb(run, skb_id, first_packet_out_ps)
-    return DropCause.NONE, tail_dropped, wire_lost
+    return start_ps + first_ps
+
+
+@always_inline
+def serialize(run: RunState, skb: Skb, start_ps: Ps, transmit_ps: Ps, overhead_bytes: int) -> Ps:
+    """Set when the last packet of an skb has left a link, and return how long the first takes."""
+    first_ps, packets = transmit_ps, skb.packet_count
+    if packets > 1:
+        wire_bytes = count_wire_bytes(skb, overhead_bytes)
+        full_bytes = run.routes[skb.route_id].mss_bytes + overhead_bytes
+        first_bytes = full_bytes if skb.payload_bytes else wire_bytes // packets
+        first_ps = Ps(
+            shaping.compute_first_packet_transmit_ps(transmit_ps, wire_bytes, first_bytes)
+        )
+    last_ps = shaping.compute_last_packet_transmit_ps(transmit_ps, first_ps, packets)
+    skb.last_packet_arrival_ps = max(start_ps + transmit_ps, skb.last_packet_arrival_ps + last_ps)
+    return first_ps

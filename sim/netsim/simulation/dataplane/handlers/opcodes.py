@@ -8,7 +8,7 @@ class PacketKind:
     """
 
     SYN, SYN_ACK, UDP, SYN_RESET = range(4)  # An attempt.
-    DATA, ACK = 4, 5  # A transfer.
+    DATA, ACK = 4, 5  # A TCP stream.
     RESET, FIN = 6, 7  # A connection.
 
 

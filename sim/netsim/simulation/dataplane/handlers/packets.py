@@ -28,7 +28,7 @@ def handle_link_arrival(run: RunState, skb_id: SkbId, hop_id: HopId) -> None:
     if run.link_fault_count:
         cause = call_unit(run, Event.transmit_with_faults(skb_id, hop_id))
     else:
-        cause = transmit_skb_over_link(run, skb_id, hop_id, 0)
+        cause = transmit_skb_over_link(run, skb_id, hop_id)
     if cause != DropCause.NONE:
         if cause == DropCause.RESOURCE:
             note_drop(run, skb_id, Reason.LINK_FULL, select_link_id(run, skb_id, run.hops[hop_id]))

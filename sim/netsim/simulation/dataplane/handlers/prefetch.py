@@ -36,7 +36,7 @@ from netsim.simulation.dataplane.events.queue import move_heap_events_to_wheel
 from netsim.simulation.dataplane.handlers.opcodes import (
     PacketKind,
 )
-from netsim.simulation.dataplane.handlers.registry import HOLDS_ATTEMPT, Event, event
+from netsim.simulation.dataplane.handlers.registry import HOLDS_ATTEMPT, HOLDS_STREAM, Event, event
 from netsim.simulation.dataplane.handlers.run_queue import get_core
 from netsim.simulation.dataplane.tables import (
     EVENT_IN_WHEEL,
@@ -61,7 +61,8 @@ class PrefetchStep:
     (
         EVENT,  # event
         SKB,  # skb
-        TRANSFER,  # transfer
+        STREAM,  # TCP stream
+        TRANSFER,  # message of a stream; whether it is the response
         BUSY_CORE,  # core
         BUSY_THREAD,  # thread
         WAKING_THREAD,  # thread
@@ -75,7 +76,7 @@ class PrefetchStep:
         CONNECTION,  # connection; whether the message is the response
         RECEIVER,  # the same, once its routes, flow and receiver are loaded
         ROUTE,  # route; the ID of the worker that takes the message, or `NULL_ROW_INDEX`
-    ) = range(16)
+    ) = range(17)
 
 
 @always_inline
@@ -141,6 +142,8 @@ def prefetch_event_rows(run: RunState, step: int, row_id: Any, operand: Any) -> 
         ):
             prefetch_row(run, run.skbs[row_id], 2, PrefetchStep.SKB, row_id)
             prefetch(run.hops[HopId(queued.first_operand)], 2)
+        elif op & HOLDS_STREAM:
+            prefetch_row(run, run.tcp_streams[row_id], 6, PrefetchStep.STREAM, row_id)
         elif (
             op == Event.start_request_and_schedule_next.opcode
             and run.workloads[row_id].client_count > 0
@@ -155,11 +158,17 @@ def prefetch_event_rows(run: RunState, step: int, row_id: Any, operand: Any) -> 
         if skb.accounting:
             prefetch(run.skb_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
         if skb.kind == PacketKind.DATA:
-            prefetch_row(run, run.transfers[skb.owner_id], 5, PrefetchStep.TRANSFER, skb.owner_id)
+            prefetch_row(run, run.tcp_streams[skb.owner_id], 6, PrefetchStep.STREAM, skb.owner_id)
+    elif step == PrefetchStep.STREAM:
+        stream = run.tcp_streams[row_id]
+        row_id, operand = stream.transfers.head, stream.is_server_to_client
+        prefetch(run.congestion_states[stream.congestion_id], 4)
+        prefetch(run.connections[stream.connection_id], 5)
+        if stream.sent_offset == stream.written_offset:  # Otherwise it is far from complete.
+            prefetch_row(run, run.transfers[row_id], 1, PrefetchStep.TRANSFER, row_id, operand)
     elif step == PrefetchStep.TRANSFER:
-        attempt_id = run.transfers[row_id].attempt_id
-        operand = run.transfers[row_id].is_server_to_client
-        prefetch_row(run, run.attempts[attempt_id], 4, PrefetchStep.MESSAGE, attempt_id, operand)
+        row_id = run.transfers[row_id].attempt_id
+        prefetch_row(run, run.attempts[row_id], 4, PrefetchStep.MESSAGE, row_id, operand)
     elif step == PrefetchStep.BUSY_CORE:
         core = run.cores[row_id]
         prefetch(run.resources[core.resource_counters_id], 1)
@@ -258,7 +267,7 @@ def prefetch_message_rows(run: RunState, step: int, row_id: Any, operand: Any) -
     if conn.reference_count == 0 or conn.server_id < 0:
         return
     if step == PrefetchStep.CONNECTION:
-        prefetch(conn.server_congestion_state if operand else conn.client_congestion_state, 2)
+        prefetch(conn.client_socket, 3)
         prefetch(tracked_flow_at(conntrack_state_at(run.conntrack_tables_address), conn.flow_id), 2)
         prefetch(run.servers[conn.server_id], 2)
         routes = run.connection_routes_table[conn.connection_routes_id]
@@ -276,6 +285,9 @@ def prefetch_message_rows(run: RunState, step: int, row_id: Any, operand: Any) -
         prefetch(run.url_route_handlers[server.first_url_route_handler_id], 2)
         prefetch(run.workers[worker_id], 1)
     prefetch_row(run, run.routes[route_id], 3, PrefetchStep.ROUTE, route_id, worker_id)
+    if operand:
+        route_id = routes.response_ack_route_id
+        prefetch_row(run, run.routes[route_id], 3, PrefetchStep.ROUTE, route_id, NULL_ROW_INDEX)
     if node_id >= 0:
         node = run.nodes[node_id]
         queue = conn.flow_hash % node.rx_queue_count

@@ -17,18 +17,20 @@ from netsim.core.jit.records import (
     mark_row_freed,
     view_as_int64_array,
 )
+from netsim.network.linux.congestion import steps
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.simulation.dataplane.events.queue import enqueue_event, make_event_tiebreak_order
 from netsim.simulation.dataplane.handlers.opcodes import (
     NotificationKind,
 )
-from netsim.simulation.dataplane.handlers.registry import HOLDS_ATTEMPT, HOLDS_TRANSFER, UNIT_SHIFT
+from netsim.simulation.dataplane.handlers.registry import HOLDS_ATTEMPT, HOLDS_STREAM, UNIT_SHIFT
 from netsim.simulation.dataplane.tables import (
     MAX_PENDING_HISTOGRAM_CELLS,
     NEVER,
     Operation,
     RunState,
+    TcpStream,
 )
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
@@ -36,7 +38,7 @@ from netsim.simulation.dataplane.tables.ids import (
     NodeId,
     Ps,
     ResourceId,
-    TransferId,
+    StreamId,
 )
 
 if TYPE_CHECKING:
@@ -77,28 +79,28 @@ def clear_latency_breakdown(breakdown: IntView) -> None:
         breakdown[component] = 0
 
 
-def retain_operation_attempt_or_transfer(run: RunState, op: int, subject_id: Any) -> None:
-    """Keep the request attempt or TCP transfer of a queued event from being freed too early.
+def retain_operation_attempt_or_stream(run: RunState, op: int, subject_id: Any) -> None:
+    """Keep the request attempt or TCP stream of a queued event from being freed too early.
 
     This increments the reference count of the object `subject_id`. The opcode `op` says
     which of the two it is. Other objects need no reference.
     """
     if op & HOLDS_ATTEMPT:
         run.attempts[subject_id].reference_count += 1
-    elif op & HOLDS_TRANSFER:
-        run.transfers[subject_id].reference_count += 1
+    elif op & HOLDS_STREAM:
+        run.tcp_streams[subject_id].reference_count += 1
 
 
-def release_operation_attempt_or_transfer(run: RunState, op: int, subject_id: Any) -> None:
-    """Drop the reference that a handled event held to its request attempt or TCP transfer.
+def release_operation_attempt_or_stream(run: RunState, op: int, subject_id: Any) -> None:
+    """Drop the reference that a handled event held to its request attempt or TCP stream.
 
     The opcode `op` says which of the two `subject_id` is, if either. The object is freed if
     this was its last reference.
     """
     if op & HOLDS_ATTEMPT:
         release_attempt(run, subject_id)
-    elif op & HOLDS_TRANSFER:
-        release_transfer(run, subject_id)
+    elif op & HOLDS_STREAM:
+        release_stream(run, subject_id)
 
 
 @always_inline
@@ -126,19 +128,50 @@ def free_attempt(run: RunState, attempt_id: AttemptId) -> None:
     free_row(run, run.attempts, attempt_id)
 
 
-def release_transfer(run: RunState, transfer_id: TransferId) -> None:
-    """Decrement a TCP transfer's reference count, and free the transfer when it reaches 0."""
-    transfer = run.transfers[transfer_id]
-    transfer.reference_count -= 1
-    if transfer.reference_count == 0:
-        release_attempt(run, transfer.attempt_id)
-        clear_queue(run, transfer.unread_skbs)
-        clear_queue(run, transfer.undetected_losses)
-        clear_queue(run, transfer.retransmit_queue)
-        clear_queue(run, transfer.tsq_pending_skb_departures)
-        if transfer.reader_thread_id != NULL_ROW_INDEX:
-            free_row(run, run.threads, transfer.reader_thread_id)
-        free_row(run, run.transfers, transfer_id)
+@always_inline
+def release_stream(run: RunState, stream_id: StreamId) -> None:
+    """Decrement a TCP stream's reference count, and free the stream when it reaches 0."""
+    stream = run.tcp_streams[stream_id]
+    stream.reference_count -= 1
+    if stream.reference_count == 0:
+        free_stream(run, stream_id)
+
+
+def free_stream(run: RunState, stream_id: StreamId) -> None:
+    """Free a stream that is idle or broken, and leave what its next use needs in its socket."""
+    stream = run.tcp_streams[stream_id]
+    while stream.transfers.head != NULL_ROW_INDEX:
+        free_first_transfer(run, stream)
+    if stream.acked_bytes < stream.written_offset:
+        clear_queue(run, stream.out_of_order)
+        clear_queue(run, stream.unacked_arrivals)
+        clear_queue(run, stream.undetected_losses)
+        clear_queue(run, stream.retransmit_queue)
+    clear_queue(run, stream.tsq_pending_skb_departures)
+    if stream.reader_thread_id != NULL_ROW_INDEX:
+        free_row(run, run.threads, stream.reader_thread_id)
+    conn, window = (
+        run.connections[stream.connection_id],
+        run.congestion_states[stream.congestion_id],
+    )
+    socket = conn.server_socket if stream.is_server_to_client else conn.client_socket
+    socket.stream_id = NULL_ROW_INDEX
+    if steps.has_history(window):
+        clear_queue(run, window.in_flight_delivery_snapshots)
+    else:
+        socket.cwnd, socket.srtt_ps = window.cwnd, Ps(window.srtt_ps)
+        socket.last_sent_ps, socket.congestion_id = Ps(window.last_sent_ps), NULL_ROW_INDEX
+        free_row(run, run.congestion_states, stream.congestion_id)
+    release_connection(run, stream.connection_id)
+    free_row(run, run.tcp_streams, stream_id)
+
+
+def free_first_transfer(run: RunState, stream: TcpStream) -> None:
+    """Remove the oldest message from a TCP stream."""
+    transfer_id = stream.transfers.head
+    stream.transfers.head = run.transfers[transfer_id].next_id
+    release_attempt(run, run.transfers[transfer_id].attempt_id)
+    free_row(run, run.transfers, transfer_id)
 
 
 def release_connection(run: RunState, conn_id: ConnectionId) -> None:
@@ -146,8 +179,9 @@ def release_connection(run: RunState, conn_id: ConnectionId) -> None:
     conn = run.connections[conn_id]
     conn.reference_count -= 1
     if conn.reference_count == 0:
-        clear_queue(run, conn.client_congestion_state.in_flight_delivery_snapshots)
-        clear_queue(run, conn.server_congestion_state.in_flight_delivery_snapshots)
+        for congestion_id in (conn.client_socket.congestion_id, conn.server_socket.congestion_id):
+            if congestion_id != NULL_ROW_INDEX:
+                free_row(run, run.congestion_states, congestion_id)
         free_row(run, run.connections, conn_id)
 
 
@@ -157,12 +191,12 @@ def push_operation(run: RunState, operation: Operation) -> None:
 
     No simulated time passes, and the operation that is pushed last runs first.
     """
-    retain_operation_attempt_or_transfer(run, operation[0], operation[1])
+    retain_operation_attempt_or_stream(run, operation[0], operation[1])
     push_operation_without_retaining(run, operation)
 
 
 def push_operation_without_retaining(run: RunState, operation: Operation) -> None:
-    """Push an operation, and hand it the caller's reference to its attempt or transfer."""
+    """Push an operation, and hand it the caller's reference to its attempt or stream."""
     top = run.operation_stack[run.operation_stack_depth]
     top.opcode, top.subject_id, top.first_operand, top.second_operand = operation
     run.operation_stack_depth += 1
@@ -187,7 +221,7 @@ def schedule_event(run: RunState, time_ps: Ps, phase: int, key: int, operation: 
     Events with the same time are ordered by `phase`, a `SimultaneousEventPriority`, and then by the
     hash `key`.
     """
-    retain_operation_attempt_or_transfer(run, operation[0], operation[1])
+    retain_operation_attempt_or_stream(run, operation[0], operation[1])
     enqueue_event(run, time_ps, make_event_tiebreak_order(phase, key), operation)
 
 
@@ -222,6 +256,25 @@ def append_queue_entry(
     else:
         run.queue_entries[queue.tail].next_id = entry_id
     queue.tail = entry_id
+
+
+def insert_queue_entry(
+    run: RunState, queue: LinkedQueueHeadAndTail, first: int, second: int, third: int = 0
+) -> None:
+    """Add an entry to a linked queue that is sorted by the first value of its entries."""
+    next_id, tail_id = queue.head, queue.tail
+    append_queue_entry(run, queue, first, second, third)
+    if next_id == NULL_ROW_INDEX or run.queue_entries[tail_id].first <= first:
+        return
+    entry_id, previous_id = queue.tail, NULL_ROW_INDEX
+    queue.tail, run.queue_entries[tail_id].next_id = tail_id, NULL_ROW_INDEX
+    while run.queue_entries[next_id].first <= first:
+        previous_id, next_id = next_id, run.queue_entries[next_id].next_id
+    run.queue_entries[entry_id].next_id = next_id
+    if previous_id == NULL_ROW_INDEX:
+        queue.head = entry_id
+    else:
+        run.queue_entries[previous_id].next_id = entry_id
 
 
 def pop_linked_queue_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tuple[Any, Any, Any]:

@@ -12,15 +12,13 @@ from netsim.simulation.dataplane.events.queue import enqueue_event
 from netsim.simulation.dataplane.handlers.cpu import preempt_running_thread, run_next_thread
 from netsim.simulation.dataplane.handlers.eevdf import compute_cpu_time_since_dispatch_ps
 from netsim.simulation.dataplane.handlers.nic_tx import select_link_id
-from netsim.simulation.dataplane.handlers.primitives import cancel_busy_time, schedule_event
+from netsim.simulation.dataplane.handlers.primitives import cancel_busy_time
 from netsim.simulation.dataplane.handlers.registry import NO_OP, Event
 from netsim.simulation.dataplane.handlers.run_queue import get_core_id
 from netsim.simulation.dataplane.handlers.skb import compute_hop_processing_time_ps, get_hop
-from netsim.simulation.dataplane.handlers.tcp_send import get_route_of_data_packets
+from netsim.simulation.dataplane.handlers.tcp_stream import schedule_stream_timer
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
-    SimultaneousEventPriority,
-    derive_key,
 )
 from netsim.simulation.dataplane.tables import EVENT_NOT_QUEUED, UNSET, RunState
 from netsim.simulation.dataplane.tables.ids import (
@@ -30,8 +28,8 @@ from netsim.simulation.dataplane.tables.ids import (
     Ps,
     RingId,
     SkbId,
+    StreamId,
     ThreadId,
-    TransferId,
 )
 
 MAX_RESCALED_REMAINING_TIME_PS = 4.0e18  # Later than the end of any run.
@@ -130,28 +128,22 @@ def change_link_rate(run: RunState, link_id: LinkId, time_factor: float) -> None
     cancel_busy_time(run, link.resource_counters_id, link.busy_until_ps, previous_ps)
     rescale_skb_departure_times(run, link.older_queued_skbs, time_factor)
     reschedule_skbs_after_speed_change(run, NULL_ROW_INDEX, link_id, time_factor)
-    for transfer_id in TransferId.range(run.transfers.rows):
-        transfer = run.transfers[transfer_id]
+    for stream_id in StreamId.range(run.tcp_streams.rows):
+        stream = run.tcp_streams[stream_id]
         if (
-            transfer.reference_count > 0
-            and transfer.tsq_pending_skb_departures.head != NULL_ROW_INDEX
-            and is_first_link_of_transfer(run, transfer_id, link_id)
+            stream.reference_count > 0
+            and stream.tsq_pending_skb_departures.head != NULL_ROW_INDEX
+            and is_first_link_of_stream(run, stream_id, link_id)
         ):
-            rescale_skb_departure_times(run, transfer.tsq_pending_skb_departures, time_factor)
-            if transfer.is_paused:
-                key = derive_key(transfer.entity_key, RandomKeyPurpose.PACE, -transfer.pause_count)
-                schedule_event(
-                    run,
-                    run.now_ps + 1,
-                    SimultaneousEventPriority.TIMEOUT,
-                    key,
-                    Event.resume_transfer(transfer_id),
-                )
+            rescale_skb_departure_times(run, stream.tsq_pending_skb_departures, time_factor)
+            if stream.is_paused:
+                resume = Event.resume_stream(stream_id)
+                schedule_stream_timer(run, stream, run.now_ps + 1, RandomKeyPurpose.PACE, resume)
 
 
-def is_first_link_of_transfer(run: RunState, transfer_id: TransferId, link_id: LinkId) -> bool:
-    """Return whether a link is the first one that a TCP message crosses after its sender."""
-    hop = get_hop(run, get_route_of_data_packets(run, transfer_id), 0)
+def is_first_link_of_stream(run: RunState, stream_id: StreamId, link_id: LinkId) -> bool:
+    """Return whether a link is the first one that a TCP stream crosses after its sender."""
+    hop = get_hop(run, run.routes[run.tcp_streams[stream_id].route_id], 0)
     return (
         hop.context == StageExecutionContext.LINK
         and hop.link_or_node_id <= link_id < hop.link_or_node_id + hop.parallel_link_count
@@ -234,9 +226,13 @@ def compute_wire_delay_after_node_or_link_ps(
         if hop.context == StageExecutionContext.SOFTIRQ:
             return delay_ps if hop.link_or_node_id == node_id else UNSET
         if hop.context == StageExecutionContext.LINK:
-            if link_id == NULL_ROW_INDEX or select_link_id(run, skb_id, hop) != link_id:
+            passed_id = select_link_id(run, skb_id, hop)
+            delay_ps += run.links[passed_id].fault_delay_ps
+            if passed_id == link_id:
+                return delay_ps
+            # An idle link only passes on the packets that a slower one before it is still sending.
+            if link_id == NULL_ROW_INDEX or run.links[passed_id].busy_until_ps > run.now_ps:
                 return UNSET
-            return delay_ps + run.links[link_id].fault_delay_ps
         delay_ps += max(
             1, compute_hop_processing_time_ps(run, hop, skb.payload_bytes, skb.packet_count)
         )

@@ -16,7 +16,7 @@ from netsim.core.jit.expressions import ExpressionEmitter
 from netsim.core.jit.intrinsics import register_intrinsic
 from netsim.core.jit.types import CompileError, IrValue, make_constant
 from netsim.simulation.dataplane.tables import Operation, UnitAddresses
-from netsim.simulation.dataplane.tables.ids import AttemptId, TransferId
+from netsim.simulation.dataplane.tables.ids import AttemptId, StreamId
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.handlers import event_types
@@ -30,7 +30,7 @@ NO_OP = 0
 #: The low bits of an opcode number its handler.
 HANDLER_MASK = (1 << 10) - 1
 #: The next bits are set if the first argument is a row that a pending call must keep alive.
-HOLDS_ATTEMPT, HOLDS_TRANSFER = 1 << 10, 1 << 11
+HOLDS_ATTEMPT, HOLDS_STREAM = 1 << 10, 1 << 11
 #: The bits from here on are 0, or 1 plus the position of the handler's unit in `UnitAddresses`.
 UNIT_SHIFT = 12
 #: The opcodes by name. They are compiled into code that does not import their handlers.
@@ -58,9 +58,7 @@ class EventKind:
                 "with no default other than 0"
             )
         subject = parameters[0].annotation if parameters else None
-        self.flags = HOLDS_ATTEMPT * (subject is AttemptId) | HOLDS_TRANSFER * (
-            subject is TransferId
-        )
+        self.flags = HOLDS_ATTEMPT * (subject is AttemptId) | HOLDS_STREAM * (subject is StreamId)
         self.flags |= (1 + UnitAddresses.PLACES[unit]) << UNIT_SHIFT if unit else 0
         register_intrinsic(self)(self._emit_operation)
 
@@ -81,7 +79,7 @@ def event(unit: str | None = None) -> Callable[[_HandlerT], _HandlerT]:
     """Return a decorator that makes a handler available as `Event.<its name>`.
 
     The handler takes `run` and up to three integers. If the first is an `AttemptId` or a
-    `TransferId`, that row is not freed while a call is pending.
+    `StreamId`, that row is not freed while a call is pending.
 
     Args:
         unit: A field of `UnitAddresses`. The handler is then compiled only for scenarios that need

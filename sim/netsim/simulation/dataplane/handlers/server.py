@@ -40,6 +40,7 @@ from netsim.simulation.dataplane.handlers.requests import end_attempt, start_dow
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     accept_connection,
     get_connection_routes,
+    join_accept_queue,
 )
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
@@ -93,6 +94,8 @@ def acquire_worker(run: RunState, attempt_id: AttemptId, op: int) -> None:
 def receive_request(run: RunState, attempt_id: AttemptId) -> None:
     """Process a request that has reached its server, as soon as a worker is free."""
     run.attempts[attempt_id].server_arrived_at_ps = run.now_ps
+    if run.attempts[attempt_id].kind != AttemptKind.DATAGRAM:
+        join_accept_queue(run, run.connections[run.attempts[attempt_id].connection_id])
     acquire_worker(run, attempt_id, Event.start_request_processing.opcode)
 
 
@@ -507,10 +510,9 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
         transfer = run.transfers[transfer_id]
         transfer.writer_thread_id = run.workers[attempt.worker_id].thread_id
         transfer.blocks_server_worker = 1
-        transfer.reference_count += 1  # Held by the connection, even while no skb is in flight.
-        run.connections[conn_id].blocked_response_transfer_id = transfer_id
+        run.tcp_streams[run.connections[conn_id].server_socket.stream_id].reference_count += 1
         return
-    prefetch(run.connections[conn_id].server_congestion_state, 2)  # Needed after the write.
+    prefetch(run.connections[conn_id].client_socket, 3)  # Needed after the write.
     route_id = get_connection_routes(run, conn_id).response_route_id
     cost_ps = compute_and_record_message_cpu_ps(
         run,

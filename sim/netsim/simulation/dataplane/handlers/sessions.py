@@ -26,7 +26,7 @@ from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.requests import start_request
 from netsim.simulation.dataplane.handlers.route_cache import get_first_node
 from netsim.simulation.dataplane.handlers.tcp_connection import close_connection
-from netsim.simulation.dataplane.handlers.tcp_send import compute_rto_ps
+from netsim.simulation.dataplane.handlers.tcp_stream import compute_rto_ps
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,

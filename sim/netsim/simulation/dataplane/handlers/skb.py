@@ -4,6 +4,7 @@ from typing import Any
 
 from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
 from netsim.core.jit.records import (
+    NULL_ROW_INDEX,
     init_row,
     mark_row_allocated,
     mark_row_freed,
@@ -19,7 +20,7 @@ from netsim.simulation.dataplane.handlers.primitives import (
     is_in_measured_period,
     release_attempt,
     release_connection,
-    release_transfer,
+    release_stream,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.registry import Event
@@ -37,33 +38,23 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     Skb,
     StageSumCacheEntry,
+    TcpStream,
 )
 from netsim.simulation.dataplane.tables.ids import NodeId, Ps, RouteId, SkbId, StageId
 
-# A TCP segment ID is the skb's number within its transfer times this, plus its loss count.
-TRANSMISSION_IDS_PER_SKB = 64
+
+def count_packets(payload_bytes: int, mss_bytes: int) -> int:
+    """Return the number of packets that carry a payload, which is at least 1."""
+    return 1 if payload_bytes <= mss_bytes else -(-payload_bytes // mss_bytes)
 
 
-def make_transmission_id(skb_number: int, loss_count: int) -> int:
-    """Return an ID for one transmission of a TCP segment. Each retransmission gets a new one.
-
-    The ID packs `skb_number`, the segment's number within its message, with `loss_count`, how often
-    the segment has been lost so far.
-    """
-    return skb_number * TRANSMISSION_IDS_PER_SKB + loss_count
-
-
-def get_skb_number_from_transmission_id(transmission_id: int) -> int:
-    """Return which TCP segment of a message a transmission ID refers to.
-
-    The ID packs the segment's number together with how often the segment has been lost.
-    """
-    return transmission_id // TRANSMISSION_IDS_PER_SKB
-
-
-def get_loss_count_from_transmission_id(transmission_id: int) -> int:
-    """Return how often a TCP segment has been lost before, which is packed into its ID."""
-    return transmission_id % TRANSMISSION_IDS_PER_SKB
+def needs_latency_breakdown(run: RunState, stream: TcpStream) -> bool:
+    """Return whether a stream's next skb may complete a message whose latency is split by cause."""
+    first_id = stream.transfers.head
+    return (
+        first_id != stream.transfers.tail
+        or not run.attempts[run.transfers[first_id].attempt_id].skips_latency_breakdown
+    )
 
 
 def create_skb(
@@ -79,7 +70,7 @@ def create_skb(
 ) -> SkbId:
     """Create a packet buffer (skb) at the start of a packet route, and return its ID.
 
-    `kind` is a `PacketKind`. `owner_id` is the request attempt, TCP transfer or connection that
+    `kind` is a `PacketKind`. `owner_id` is the request attempt, TCP stream or connection that
     sends it, which is not freed while the skb is in flight. `key` seeds its random draws, and
     `transmission_id` tells retransmissions apart.
     """
@@ -92,32 +83,31 @@ def create_skb(
     mss_bytes = run.routes[route_id].mss_bytes
     # Only the packets that a request waits for contribute to its latency breakdown.
     tracks_latency = kind in (PacketKind.SYN, PacketKind.SYN_ACK, PacketKind.UDP) or (
-        kind == PacketKind.DATA
-        and not run.attempts[run.transfers[owner_id].attempt_id].skips_latency_breakdown
+        kind == PacketKind.DATA and needs_latency_breakdown(run, run.tcp_streams[owner_id])
     )
     init_row(
         skb,
         route_id=route_id,
         next_hop_index=0,
         payload_bytes=payload_bytes,
-        packet_count=1 if payload_bytes <= mss_bytes else -(-payload_bytes // mss_bytes),
+        packet_count=count_packets(payload_bytes, mss_bytes),
         entity_key=key,
         flow_hash=flow_hash,
         last_packet_arrival_ps=run.now_ps,
         latency_recorded_until_ps=run.now_ps,
         kind=kind,
         owner_id=owner_id,
-        data_or_acked_bytes=payload_bytes,
+        acked_stream_id=NULL_ROW_INDEX,
         transmission_id=transmission_id,
         accounting=SKB_TRACKS_LATENCY if tracks_latency else SKB_LATENCY_NOT_TRACKED,
-        sent_at_ps=0,
+        sent_at_ps=run.now_ps,
         interleaving=0,
         skb_count_after_gro=1,
     )
     if kind <= PacketKind.SYN_RESET:
         run.attempts[owner_id].reference_count += 1
     elif kind <= PacketKind.ACK:
-        run.transfers[owner_id].reference_count += 1
+        run.tcp_streams[owner_id].reference_count += 1
     else:
         run.connections[owner_id].reference_count += 1
     if tracks_latency:
@@ -131,7 +121,9 @@ def free_skb(run: RunState, skb_id: SkbId) -> None:
     if skb.kind <= PacketKind.SYN_RESET:
         release_attempt(run, skb.owner_id)
     elif skb.kind <= PacketKind.ACK:
-        release_transfer(run, skb.owner_id)
+        release_stream(run, skb.owner_id)
+        if skb.acked_stream_id != NULL_ROW_INDEX:
+            release_stream(run, skb.acked_stream_id)
     else:
         release_connection(run, skb.owner_id)
     skb.route_id = RouteId(run.skbs.free)
@@ -300,13 +292,6 @@ def add_skb_to_hop_traffic_counters(run: RunState, hop: HopRow, skb: Skb) -> Non
     if is_in_measured_period(run):
         hop.passed_packet_count += skb.packet_count
         hop.passed_payload_bytes += skb.payload_bytes
-
-
-def count_implied_ack(run: RunState, route: RouteRow) -> None:
-    """Add an ACK that is not simulated as a packet to the device counters along its route."""
-    if is_in_measured_period(run):
-        for index in range(route.hop_count + 1):
-            get_hop(run, route, index).passed_packet_count += 1
 
 
 def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:

@@ -1,7 +1,6 @@
 """Sends a channel's requests as streams, of which one connection carries many at a time.
 
-Each stream is a TCP transfer of its own. The streams of a connection share its congestion state,
-but each may fill the whole window, and a lost segment delays the others only after a timeout.
+They are messages in the connection's two TCP streams, so a lost segment delays all later ones.
 """
 
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -140,23 +139,17 @@ def should_retire_connection(
     )
 
 
-@event(unit="channels")
 def write_request(run: RunState, attempt_id: AttemptId) -> None:
     """Send a request over the multiplexed (HTTP/2-style) connection assigned to it.
 
-    If TCP is waiting to retransmit earlier data, the request is delayed until after that.
+    If TCP is waiting to retransmit earlier data, the request does not reach IPVS before that.
     """
     attempt = run.attempts[attempt_id]
     conn = run.connections[attempt.connection_id]
     if attempt.is_finished or conn.is_closed:
         return
-    if is_waiting_for_tcp_retransmit(run, conn):
-        wait_ps = conn.retransmit_at_ps + 2 * conn.handshake_rtt_ps - run.now_ps
-        channel = get_connection_manager(run, attempt.client_id)
-        subchannels.schedule_channel_event(run, channel, wait_ps, Event.write_request(attempt_id))
-        return
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
-    if try_forward_on_open_connection(run, attempt_id):
+    if is_waiting_for_tcp_retransmit(run, conn) or try_forward_on_open_connection(run, attempt_id):
         primitives.push_operation(run, Event.use_connection(attempt_id))
 
 

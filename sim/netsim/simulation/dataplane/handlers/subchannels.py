@@ -28,7 +28,6 @@ from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     close_connection,
     close_gracefully,
-    leave_accept_queue,
 )
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
@@ -368,7 +367,6 @@ def handle_connect_success(run: RunState, attempt_id: AttemptId) -> None:
         run.connections[attempt.connection_id],
     )
     subchannel.connection_id, subchannel.failure_count = attempt.connection_id, 0
-    leave_accept_queue(run, conn)  # The server accepts it even if no request follows.
     conn.is_shared, conn.subchannel_id = 1, attempt.subchannel_id
     conn.attempt_id = conn.streams.head = attempt.subchannel_id = NULL_ROW_INDEX
     conn.reference_count += 1

@@ -1,7 +1,6 @@
 """The state of a TCP connection as a whole: its routes, its accept queue entry and its closing."""
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.linux.congestion import steps
 from netsim.network.linux.conntrack.layout import (
     CLOSED_BY_CLIENT,
     CLOSED_BY_CLIENT_WITH_REUSE,
@@ -11,25 +10,25 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.network.linux.conntrack.ports import try_enter_time_wait
 from netsim.network.linux.conntrack.steps import end_connection as end_flow
+from netsim.simulation.dataplane.handlers.failure_notes import note_connection_drop
+from netsim.simulation.dataplane.handlers.implied_acks import get_ack_route_id
 from netsim.simulation.dataplane.handlers.opcodes import (
     CLIENT_FIN,
     SERVER_FIN,
     PacketKind,
-    ServerRequestPhase,
     ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.primitives import (
     call_unit,
-    schedule_event,
 )
 from netsim.simulation.dataplane.handlers.registry import Event
 from netsim.simulation.dataplane.handlers.skb import (
     create_skb,
     forward_skb,
 )
+from netsim.simulation.dataplane.handlers.tcp_stream import schedule_stream_timer
 from netsim.simulation.dataplane.keys import (
     RandomKeyPurpose,
-    SimultaneousEventPriority,
     derive_key,
 )
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
@@ -38,7 +37,8 @@ from netsim.simulation.dataplane.tables import (
     ConnectionRow,
     RunState,
 )
-from netsim.simulation.dataplane.tables.ids import ConnectionId, Ps
+from netsim.simulation.dataplane.tables.failures import Reason
+from netsim.simulation.dataplane.tables.ids import ConnectionId, Ps, ServerId
 
 
 def get_connection_routes(run: RunState, conn_id: ConnectionId) -> ConnectionRoutesRow:
@@ -64,9 +64,28 @@ def is_waiting_for_tcp_retransmit(run: RunState, conn: ConnectionRow) -> bool:
 
 def record_handshake_rtt(conn: ConnectionRow, rtt_ps: Ps) -> None:
     """Initialize the RTT estimates of both directions from the handshake."""
-    conn.handshake_rtt_ps = rtt_ps
-    steps.set_handshake_rtt(conn.client_congestion_state, rtt_ps)
-    steps.set_handshake_rtt(conn.server_congestion_state, rtt_ps)
+    conn.handshake_rtt_ps = conn.client_socket.srtt_ps = conn.server_socket.srtt_ps = rtt_ps
+
+
+def overflows_accept_queue(run: RunState, conn: ConnectionRow, server_id: ServerId) -> bool:
+    """Return whether a full accept queue makes a server drop a handshake packet, and note it.
+
+    The queue holds one more than the backlog (`sk_acceptq_is_full` in net/sock.h). Half-open
+    connections do not count, and SYN cookies leave their own queue without a limit.
+    """
+    server = run.servers[server_id]
+    if server.accept_queue_length <= server.listen_backlog:
+        return False
+    conn.found_listen_backlog_full = 1
+    note_connection_drop(run, conn, Reason.BACKLOG, server_id)
+    return True
+
+
+def join_accept_queue(run: RunState, conn: ConnectionRow) -> None:
+    """Count a connection as waiting for accept() while its first request waits for a worker."""
+    if not conn.is_accepted and not conn.is_shared and not conn.is_in_accept_queue:
+        conn.is_in_accept_queue = 1
+        run.servers[conn.server_id].accept_queue_length += 1
 
 
 def accept_connection(run: RunState, conn: ConnectionRow) -> bool:
@@ -86,13 +105,10 @@ def leave_accept_queue(run: RunState, conn: ConnectionRow) -> None:
 
 
 def remove_connection_from_server_counts(run: RunState, conn: ConnectionRow) -> None:
-    """Remove a connection from its server's accept queue and count of open connections.
+    """Remove a connection from its server's count of open connections.
 
-    If its request is waiting for a worker, it stays in the queue: Linux keeps a closed connection
-    there until the server accepts it.
+    It stays in the accept queue: Linux keeps a closed connection there until it is accepted.
     """
-    if conn.server_request_phase == ServerRequestPhase.IDLE:
-        leave_accept_queue(run, conn)
     if run.task_limits.rows > 0 and conn.server_id != NULL_ROW_INDEX:
         server = run.servers[conn.server_id]
         if (
@@ -118,18 +134,16 @@ def close_gracefully(run: RunState, conn_id: ConnectionId) -> None:
 def send_fin(run: RunState, conn_id: ConnectionId, side: int) -> None:
     """Send a TCP FIN from the client or the server: `side` is `CLIENT_FIN` or `SERVER_FIN`.
 
-    The client's FIN counts as three packets, to include the CPU cost of its ACKs of the handshake
-    and of the server's FIN. Nothing waits for these packets.
+    The client's FIN counts as two packets, to include its ACK of the server's FIN. Nothing waits
+    for these packets.
     """
-    conn, route_set = run.connections[conn_id], get_connection_routes(run, conn_id)
-    route_id = (
-        route_set.request_ack_route_id if side == SERVER_FIN else route_set.response_ack_route_id
-    )
+    conn = run.connections[conn_id]
+    route_id = get_ack_route_id(run, conn, int(side == CLIENT_FIN))
     key = derive_key(conn.entity_key, RandomKeyPurpose.FIN, side)
     skb_id = create_skb(
         run, route_id, key, conn.flow_hash, PacketKind.FIN, conn_id, transmission_id=side
     )
-    run.skbs[skb_id].packet_count = 1 if side == SERVER_FIN else 3
+    run.skbs[skb_id].packet_count = 1 if side == SERVER_FIN else 2
     forward_skb(run, skb_id, run.now_ps)
 
 
@@ -169,13 +183,9 @@ def close_connection(run: RunState, conn_id: ConnectionId) -> None:
     if conn.flow_id >= 0:
         tables = conntrack_state_at(run.conntrack_tables_address)
         end_flow(tables, conn.flow_id, run.now_ps, enter_time_wait(run, conn))
-    transfer_id = conn.blocked_response_transfer_id
-    if transfer_id != NULL_ROW_INDEX and run.transfers[transfer_id].blocks_server_worker:
-        key = derive_key(run.transfers[transfer_id].entity_key, RandomKeyPurpose.ABORT, 0)
-        schedule_event(
-            run,
-            run.now_ps + conn.handshake_rtt_ps // 2 + 1,
-            SimultaneousEventPriority.FINISH,
-            key,
-            Event.abort_transfer(transfer_id),
+    stream_id = conn.server_socket.stream_id
+    if stream_id != NULL_ROW_INDEX and run.tcp_streams[stream_id].transfers.head != NULL_ROW_INDEX:
+        time_ps, abort = run.now_ps + conn.handshake_rtt_ps // 2 + 1, Event.abort_writes(stream_id)
+        schedule_stream_timer(
+            run, run.tcp_streams[stream_id], time_ps, RandomKeyPurpose.ABORT, abort
         )

@@ -26,6 +26,7 @@ from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
 from netsim.simulation.dataplane.handlers.failure_notes import (
     note_connection_drop,
 )
+from netsim.simulation.dataplane.handlers.implied_acks import charge_acks
 from netsim.simulation.dataplane.handlers.latency_breakdown import (
     add_elapsed_time_to_latency,
     compute_and_record_message_cpu_ps,
@@ -57,6 +58,7 @@ from netsim.simulation.dataplane.handlers.skb import (
 from netsim.simulation.dataplane.handlers.tcp_connection import (
     get_connection_routes,
     is_refused_by_fault,
+    overflows_accept_queue,
     record_handshake_rtt,
 )
 from netsim.simulation.dataplane.handlers.vip_outage import (
@@ -403,14 +405,9 @@ def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: S
         return
     if server_id != NULL_ROW_INDEX:
         server = run.servers[server_id]
-        # The queue holds one more than the backlog (`sk_acceptq_is_full` in net/sock.h).
-        if server.accept_queue_length > server.listen_backlog:
-            conn.found_listen_backlog_full = 1
-            note_connection_drop(run, conn, Reason.BACKLOG, server_id)
+        if overflows_accept_queue(run, conn, server_id):
             schedule_syn_retry(run, attempt_id, retry_count)
             return
-        server.accept_queue_length += 1
-        conn.is_in_accept_queue = 1
         if server.connection_and_dns_limits_id != NULL_ROW_INDEX:
             run.task_limits[server.connection_and_dns_limits_id].open_connections += 1
         conn.server_process_epoch = server.process_epoch
@@ -444,6 +441,7 @@ def handle_syn_ack(run: RunState, attempt_id: AttemptId, skb_id: SkbId) -> None:
         run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_CPU
     )
     record_handshake_rtt(conn, run.now_ps - attempt.syn_sent_at_ps)
+    charge_acks(run, conn, is_from_client=1, count=1)
     conn.last_used_ps = run.now_ps
     attempt.is_connecting = 0
     if get_sending_client(run, attempt_id).connection_manager_id != NULL_ROW_INDEX:

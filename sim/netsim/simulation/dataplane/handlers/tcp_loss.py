@@ -1,7 +1,8 @@
-"""TCP loss detection and recovery, as in Linux with SACK and RACK (RFC 8985).
+"""How a TCP sender reacts to ACKs and to their absence, with SACK and RACK (RFC 8985).
 
-The sender detects a loss when data sent later is acknowledged. If there is none, it sends a tail
-loss probe, and finally falls back to the retransmission timeout.
+An ACK tells the sender of all that had arrived when it was sent, so it also replaces earlier ACKs
+that were lost. The sender detects a loss when data sent later is acknowledged. If there is none,
+it sends a tail loss probe, and finally falls back to the retransmission timeout.
 """
 
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -10,296 +11,228 @@ from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.steps import send_request_on_connection
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.primitives import (
-    append_queue_entry,
+    insert_queue_entry,
     pop_linked_queue_front,
-    push_operation,
-    schedule_event,
 )
-from netsim.simulation.dataplane.handlers.registry import Event, event
-from netsim.simulation.dataplane.handlers.skb import (
-    get_loss_count_from_transmission_id,
-    get_skb_number_from_transmission_id,
-    make_transmission_id,
-)
+from netsim.simulation.dataplane.handlers.registry import event
+from netsim.simulation.dataplane.handlers.skb import count_packets
 from netsim.simulation.dataplane.handlers.tcp_send import (
-    compute_rto_ps,
-    get_mss_bytes,
-    get_sender_congestion_state,
+    count_sendable_bytes,
+    retransmit,
     send_pending_data,
     send_segment,
-    update_window_on_ack,
+    take_new_segment,
 )
-from netsim.simulation.dataplane.keys import (
-    RandomKeyPurpose,
-    SimultaneousEventPriority,
-    derive_key,
+from netsim.simulation.dataplane.handlers.tcp_stream import (
+    DUPLICATE_SEGMENT,
+    can_send,
+    fail_stream_after,
+    skip_segment_bytes,
+    unpack_segment_id,
 )
-from netsim.simulation.dataplane.tables import NEVER, TCP, UNSET, RunState, Skb
-from netsim.simulation.dataplane.tables.ids import Ps, SkbId, TransferId
-
-#: A segment that is lost more often gets a new number, because its ID holds only this many losses.
-MAX_LOSS_COUNT_IN_TRANSMISSION_ID = 62
-
-
-def handle_ack(
-    run: RunState,
-    transfer_id: TransferId,
-    size_bytes: int,
-    sent_at_ps: Ps,
-    rtt_ps: Ps,
-    *,
-    was_retransmitted: bool,
-) -> None:
-    """Process a TCP ACK at the sender: update the congestion window, detect losses and send more.
-
-    The ACK covers `size_bytes` of data that was sent at `sent_at_ps`. `rtt_ps` is the measured
-    round-trip time, or `UNSET` if the ACK provides no measurement.
-    """
-    update_window_on_ack(
-        run, transfer_id, size_bytes, sent_at_ps, rtt_ps, was_retransmitted=was_retransmitted
-    )
-    transfer, window = run.transfers[transfer_id], get_sender_congestion_state(run, transfer_id)
-    transfer.in_flight_bytes -= size_bytes
-    transfer.last_ack_at_ps = run.now_ps
-    transfer.consecutive_rto_count = 0
-    while transfer.undetected_losses.head != NULL_ROW_INDEX:
-        if run.queue_entries[transfer.undetected_losses.head].third > window.newest_acked_sent_ps:
-            break
-        detect_loss(run, transfer_id)
-    send_pending_data(run, transfer_id, is_new_write=False)
-    if (
-        transfer.undetected_losses.head != NULL_ROW_INDEX
-        and not run.connections[transfer.connection_id].is_closed
-    ):
-        arm_retransmit_timer(run, transfer_id)
+from netsim.simulation.dataplane.handlers.tcp_timers import (
+    arm_retransmit_timer,
+    compute_probe_time_ps,
+    compute_rack_deadline_ps,
+    compute_timer_deadline_ps,
+    find_oldest_loss_ps,
+)
+from netsim.simulation.dataplane.tables import (
+    NEVER,
+    TCP,
+    UNSET,
+    CongestionState,
+    RunState,
+    TcpStream,
+)
+from netsim.simulation.dataplane.tables.ids import Ps, StreamId
 
 
-def detect_loss(run: RunState, transfer_id: TransferId) -> None:
-    """Let a TCP sender notice its oldest lost segment, queue it again and reduce its window."""
-    transfer, mss_bytes = run.transfers[transfer_id], get_mss_bytes(run, transfer_id)
-    size_bytes, transmission_id, sent_at_ps = pop_linked_queue_front(
-        run, transfer.undetected_losses
-    )
-    transfer.in_flight_bytes -= size_bytes
-    in_flight_packets = -(-transfer.in_flight_bytes // mss_bytes)
-    steps.on_loss(
-        get_sender_congestion_state(run, transfer_id),
-        -(-size_bytes // mss_bytes),
-        in_flight_packets,
-        sent_at_ps,
-        get_loss_count_from_transmission_id(transmission_id) > 1,
-    )
-    append_queue_entry(run, transfer.retransmit_queue, size_bytes, transmission_id)
-
-
-def handle_lost_ack(run: RunState, ack: Skb) -> None:
-    """Model the loss of a TCP ACK: a later cumulative ACK covers its data one round trip later."""
-    transfer = run.transfers[ack.owner_id]
-    time_ps = run.now_ps + run.connections[transfer.connection_id].handshake_rtt_ps
-    key = derive_key(
-        transfer.entity_key,
-        RandomKeyPurpose.ACK_REPLACING_LOST_ACK,
-        get_skb_number_from_transmission_id(ack.transmission_id),
-    )
-    operation = (
-        Event.replace_lost_retransmit_ack(ack.owner_id, ack.data_or_acked_bytes, ack.sent_at_ps)
-        if get_loss_count_from_transmission_id(ack.transmission_id) > 0
-        else Event.replace_lost_ack(ack.owner_id, ack.data_or_acked_bytes, ack.sent_at_ps)
-    )
-    schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, operation)
+def pack_arrival(size_bytes: int, is_retransmission: int) -> int:
+    """Pack the size of a received segment with whether it was a retransmission."""
+    return 2 * size_bytes + is_retransmission
 
 
 @event()
-def replace_lost_ack(
-    run: RunState, transfer_id: TransferId, size_bytes: int, sent_at_ps: Ps
-) -> None:
-    """Acknowledge a segment whose own ACK was lost, as a later ACK would."""
-    handle_ack(run, transfer_id, size_bytes, sent_at_ps, UNSET, was_retransmitted=False)
+def handle_ack(run: RunState, stream_id: StreamId, ack_sent_ps: Ps) -> None:
+    """Process an ACK at the sender: update the congestion window, detect losses and send more."""
+    packets = acknowledge_arrivals(run, run.tcp_streams[stream_id], ack_sent_ps, run.now_ps)
+    if packets > 0:
+        recover_and_send(run, stream_id, packets)
 
 
-@event()
-def replace_lost_retransmit_ack(
-    run: RunState, transfer_id: TransferId, size_bytes: int, sent_at_ps: Ps
-) -> None:
-    """Acknowledge a retransmission whose own ACK was lost, as a later ACK would."""
-    handle_ack(run, transfer_id, size_bytes, sent_at_ps, UNSET, was_retransmitted=True)
-
-
-def record_lost_segment(
-    run: RunState, transfer_id: TransferId, size_bytes: int, transmission_id: int, sent_at_ps: Ps
-) -> None:
-    """Record that a TCP segment was dropped, so that the sender later retransmits it."""
-    transfer = run.transfers[transfer_id]
-    if run.connections[transfer.connection_id].is_closed:
-        return
-    if get_loss_count_from_transmission_id(transmission_id) == MAX_LOSS_COUNT_IN_TRANSMISSION_ID:
-        transfer.skb_count += 1
-        transmission_id = make_transmission_id(transfer.skb_count, 0)
-    append_queue_entry(run, transfer.undetected_losses, size_bytes, transmission_id + 1, sent_at_ps)
-    transfer.lost_unretransmitted_bytes += size_bytes
-    arm_retransmit_timer(run, transfer_id)
-
-
-def record_partial_loss(run: RunState, skb_id: SkbId, packets: int, *, is_tail: bool) -> None:
-    """Record that some packets of an skb were lost, so that TCP later retransmits them.
-
-    `is_tail` is True if they were its last packets. The ACK of the others then does not reveal the
-    loss.
-    """
-    skb = run.skbs[skb_id]
-    transfer_id, size_bytes = skb.owner_id, packets * run.routes[skb.route_id].mss_bytes
-    transfer = run.transfers[transfer_id]
-    transfer.skb_count += 1
-    transmission_id = make_transmission_id(
-        transfer.skb_count, get_loss_count_from_transmission_id(skb.transmission_id)
+def acknowledge_arrivals(run: RunState, stream: TcpStream, until_ps: Ps, ack_at_ps: Ps) -> int:
+    """Tell a sender at `ack_at_ps` what had arrived by `until_ps`. Return the number of packets."""
+    arrivals, before = stream.unacked_arrivals, stream.in_flight_packets
+    has_more = (
+        arrivals.head != NULL_ROW_INDEX and run.queue_entries[arrivals.head].first <= until_ps
     )
-    # A lost tail counts as sent later than the rest, whose ACK therefore does not reveal the loss.
-    record_lost_segment(run, transfer_id, size_bytes, transmission_id, skb.sent_at_ps + is_tail)
-
-
-def compute_rto_deadline_ps(run: RunState, transfer_id: TransferId) -> Ps:
-    """Return the time at which a TCP sender's retransmission timeout (RTO) expires.
-
-    The timeout starts when the oldest segment with an undetected loss was sent, or at the last tail
-    loss probe if that is later.
-    """
-    transfer = run.transfers[transfer_id]
-    entry = run.queue_entries[transfer.undetected_losses.head]
-    return max(entry.third, transfer.last_tail_loss_probe_at_ps) + compute_rto_ps(
-        Ps(get_sender_congestion_state(run, transfer_id).srtt_ps), transfer.consecutive_rto_count
-    )
-
-
-def compute_tail_loss_probe_time_ps(run: RunState, transfer_id: TransferId) -> Ps:
-    """Return when a TCP sender should send a tail loss probe, or `NEVER` if it should not."""
-    transfer = run.transfers[transfer_id]
-    window = get_sender_congestion_state(run, transfer_id)
-    packets = -(-transfer.in_flight_bytes // get_mss_bytes(run, transfer_id))
-    return Ps(
-        steps.compute_loss_probe_time(
-            window,
-            transfer.last_ack_at_ps,
-            packets,
-            transfer.last_tail_loss_probe_at_ps,
-            TCP.tlp_least_ps,
-            TCP.rto_min_ps,
+    while has_more:
+        arrived_ps, sent_ps, arrival = pop_linked_queue_front(run, arrivals)
+        has_more = (
+            arrivals.head != NULL_ROW_INDEX and run.queue_entries[arrivals.head].first <= until_ps
         )
-    )
+        is_sample = not has_more and arrived_ps > stream.lost_ack_sent_ps
+        acknowledge_segment(
+            run, stream, arrival, sent_ps, ack_at_ps, ack_at_ps - sent_ps if is_sample else UNSET
+        )
+    return before - stream.in_flight_packets
 
 
-def arm_retransmit_timer(run: RunState, transfer_id: TransferId) -> None:
-    """Set a TCP transfer's timer to fire by its next tail loss probe or retransmission timeout."""
-    transfer = run.transfers[transfer_id]
-    time_ps = max(
-        run.now_ps + 1,
-        min(
-            compute_rto_deadline_ps(run, transfer_id),
-            compute_tail_loss_probe_time_ps(run, transfer_id),
-        ),
+def acknowledge_segment(
+    run: RunState, stream: TcpStream, arrival: int, sent_ps: Ps, ack_at_ps: Ps, rtt_ps: Ps
+) -> None:
+    """Update a sender for one segment, as `pack_arrival` describes it. `rtt_ps` can be `UNSET`."""
+    window, size_bytes = run.congestion_states[stream.congestion_id], arrival >> 1
+    packets = count_packets(size_bytes, stream.mss_bytes)
+    if steps.needs_rate_samples(window):
+        load_bbr_delivery_rate_snapshot(run, window, sent_ps, rtt_ps)
+    steps.on_ack(
+        window,
+        ack_at_ps,
+        packets,
+        stream.in_flight_packets,
+        sent_ps + packets - 1,
+        rtt_ps,
+        arrival & 1,
     )
-    if transfer.consecutive_rto_count > 0 and not transfer.is_server_to_client:
-        conn = run.connections[transfer.connection_id]
-        conn.retransmit_at_ps = max(conn.retransmit_at_ps, time_ps)
-        time_ps = max(run.now_ps + 1, min(time_ps, transfer.tcp_user_timeout_deadline_ps))
-    if time_ps >= transfer.timer_at_ps:
-        return
-    transfer.timer_at_ps = time_ps
-    transfer.retransmit_timer_sequence_number += 1
-    key = derive_key(
-        transfer.entity_key, RandomKeyPurpose.RETRY, transfer.retransmit_timer_sequence_number
-    )
-    schedule_event(
-        run,
-        time_ps,
-        SimultaneousEventPriority.TIMEOUT,
-        key,
-        Event.handle_retransmit_timer(transfer_id, transfer.retransmit_timer_sequence_number),
-    )
+    stream.in_flight_packets -= packets
+    stream.acked_bytes += size_bytes
+    stream.last_ack_at_ps, stream.last_probe_ps, stream.consecutive_rto_count = ack_at_ps, -NEVER, 0
+    loss_id = stream.undetected_losses.head
+    if loss_id == NULL_ROW_INDEX:
+        if sent_ps == stream.repairing_probe_ps:
+            steps.on_loss_probe_ack(window, stream.in_flight_packets)
+    elif run.queue_entries[loss_id].first < sent_ps:
+        stream.sacked_packets += packets
 
 
-def send_loss_probe(run: RunState, transfer_id: TransferId) -> None:
-    """Retransmit one packet regardless of the window, so that its ACK reveals earlier losses."""
-    transfer = run.transfers[transfer_id]
-    entry = run.queue_entries[transfer.undetected_losses.head]
-    probe_bytes = min(entry.first, get_mss_bytes(run, transfer_id))
-    if probe_bytes < entry.first:
-        entry.first -= probe_bytes
+def load_bbr_delivery_rate_snapshot(
+    run: RunState, window: CongestionState, sent_at_ps: Ps, rtt_ps: Ps
+) -> None:
+    """Look up how much data had been delivered when a now acknowledged skb was sent.
+
+    The values are stored in `window`, where BBR uses them to estimate the delivery rate.
+    """
+    window.delivered_packets_at_skb_send = UNSET
+    while (
+        window.in_flight_delivery_snapshots.head != NULL_ROW_INDEX
+        and run.queue_entries[window.in_flight_delivery_snapshots.head].first <= sent_at_ps
+    ):
+        _, delivered, last_delivery_at_ps = pop_linked_queue_front(
+            run, window.in_flight_delivery_snapshots
+        )
+        last_acked_skb_sent_ps, _, _ = pop_linked_queue_front(
+            run, window.in_flight_delivery_snapshots
+        )
+        if rtt_ps >= 0:
+            window.delivered_packets_at_skb_send = delivered
+            window.last_delivery_before_skb_sent_ps = last_delivery_at_ps
+            window.rate_sample_send_start_ps = last_acked_skb_sent_ps
+
+
+def recover_and_send(run: RunState, stream_id: StreamId, acked_packets: int) -> None:
+    """Detect the losses that RACK's deadline has passed for, and send what the window allows."""
+    stream = run.tcp_streams[stream_id]
+    while compute_rack_deadline_ps(run, stream) <= run.now_ps:
+        detect_loss(run, stream)
+    window = run.congestion_states[stream.congestion_id]
+    steps.reduce_rate_proportionally(window, acked_packets, stream.in_flight_packets)
+    send_pending_data(run, stream_id, is_new_write=False)
+
+
+def detect_loss(run: RunState, stream: TcpStream) -> None:
+    """Let a TCP sender notice its oldest lost segment, queue it again and reduce its window."""
+    sent_ps, segment_id, size_bytes = pop_linked_queue_front(run, stream.undetected_losses)
+    offset, is_retransmission = unpack_segment_id(segment_id)
+    packets = count_packets(size_bytes, stream.mss_bytes)
+    stream.in_flight_packets -= packets
+    stream.sacked_packets = 0
+    window = run.congestion_states[stream.congestion_id]
+    steps.on_loss(window, packets, stream.in_flight_packets, sent_ps, is_retransmission)
+    insert_queue_entry(run, stream.retransmit_queue, offset, size_bytes)
+
+
+def send_loss_probe(run: RunState, stream_id: StreamId) -> None:
+    """Send one packet regardless of the congestion window, so that its ACK reveals any losses."""
+    stream = run.tcp_streams[stream_id]
+    has_new = stream.sent_offset < stream.written_offset and stream.writing_transfer_id < 0
+    size_bytes = count_sendable_bytes(run, stream, stream.mss_bytes) if has_new else 0
+    if size_bytes > 0:
+        send_segment(run, stream_id, take_new_segment(run, stream, size_bytes), size_bytes)
+    elif stream.undetected_losses.head == NULL_ROW_INDEX:
+        send_segment(run, stream_id, DUPLICATE_SEGMENT, 1)
     else:
-        pop_linked_queue_front(run, transfer.undetected_losses)
-    transfer.skb_count += 1
-    transfer.lost_unretransmitted_bytes -= probe_bytes
-    send_segment(run, transfer_id, probe_bytes, transfer.skb_count, 0)
-    transfer.last_tail_loss_probe_at_ps = Ps(
-        get_sender_congestion_state(run, transfer_id).last_sent_ps
-    )
-    if transfer.undetected_losses.head != NULL_ROW_INDEX:
-        arm_retransmit_timer(run, transfer_id)
+        loss = run.queue_entries[stream.undetected_losses.head]
+        segment_id, size_bytes = loss.second, min(loss.third, stream.mss_bytes)
+        loss.second, loss.third = (
+            skip_segment_bytes(segment_id, size_bytes),
+            loss.third - size_bytes,
+        )
+        if loss.third == 0:
+            pop_linked_queue_front(run, stream.undetected_losses)
+        send_segment(run, stream_id, segment_id, size_bytes)
+        stream.repairing_probe_ps = Ps(run.congestion_states[stream.congestion_id].last_sent_ps)
 
 
-def reset_if_backend_removed(run: RunState, transfer_id: TransferId) -> bool:
-    """Reset the connection if IPVS has removed its backend, and return whether it did.
+def retransmit_after_timeout(run: RunState, stream_id: StreamId) -> None:
+    """Start again from one packet, or reset the connection if IPVS has removed its backend.
 
     A retransmission passes IPVS again. With `expire_nodest_conn`, the entry is deleted and the
     client receives an RST a round trip later.
     """
-    transfer = run.transfers[transfer_id]
-    conn = run.connections[transfer.connection_id]
-    if conn.flow_id < 0 or send_request_on_connection(
-        conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
+    stream = run.tcp_streams[stream_id]
+    conn = run.connections[stream.connection_id]
+    if stream.consecutive_rto_count == 0:
+        # Linux counts `TCP_USER_TIMEOUT` from the first retransmission (`retrans_stamp`).
+        limit_ps = run.clients[conn.client_id].socket.user_timeout_ps
+        has_limit = limit_ps >= 0 and not stream.is_server_to_client
+        stream.user_timeout_at_ps = run.now_ps + limit_ps if has_limit else NEVER
+    stream.consecutive_rto_count += 1
+    tables = conntrack_state_at(run.conntrack_tables_address)
+    if not (
+        stream.is_server_to_client
+        or conn.flow_id < 0
+        or send_request_on_connection(tables, conn.flow_id, run.now_ps)
     ):
-        return False
-    key = derive_key(
-        transfer.entity_key, RandomKeyPurpose.RESET, transfer.retransmit_timer_sequence_number
-    )
-    schedule_event(
-        run,
-        run.now_ps + max(1, conn.handshake_rtt_ps),
-        SimultaneousEventPriority.TIMEOUT,
-        key,
-        Event.handle_connection_failure(transfer.attempt_id, RequestOutcome.RESET),
-    )
-    return True
+        fail_stream_after(run, stream, conn.handshake_rtt_ps, RequestOutcome.RESET)
+        return
+    steps.on_timeout(run.congestion_states[stream.congestion_id])
+    while stream.undetected_losses.head != NULL_ROW_INDEX:
+        detect_loss(run, stream)
+    if stream.retransmit_queue.head == NULL_ROW_INDEX:
+        send_segment(run, stream_id, DUPLICATE_SEGMENT, 1)
+    else:
+        retransmit(run, stream_id, stream.mss_bytes)
 
 
 @event()
-def handle_retransmit_timer(
-    run: RunState, transfer_id: TransferId, retransmit_timer_sequence_number: int
-) -> None:
-    """Send a TCP tail loss probe or handle a retransmission timeout, whichever is due.
+def handle_retransmit_timer(run: RunState, stream_id: StreamId) -> None:
+    """Handle RACK's deadline, a tail loss probe or a retransmission timeout, whichever is due.
 
-    `retransmit_timer_sequence_number` numbers the timers of a transfer. All but the latest are
-    ignored. The connection fails if `tcp_retries2` retransmissions in a row went unanswered, or if
-    its `TCP_USER_TIMEOUT` has expired.
+    The connection fails if `tcp_retries2` retransmissions in a row went unanswered, or if its
+    `TCP_USER_TIMEOUT` has expired.
     """
-    transfer = run.transfers[transfer_id]
-    if retransmit_timer_sequence_number != transfer.retransmit_timer_sequence_number:
+    stream = run.tcp_streams[stream_id]
+    if stream.timer_at_ps != run.now_ps:
         return
-    transfer.timer_at_ps = NEVER
-    conn = run.connections[transfer.connection_id]
-    if conn.is_closed or transfer.undetected_losses.head == NULL_ROW_INDEX:
+    stream.timer_at_ps = NEVER
+    if find_oldest_loss_ps(run, stream) == NEVER or not can_send(run, stream):
         return
-    if transfer.consecutive_rto_count >= TCP.retries2 or (
-        transfer.consecutive_rto_count > 0 and run.now_ps >= transfer.tcp_user_timeout_deadline_ps
+    if stream.consecutive_rto_count >= TCP.retries2 or (
+        stream.consecutive_rto_count > 0 and run.now_ps >= stream.user_timeout_at_ps
     ):
-        outcome = RequestOutcome.MTU if conn.exceeded_mtu else RequestOutcome.TIMEOUT
-        push_operation(run, Event.handle_connection_failure(transfer.attempt_id, outcome))
+        is_mtu = run.connections[stream.connection_id].exceeded_mtu
+        fail_stream_after(
+            run, stream, Ps(0), RequestOutcome.MTU if is_mtu else RequestOutcome.TIMEOUT
+        )
         return
-    time_ps = compute_tail_loss_probe_time_ps(run, transfer_id)
-    if min(compute_rto_deadline_ps(run, transfer_id), time_ps) > run.now_ps:
-        arm_retransmit_timer(run, transfer_id)
-        return
-    if time_ps < NEVER:
-        send_loss_probe(run, transfer_id)
-        return
-    if transfer.consecutive_rto_count == 0:
-        # Linux counts `TCP_USER_TIMEOUT` from the first retransmission (`retrans_stamp`).
-        limit_ps = run.clients[conn.client_id].socket.user_timeout_ps
-        has_limit = limit_ps >= 0 and not transfer.is_server_to_client
-        transfer.tcp_user_timeout_deadline_ps = run.now_ps + limit_ps if has_limit else NEVER
-    transfer.consecutive_rto_count += 1
-    if not transfer.is_server_to_client and reset_if_backend_removed(run, transfer_id):
-        return
-    steps.on_timeout(get_sender_congestion_state(run, transfer_id))
-    while transfer.undetected_losses.head != NULL_ROW_INDEX:
-        detect_loss(run, transfer_id)
-    send_pending_data(run, transfer_id, is_new_write=False)
+    if compute_rack_deadline_ps(run, stream) <= run.now_ps:
+        recover_and_send(run, stream_id, 1)
+    elif compute_timer_deadline_ps(run, stream) <= run.now_ps:
+        if compute_probe_time_ps(run, stream) < NEVER:
+            send_loss_probe(run, stream_id)
+        else:
+            retransmit_after_timeout(run, stream_id)
+        stream.last_probe_ps = run.now_ps
+    arm_retransmit_timer(run, stream_id)

@@ -1,102 +1,60 @@
-"""Sends one message over an open TCP connection.
+"""Sends the bytes of a TCP stream, as far as its windows, pacing and TCP small queues allow.
 
 The windows come from `netsim.network.linux.congestion`. Lost segments (see `tcp_loss`) are
-retransmitted before new data. The receiver sends ACKs only while the sender has more to send,
-because the next message carries the final ones.
+retransmitted before new data. Messages that had to wait share packets.
 """
 
-from netsim.core.jit.records import NULL_ROW_INDEX, init_row
+from netsim.core.jit.compiled import always_inline
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.congestion import steps
-from netsim.network.linux.congestion.window import CongestionState
 from netsim.network.linux.segmentation import compute_skb_bytes, is_rest_of_write_split_in_two_skbs
 from netsim.simulation.dataplane.handlers.cpu import start_cpu_work
-from netsim.simulation.dataplane.handlers.opcodes import (
-    MessageKind,
-    PacketKind,
-    ServerSocketState,
-)
+from netsim.simulation.dataplane.handlers.implied_acks import charge_overdue_ack, clear_pending_ack
+from netsim.simulation.dataplane.handlers.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.primitives import (
-    allocate_row,
     append_queue_entry,
     pop_linked_queue_front,
 )
 from netsim.simulation.dataplane.handlers.registry import Event, event
 from netsim.simulation.dataplane.handlers.skb import (
     compute_stage_processing_time_ps,
-    count_implied_ack,
+    count_packets,
     create_skb,
     forward_skb,
-    get_loss_count_from_transmission_id,
-    get_skb_number_from_transmission_id,
-    make_transmission_id,
 )
-from netsim.simulation.dataplane.handlers.tcp_connection import get_connection_routes
-from netsim.simulation.dataplane.handlers.tsq import is_throttled_by_tsq, pause_transfer
-from netsim.simulation.dataplane.keys import (
-    RandomKeyPurpose,
-    derive_key,
+from netsim.simulation.dataplane.handlers.tcp_stream import (
+    can_send,
+    compute_rto_ps,
+    get_receiving_socket,
+    get_sender_and_receiver_nodes,
+    get_sending_socket,
+    make_segment_id,
+    make_stream_key,
 )
+from netsim.simulation.dataplane.handlers.tcp_timers import (
+    arm_retransmit_timer,
+    find_oldest_loss_ps,
+)
+from netsim.simulation.dataplane.handlers.tsq import is_throttled_by_tsq, pause_stream
+from netsim.simulation.dataplane.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import (
     NEVER,
     SKB_TRACKS_LATENCY_AND_TSQ,
     TCP,
-    UNSET,
     RouteRow,
     RunState,
-    TcpTransfer,
+    Skb,
+    TcpStream,
 )
-from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, RouteId, StageId, TransferId
+from netsim.simulation.dataplane.tables.ids import Ps, StageId, StreamId
 
-#: The most skbs sent in one event. The rest follow 1 ps later, so that the tables can grow.
-MAX_SKBS_PER_EVENT = 100
-
-
-def compute_rto_ps(srtt_ps: Ps, backoff: int) -> Ps:
-    """Return the retransmission timeout after `backoff` consecutive timeouts.
-
-    `srtt_ps` is the smoothed round-trip time. Each timeout doubles the result, up to a maximum.
-    """
-    return Ps(min(TCP.rto_max_ps, (srtt_ps + TCP.rto_min_ps) << min(backoff, 12)))
+#: The most skbs sent at a time. The rest follow 1 ps later, so that the tables can grow.
+MAX_SKBS_PER_EVENT = 50
 
 
-def create_transfer(
-    run: RunState, attempt_id: AttemptId, size_bytes: int, key: int, kind: int
-) -> TransferId:
-    """Create the state for sending one message over a request's connection, and return its ID.
-
-    `kind` is a `MessageKind`, such as a request or a response, and `key` seeds the random draws.
-    """
-    transfer_id = allocate_row(run, run.transfers)
-    run.attempts[attempt_id].reference_count += 1
-    init_row(
-        run.transfers[transfer_id],
-        attempt_id=attempt_id,
-        connection_id=run.attempts[attempt_id].connection_id,
-        kind=kind,
-        is_server_to_client=kind
-        in (MessageKind.SERVER_HELLO, MessageKind.RESPONSE, MessageKind.PONG),
-        size_bytes=max(1, size_bytes),
-        entity_key=key,
-        writer_thread_id=NULL_ROW_INDEX,
-        reader_thread_id=NULL_ROW_INDEX,
-        unread_skbs=NULL_ROW_INDEX,
-        undetected_losses=NULL_ROW_INDEX,
-        retransmit_queue=NULL_ROW_INDEX,
-        tsq_pending_skb_departures=NULL_ROW_INDEX,
-        timer_at_ps=NEVER,
-        last_ack_at_ps=-NEVER,
-        last_tail_loss_probe_at_ps=-NEVER,
-    )
-    return transfer_id
-
-
-def get_socket_window_bytes(run: RunState, transfer: TcpTransfer) -> int:
-    """Return how much of a message the socket buffers at both ends allow to be in flight."""
-    conn = run.connections[transfer.connection_id]
-    sender_id = run.clients[conn.client_id].node_id
-    receiver_id = NULL_ROW_INDEX if conn.server_id < 0 else run.servers[conn.server_id].node_id
-    if transfer.is_server_to_client:
-        sender_id, receiver_id = receiver_id, sender_id
+def get_socket_window_bytes(run: RunState, stream: TcpStream) -> int:
+    """Return how much of a stream the socket buffers at both ends allow to be in flight."""
+    sender_id, receiver_id = get_sender_and_receiver_nodes(run, stream)
     return min(
         run.outside.send_window_bytes if sender_id < 0 else run.nodes[sender_id].send_window_bytes,
         run.outside.receive_window_bytes
@@ -105,196 +63,173 @@ def get_socket_window_bytes(run: RunState, transfer: TcpTransfer) -> int:
     )
 
 
-def get_sender_congestion_state(run: RunState, transfer_id: TransferId) -> CongestionState:
-    """Return the congestion window and RTT estimates of the side that sends a TCP message."""
-    transfer = run.transfers[transfer_id]
-    conn = run.connections[transfer.connection_id]
-    return (
-        conn.server_congestion_state
-        if transfer.is_server_to_client
-        else conn.client_congestion_state
-    )
+def get_bulk_io_batch_packet_count(run: RunState, stream: TcpStream) -> int:
+    """Return how many packets the threads of a bulk flow handle at a time, or 0 for whole skbs."""
+    has_reader = stream.reader_thread_id != NULL_ROW_INDEX
+    return run.routes[stream.route_id].bulk_flow_packets_per_batch if has_reader else 0
 
 
-def get_route_of_data_packets(run: RunState, transfer_id: TransferId) -> RouteRow:
-    """Return the network path that the data packets of a TCP message take, unlike its ACKs."""
-    transfer = run.transfers[transfer_id]
-    route_set = get_connection_routes(run, transfer.connection_id)
-    return run.routes[
-        route_set.response_route_id if transfer.is_server_to_client else route_set.request_route_id
-    ]
-
-
-def get_mss_bytes(run: RunState, transfer_id: TransferId) -> int:
-    """Return the maximum segment size (MSS) on the network path of a TCP message."""
-    return get_route_of_data_packets(run, transfer_id).mss_bytes
-
-
-def get_bulk_io_batch_packet_count(run: RunState, transfer_id: TransferId) -> int:
-    """Return how many packets the threads of a bulk TCP transfer write or read at a time.
-
-    The result is 0 if they handle a whole packet buffer (skb) at a time, as other traffic does.
-    """
-    return (
-        0
-        if run.transfers[transfer_id].reader_thread_id == NULL_ROW_INDEX
-        else get_route_of_data_packets(run, transfer_id).bulk_flow_packets_per_batch
-    )
+def keeps_idle_window(run: RunState, stream: TcpStream) -> int:
+    """Return whether a stream's sender has turned `tcp_slow_start_after_idle` off."""
+    conn = run.connections[stream.connection_id]
+    if not stream.is_server_to_client:
+        return run.clients[conn.client_id].socket.keeps_idle_window
+    return 0 if conn.server_id < 0 else run.servers[conn.server_id].keeps_idle_window
 
 
 @event()
-def start_transfer(run: RunState, transfer_id: TransferId) -> None:
-    """Start to send a message over TCP, with as much data as the congestion window allows.
-
-    If the connection has been idle, the window is reduced first (slow start after idle).
-    """
-    transfer = run.transfers[transfer_id]
-    conn = run.connections[transfer.connection_id]
-    window = get_sender_congestion_state(run, transfer_id)
-    now_ps = run.now_ps
-    steps.on_idle_restart(
-        window,
-        now_ps,
-        now_ps - conn.last_used_ps,
-        compute_rto_ps(Ps(window.srtt_ps), 0),
-        TCP.initial_window_packets,
-    )
-    conn.last_used_ps = now_ps
-    mss_bytes = get_mss_bytes(run, transfer_id)
-    if transfer.size_bytes + mss_bytes > run.settings.max_skb_bytes and (  # Saves most divisions.
-        transfer.size_bytes > run.settings.max_skb_bytes // mss_bytes * mss_bytes
-    ):
-        transfer.tsq_limit_bytes = get_route_of_data_packets(run, transfer_id).tsq_limit_bytes
-    send_pending_data(run, transfer_id, is_new_write=True)
+def send_written_data(run: RunState, stream_id: StreamId) -> None:
+    """Start to send a new message. After a pause, the congestion window is reduced first."""
+    stream = run.tcp_streams[stream_id]
+    window = run.congestion_states[stream.congestion_id]
+    if stream.acked_bytes == stream.sent_offset:
+        restarts = window.cwnd > TCP.initial_window_packets and not keeps_idle_window(run, stream)
+        idle_ps = run.now_ps - window.last_sent_ps if restarts else 0
+        rto_ps = compute_rto_ps(Ps(window.srtt_ps), 0)
+        steps.on_idle_restart(window, run.now_ps, idle_ps, rto_ps, TCP.initial_window_packets)
+    run.connections[stream.connection_id].last_used_ps = run.now_ps
+    if stream.written_offset - stream.acked_bytes > run.settings.max_skb_bytes:
+        stream.tsq_limit_bytes = run.routes[stream.route_id].tsq_limit_bytes
+    send_pending_data(run, stream_id, is_new_write=True)
 
 
 @event()
-def resume_transfer(run: RunState, transfer_id: TransferId) -> None:
+def resume_stream(run: RunState, stream_id: StreamId) -> None:
     """Go on sending after a pause for pacing or TCP small queues."""
-    run.transfers[transfer_id].is_paused = 0
-    send_pending_data(run, transfer_id, is_new_write=False)
+    run.tcp_streams[stream_id].is_paused = 0
+    send_pending_data(run, stream_id, is_new_write=False)
 
 
-def send_pending_data(run: RunState, transfer_id: TransferId, *, is_new_write: bool) -> None:
-    """Send a TCP message's lost segments and then new data, until something blocks the sender.
+def send_pending_data(run: RunState, stream_id: StreamId, *, is_new_write: bool) -> None:
+    """Send a stream's lost segments and then new data, until something blocks the sender.
 
-    The limits are the congestion and receive windows, pacing and TCP small queues. `is_new_write`
-    is True if the application has just written the data, so that a packet buffer can hold at most
-    one write. A sender that had to wait has enough data for a full buffer.
+    `is_new_write` is True if the application has just written the data, so that an skb can hold at
+    most one write. A sender that had to wait has enough data for a full skb.
     """
-    transfer, window = run.transfers[transfer_id], get_sender_congestion_state(run, transfer_id)
-    mss_bytes = get_mss_bytes(run, transfer_id)
-    conn = run.connections[transfer.connection_id]
-    sent_skbs, is_split_tail, max_skb_bytes = 0, False, 0
-    while not conn.is_closed:
-        cwnd_bytes = window.cwnd * mss_bytes
-        if transfer.retransmit_queue.head != NULL_ROW_INDEX:
-            size_bytes = clamp_bytes_to_send_window(
-                transfer,
-                run.queue_entries[transfer.retransmit_queue.head].first,
-                cwnd_bytes,
-                mss_bytes,
-            )
-        elif transfer.sent_bytes < transfer.size_bytes and not transfer.is_writing:
-            max_skb_bytes = compute_max_skb_bytes(run, transfer, window, mss_bytes)
-            if is_new_write:
-                is_split_tail = is_rest_of_write_split_in_two_skbs(
-                    transfer.sent_bytes, transfer.write_bytes, max_skb_bytes, mss_bytes
-                )
-                max_skb_bytes = compute_skb_bytes(
-                    transfer.sent_bytes, transfer.write_bytes, max_skb_bytes, mss_bytes
-                )
-            pending_bytes = min(transfer.size_bytes - transfer.sent_bytes, max_skb_bytes)
-            if get_bulk_io_batch_packet_count(run, transfer_id) > 0:
-                pending_bytes = min(
-                    pending_bytes, get_bulk_io_batch_packet_count(run, transfer_id) * mss_bytes
-                )
-            if transfer.in_flight_bytes + pending_bytes > cwnd_bytes:
-                window.cwnd_limited_at_ps = run.now_ps
-            window_bytes = min(cwnd_bytes, get_socket_window_bytes(run, transfer))
-            size_bytes = clamp_bytes_to_send_window(
-                transfer, pending_bytes, window_bytes, mss_bytes
-            )
-        else:
-            if not transfer.is_writing and steps.needs_rate_samples(window):
-                steps.on_app_limited(window, -(-transfer.in_flight_bytes // mss_bytes))
-            return
-        if size_bytes == 0 or (
-            transfer.tsq_limit_bytes > 0
-            and is_throttled_by_tsq(run, transfer_id, window, size_bytes, mss_bytes)
-        ):
-            return
+    stream = run.tcp_streams[stream_id]
+    window = run.congestion_states[stream.congestion_id]
+    if not can_send(run, stream):
+        return
+    sent_skbs = 0
+    while has_data_to_send(stream) and send_next_skb(run, stream_id, is_new_write=is_new_write):
         sent_skbs += 1
-        if window.next_send_ps > run.now_ps or sent_skbs > MAX_SKBS_PER_EVENT:
-            pause_transfer(run, transfer_id, Ps(max(window.next_send_ps, run.now_ps + 1)))
-            return
-        if steps.needs_rate_samples(window):  # Saves a division.
-            steps.update_next_paced_send_time(window, run.now_ps, -(-size_bytes // mss_bytes))
-        if transfer.retransmit_queue.head != NULL_ROW_INDEX:
-            retransmit(run, transfer_id, size_bytes)
-            continue
-        transfer.sent_bytes += size_bytes
-        transfer.in_flight_bytes += size_bytes
-        transfer.skb_count += 1
-        if transfer.writer_thread_id == NULL_ROW_INDEX:
-            send_segment(run, transfer_id, size_bytes, transfer.skb_count, 0)
-        else:
-            start_skb_write(
-                run, transfer_id, size_bytes, max_skb_bytes, is_split_tail=is_split_tail
-            )
+        if sent_skbs == MAX_SKBS_PER_EVENT:
+            pause_stream(run, stream_id, run.now_ps + 1)
+            break
+    is_limited = stream.in_flight_packets >= window.cwnd
+    if sent_skbs > 0 or is_limited:
+        steps.record_window_usage(window, stream.in_flight_packets, is_limited)
+    if stream.sent_offset == stream.written_offset:
+        steps.on_app_limited(window, stream.in_flight_packets)
+    if find_oldest_loss_ps(run, stream) < NEVER:
+        arm_retransmit_timer(run, stream_id)
 
 
-def compute_max_skb_bytes(
-    run: RunState, transfer: TcpTransfer, window: CongestionState, mss_bytes: int
-) -> int:
-    """Return the largest skb that TCP would build now, as limited by TSO and the pacing rate."""
-    tso_bytes = run.settings.max_skb_bytes // mss_bytes * mss_bytes
-    if transfer.size_bytes <= tso_bytes:
-        return tso_bytes
-    return min(tso_bytes, steps.compute_skb_packets(window) * mss_bytes)
-
-
-def clamp_bytes_to_send_window(
-    transfer: TcpTransfer, size_bytes: int, window_bytes: int, mss_bytes: int
-) -> int:
-    """Return how many of `size_bytes` a TCP sender may send now without exceeding `window_bytes`.
-
-    If no data is in flight, at least one segment is allowed.
-    """
-    free_bytes = window_bytes - transfer.in_flight_bytes
-    if size_bytes > free_bytes:
-        size_bytes = min(
-            size_bytes,
-            max(free_bytes // mss_bytes * mss_bytes, 0 if transfer.in_flight_bytes else mss_bytes),
-        )
-    return size_bytes
-
-
-def retransmit(run: RunState, transfer_id: TransferId, size_bytes: int) -> None:
-    """Retransmit the first `size_bytes` of a TCP message's oldest lost segment.
-
-    Any remainder of the segment stays queued for retransmission.
-    """
-    transfer = run.transfers[transfer_id]
-    entry = run.queue_entries[transfer.retransmit_queue.head]
-    transmission_id = entry.second
-    if size_bytes < entry.first:
-        entry.first -= size_bytes
-        transfer.skb_count += 1
-        transmission_id = make_transmission_id(
-            transfer.skb_count, get_loss_count_from_transmission_id(transmission_id)
-        )
-    else:
-        pop_linked_queue_front(run, transfer.retransmit_queue)
-    transfer.lost_unretransmitted_bytes -= size_bytes
-    transfer.in_flight_bytes += size_bytes
-    send_segment(
-        run,
-        transfer_id,
-        size_bytes,
-        get_skb_number_from_transmission_id(transmission_id),
-        get_loss_count_from_transmission_id(transmission_id),
+def has_data_to_send(stream: TcpStream) -> bool:
+    """Return whether a stream has lost segments, or new data whose thread is not busy."""
+    return stream.retransmit_queue.head != NULL_ROW_INDEX or (
+        stream.sent_offset < stream.written_offset and stream.writing_transfer_id == NULL_ROW_INDEX
     )
+
+
+def send_next_skb(run: RunState, stream_id: StreamId, *, is_new_write: bool) -> bool:
+    """Send one skb of a stream that has data to send. Return False if it has to wait."""
+    stream = run.tcp_streams[stream_id]
+    window, mss_bytes = run.congestion_states[stream.congestion_id], stream.mss_bytes
+    free_bytes = (steps.get_send_window(window) - stream.in_flight_packets) * mss_bytes
+    if free_bytes <= 0:
+        return False
+    if stream.retransmit_queue.head != NULL_ROW_INDEX:
+        size_bytes = min(free_bytes, run.queue_entries[stream.retransmit_queue.head].second)
+        if not reserve_send_time(run, stream_id, size_bytes):
+            return False
+        retransmit(run, stream_id, size_bytes)
+        return True
+    transfer_id, offset = stream.unsent_transfer_id, stream.sent_offset
+    write_bytes = run.transfers[transfer_id].write_bytes if is_new_write else 0
+    max_bytes = compute_max_skb_bytes(run, stream)
+    gso_bytes = compute_skb_bytes(offset, write_bytes, max_bytes, mss_bytes)
+    size_bytes = count_sendable_bytes(run, stream, min(free_bytes, gso_bytes))
+    if size_bytes == 0 or not reserve_send_time(run, stream_id, size_bytes):
+        return False
+    segment_id = take_new_segment(run, stream, size_bytes)
+    if run.transfers[transfer_id].writer_thread_id == NULL_ROW_INDEX:
+        send_segment(run, stream_id, segment_id, size_bytes)
+    else:
+        stream.writing_transfer_id = transfer_id
+        is_split = is_rest_of_write_split_in_two_skbs(offset, write_bytes, max_bytes, mss_bytes)
+        start_skb_write(run, stream_id, size_bytes, gso_bytes, is_split_tail=is_split)
+    return True
+
+
+def compute_max_skb_bytes(run: RunState, stream: TcpStream) -> int:
+    """Return the largest skb that TCP would build now, as limited by TSO and the pacing rate."""
+    queued_bytes, mss_bytes = stream.written_offset - stream.acked_bytes, stream.mss_bytes
+    if queued_bytes + mss_bytes <= run.settings.max_skb_bytes:  # Saves events and divisions.
+        return run.settings.max_skb_bytes
+    packets = steps.compute_skb_packets(run.congestion_states[stream.congestion_id])
+    return min(run.settings.max_skb_bytes // mss_bytes, packets) * mss_bytes
+
+
+def count_sendable_bytes(run: RunState, stream: TcpStream, max_bytes: int) -> int:
+    """Return how much new data, up to `max_bytes`, is ready and fits in the socket buffers."""
+    transfer, mss_bytes = run.transfers[stream.unsent_transfer_id], stream.mss_bytes
+    while (
+        transfer.next_id != NULL_ROW_INDEX
+        and transfer.end_offset - stream.sent_offset < max_bytes
+        and run.transfers[transfer.next_id].writer_thread_id == transfer.writer_thread_id
+    ):
+        transfer = run.transfers[transfer.next_id]
+    size_bytes = min(max_bytes, transfer.end_offset - stream.sent_offset)
+    if get_bulk_io_batch_packet_count(run, stream) > 0:
+        size_bytes = min(size_bytes, get_bulk_io_batch_packet_count(run, stream) * mss_bytes)
+    unacked_bytes = stream.sent_offset - stream.acked_bytes
+    if unacked_bytes == 0:
+        return size_bytes
+    free_bytes = max(0, get_socket_window_bytes(run, stream) - unacked_bytes)
+    return size_bytes if size_bytes <= free_bytes else free_bytes // mss_bytes * mss_bytes
+
+
+@always_inline
+def reserve_send_time(run: RunState, stream_id: StreamId, size_bytes: int) -> bool:
+    """Return whether TCP small queues and pacing let an skb leave now. If not, resume later."""
+    stream = run.tcp_streams[stream_id]
+    window = run.congestion_states[stream.congestion_id]
+    if stream.tsq_limit_bytes > 0 and is_throttled_by_tsq(
+        run, stream_id, window, size_bytes, stream.mss_bytes
+    ):
+        return False
+    if window.next_send_ps > run.now_ps:
+        pause_stream(run, stream_id, Ps(window.next_send_ps))
+        return False
+    if steps.needs_rate_samples(window):  # Saves a division.
+        packets = count_packets(size_bytes, stream.mss_bytes)
+        steps.update_next_paced_send_time(window, run.now_ps, packets)
+    return True
+
+
+def take_new_segment(run: RunState, stream: TcpStream, size_bytes: int) -> int:
+    """Count a stream's next bytes as in flight, and return their segment ID."""
+    stream.sent_offset += size_bytes
+    stream.in_flight_packets += count_packets(size_bytes, stream.mss_bytes)
+    while (
+        stream.unsent_transfer_id != NULL_ROW_INDEX
+        and run.transfers[stream.unsent_transfer_id].end_offset <= stream.sent_offset
+    ):
+        stream.unsent_transfer_id = run.transfers[stream.unsent_transfer_id].next_id
+    return make_segment_id(stream.sent_offset - size_bytes, 0)
+
+
+def retransmit(run: RunState, stream_id: StreamId, max_bytes: int) -> None:
+    """Retransmit up to `max_bytes` of a stream's first lost segment."""
+    stream = run.tcp_streams[stream_id]
+    entry = run.queue_entries[stream.retransmit_queue.head]
+    offset, size_bytes = entry.first, min(max_bytes, entry.second)
+    entry.first, entry.second = offset + size_bytes, entry.second - size_bytes
+    if entry.second == 0:
+        pop_linked_queue_front(run, stream.retransmit_queue)
+    stream.in_flight_packets += count_packets(size_bytes, stream.mss_bytes)
+    send_segment(run, stream_id, make_segment_id(offset, 1), size_bytes)
 
 
 def compute_skb_thread_cpu_time_ps(
@@ -320,7 +255,7 @@ def compute_skb_thread_cpu_time_ps(
 
 
 def start_skb_write(
-    run: RunState, transfer_id: TransferId, size_bytes: int, gso_bytes: int, *, is_split_tail: bool
+    run: RunState, stream_id: StreamId, size_bytes: int, gso_bytes: int, *, is_split_tail: bool
 ) -> None:
     """Start the CPU work with which a thread writes the next `size_bytes` of a large message.
 
@@ -328,17 +263,14 @@ def start_skb_write(
     the first pays the fixed costs. `is_split_tail` is True if the rest of the application's write
     call needs two skbs, which costs extra.
     """
-    transfer = run.transfers[transfer_id]
-    transfer.is_writing = 1
-    transfer.skb_number_being_written = transfer.skb_count
-    route = get_route_of_data_packets(run, transfer_id)
+    stream = run.tcp_streams[stream_id]
+    route = run.routes[stream.route_id]
     continues_skb = (
-        get_bulk_io_batch_packet_count(run, transfer_id) > 0
-        and transfer.current_gso_skb_bytes_left > 0
+        get_bulk_io_batch_packet_count(run, stream) > 0 and stream.current_gso_skb_bytes_left > 0
     )
     if not continues_skb:
-        transfer.current_gso_skb_bytes_left = gso_bytes
-    transfer.current_gso_skb_bytes_left -= size_bytes
+        stream.current_gso_skb_bytes_left = gso_bytes
+    stream.current_gso_skb_bytes_left -= size_bytes
     cost_ps = compute_skb_thread_cpu_time_ps(
         run,
         route,
@@ -353,191 +285,68 @@ def start_skb_write(
         ):
             cost_ps += run.stages[stage_id].split_write_ps
     start_cpu_work(
-        run, transfer.writer_thread_id, cost_ps, Event.handle_skb_written(transfer_id, size_bytes)
+        run,
+        run.transfers[stream.writing_transfer_id].writer_thread_id,
+        cost_ps,
+        Event.handle_skb_written(stream_id, size_bytes),
     )
 
 
-def finish_skb_write(run: RunState, transfer_id: TransferId, size_bytes: int) -> bool:
-    """Send the TCP segment that a thread has just written, and continue with the next one.
-
-    Return False, without sending, if the connection has been closed in the meantime.
-    """
-    transfer = run.transfers[transfer_id]
-    transfer.is_writing = 0
-    if run.connections[transfer.connection_id].is_closed:
-        return False
-    send_segment(run, transfer_id, size_bytes, transfer.skb_number_being_written, 0)
-    send_pending_data(run, transfer_id, is_new_write=True)
-    return True
+def finish_skb_write(run: RunState, stream_id: StreamId, size_bytes: int) -> None:
+    """Send the TCP segment that a thread has just written, and continue with the next one."""
+    stream = run.tcp_streams[stream_id]
+    stream.writing_transfer_id = NULL_ROW_INDEX
+    if can_send(run, stream):
+        send_segment(
+            run, stream_id, make_segment_id(stream.sent_offset - size_bytes, 0), size_bytes
+        )
+        send_pending_data(run, stream_id, is_new_write=True)
 
 
-def send_segment(
-    run: RunState, transfer_id: TransferId, size_bytes: int, skb_number: int, loss_count: int
-) -> None:
-    """Create the skb for one TCP data segment, and start it on its way to the receiver.
-
-    `skb_number` numbers the segment within its message, and `loss_count` is how often it has been
-    lost before.
-    """
-    transfer = run.transfers[transfer_id]
-    conn_id = transfer.connection_id
-    conn = run.connections[conn_id]
-    if conn.is_closed or (
-        transfer.is_server_to_client and conn.server_socket_state >= ServerSocketState.RESET
-    ):
-        return
-    route_set = get_connection_routes(run, conn_id)
-    route_id = (
-        route_set.response_route_id if transfer.is_server_to_client else route_set.request_route_id
-    )
-    transmission_id = make_transmission_id(skb_number, loss_count)
-    key = derive_key(transfer.entity_key, RandomKeyPurpose.SKB, transmission_id)
+def send_segment(run: RunState, stream_id: StreamId, segment_id: int, size_bytes: int) -> None:
+    """Create the skb for one TCP data segment, and start it on its way to the receiver."""
+    stream = run.tcp_streams[stream_id]
     skb_id = create_skb(
         run,
-        route_id,
-        key,
-        conn.flow_hash,
+        stream.route_id,
+        make_stream_key(stream, RandomKeyPurpose.SKB),
+        run.connections[stream.connection_id].flow_hash,
         PacketKind.DATA,
-        transfer_id,
+        stream_id,
         payload_bytes=size_bytes,
-        transmission_id=transmission_id,
+        transmission_id=segment_id,
     )
-    if transfer.tsq_limit_bytes > 0:
-        transfer.tsq_queued_bytes += size_bytes
-        run.skbs[skb_id].accounting = SKB_TRACKS_LATENCY_AND_TSQ
-    window = get_sender_congestion_state(run, transfer_id)
-    sent_at_ps = steps.on_send(window, run.now_ps, transfer.in_flight_bytes == size_bytes)
-    run.skbs[skb_id].sent_at_ps = Ps(sent_at_ps)
+    skb, window = run.skbs[skb_id], run.congestion_states[stream.congestion_id]
+    if stream.tsq_limit_bytes > 0:
+        stream.tsq_queued_bytes += size_bytes
+        skb.accounting = SKB_TRACKS_LATENCY_AND_TSQ
+    is_only_skb = stream.in_flight_packets == skb.packet_count
+    skb.sent_at_ps = Ps(steps.on_send(window, run.now_ps, is_only_skb, skb.packet_count))
     if steps.needs_rate_samples(window):
+        snapshots = window.in_flight_delivery_snapshots
         append_queue_entry(
             run,
-            window.in_flight_delivery_snapshots,
-            sent_at_ps,
+            snapshots,
+            skb.sent_at_ps,
             window.delivered_packets_at_skb_send,
             window.last_delivery_before_skb_sent_ps,
         )
-        append_queue_entry(
-            run, window.in_flight_delivery_snapshots, window.rate_sample_send_start_ps
-        )
+        append_queue_entry(run, snapshots, window.rate_sample_send_start_ps)
+    piggyback_ack(run, stream, skb)
     forward_skb(run, skb_id, run.now_ps)
 
 
-def update_window_on_ack(
-    run: RunState,
-    transfer_id: TransferId,
-    size_bytes: int,
-    sent_at_ps: Ps,
-    rtt_ps: Ps,
-    *,
-    was_retransmitted: bool,
-) -> None:
-    """Update a TCP sender's congestion window after `size_bytes` have been acknowledged.
-
-    Call this before subtracting those bytes from the transfer's bytes in flight.
-    """
-    transfer, window = run.transfers[transfer_id], get_sender_congestion_state(run, transfer_id)
-    mss_bytes = get_mss_bytes(run, transfer_id)
-    if steps.needs_rate_samples(window):
-        load_bbr_delivery_rate_snapshot(run, window, sent_at_ps, rtt_ps)
-    packets = -(-size_bytes // mss_bytes)
-    steps.on_ack(
-        window,
-        run.now_ps,
-        packets,
-        packets
-        if transfer.in_flight_bytes == size_bytes  # Saves most divisions.
-        else -(-transfer.in_flight_bytes // mss_bytes),
-        sent_at_ps,
-        rtt_ps,
-        was_retransmitted,
-    )
+def piggyback_ack(run: RunState, stream: TcpStream, skb: Skb) -> None:
+    """Let a data skb acknowledge the opposite stream (tcp_event_data_sent)."""
+    socket = get_sending_socket(run, stream)
+    charge_overdue_ack(run, run.connections[stream.connection_id], 1 - stream.is_server_to_client)
+    clear_pending_ack(socket)
+    if run.now_ps < socket.last_received_ps + TCP.delayed_ack_ps:
+        socket.is_interactive = 1
+    opposite_id = get_receiving_socket(run, stream).stream_id
     if (
-        sent_at_ps == transfer.last_tail_loss_probe_at_ps
-        and transfer.undetected_losses.head == NULL_ROW_INDEX
+        opposite_id != NULL_ROW_INDEX
+        and run.tcp_streams[opposite_id].unacked_arrivals.head != NULL_ROW_INDEX
     ):
-        steps.on_loss_probe_ack(window, -(-(transfer.in_flight_bytes - size_bytes) // mss_bytes))
-
-
-def load_bbr_delivery_rate_snapshot(
-    run: RunState, window: CongestionState, sent_at_ps: Ps, rtt_ps: Ps
-) -> None:
-    """Look up how much data had been delivered when a now acknowledged skb was sent.
-
-    The values are stored in `window`, where BBR uses them to estimate the delivery rate.
-    """
-    window.delivered_packets_at_skb_send = UNSET
-    while (
-        window.in_flight_delivery_snapshots.head != NULL_ROW_INDEX
-        and run.queue_entries[window.in_flight_delivery_snapshots.head].first <= sent_at_ps
-    ):
-        snapshot_sent_ps, delivered, last_delivery_at_ps = pop_linked_queue_front(
-            run, window.in_flight_delivery_snapshots
-        )
-        last_acked_skb_sent_ps, _, _ = pop_linked_queue_front(
-            run, window.in_flight_delivery_snapshots
-        )
-        if snapshot_sent_ps == sent_at_ps and rtt_ps >= 0:
-            window.delivered_packets_at_skb_send = delivered
-            window.last_delivery_before_skb_sent_ps = last_delivery_at_ps
-            window.rate_sample_send_start_ps = last_acked_skb_sent_ps
-
-
-def get_ack_route_id(run: RunState, transfer: TcpTransfer) -> RouteId:
-    """Return the route of the ACKs for a TCP message."""
-    routes = get_connection_routes(run, transfer.connection_id)
-    return (
-        routes.response_ack_route_id
-        if transfer.is_server_to_client
-        else routes.request_ack_route_id
-    )
-
-
-def acknowledge_segment(
-    run: RunState, transfer_id: TransferId, size_bytes: int, transmission_id: int, sent_at_ps: Ps
-) -> bool:
-    """Acknowledge a received TCP segment, and return whether the whole message has now arrived.
-
-    An ACK packet is simulated only while the sender has more to send. It echoes the segment's
-    `transmission_id` and `sent_at_ps`, which the sender needs to measure the RTT and detect losses.
-    """
-    transfer = run.transfers[transfer_id]
-    if transfer.sent_bytes < transfer.size_bytes or transfer.lost_unretransmitted_bytes > 0:
-        conn = run.connections[transfer.connection_id]
-        route_id = get_ack_route_id(run, transfer)
-        key = derive_key(
-            transfer.entity_key,
-            RandomKeyPurpose.ACK,
-            get_skb_number_from_transmission_id(transmission_id),
-        )
-        skb_id = create_skb(
-            run,
-            route_id,
-            key,
-            conn.flow_hash,
-            PacketKind.ACK,
-            transfer_id,
-            transmission_id=transmission_id,
-        )
-        run.skbs[skb_id].data_or_acked_bytes = size_bytes
-        run.skbs[skb_id].sent_at_ps = sent_at_ps
-        forward_skb(run, skb_id, run.now_ps)
-        return False
-    if run.counts_implied_acks:
-        route = run.routes[get_ack_route_id(run, transfer)]
-        if size_bytes > route.mss_bytes:  # Linux delays only the ACK of a single segment.
-            count_implied_ack(run, route)
-    is_complete = (
-        transfer.arrived_bytes >= transfer.size_bytes
-        and transfer.unread_skbs.head == NULL_ROW_INDEX
-    )
-    if is_complete:
-        update_window_on_ack(
-            run,
-            transfer_id,
-            size_bytes,
-            sent_at_ps,
-            UNSET,
-            was_retransmitted=get_loss_count_from_transmission_id(transmission_id) > 0,
-        )
-    transfer.in_flight_bytes -= size_bytes
-    return is_complete
+        skb.acked_stream_id = opposite_id
+        run.tcp_streams[opposite_id].reference_count += 1

@@ -201,6 +201,7 @@ class ConntrackAndIpvsRegistry:
             "first_ephemeral_port": int(kernel["ip_local_port_first"]),
             "ephemeral_port_count": ports,
             "time_wait_counter_id": self._time_wait_counter_ids.get(source, NULL_ROW_INDEX),
+            "keeps_idle_window": not kernel["tcp_slow_start_after_idle"],
             "syn_linear_timeouts": int(kernel["tcp_syn_linear_timeouts"]),
         }
 

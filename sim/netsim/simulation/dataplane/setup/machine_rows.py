@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
+from netsim.network.devices.nic import GRO_OFFLOADS
 from netsim.network.linux.gro import CONCURRENT_FLOW_HASH_BUCKETS
 from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import (
@@ -43,7 +44,7 @@ def add_links(builder: TableRows) -> None:
             resource_counters_id=resource.row_id,
             rate_bps=spec.rate_bps or 0,
             buffer_bytes=encode_none_as_unset(spec.buffer_bytes),
-            ring_packets=encode_none_as_unset(spec.ring_packets),
+            limit_skbs=encode_none_as_unset(spec.limit_skbs),
             busy_until_ps=-tables.NEVER,
             older_queued_skbs=NULL_ROW_INDEX,
             fq_codel_new_flows_sent_at_ps=-tables.NEVER,
@@ -175,6 +176,7 @@ def add_nodes(builder: TableRows) -> None:
             accept_cpu_ps=cost("tcp.socket").fixed_ps,
             cpu_per_used_port_tried_ps=round(tables.TCP.port_probe_ps / node.profile.speed)
             * cost("tcp.socket").has_cost,
+            has_gro=GRO_OFFLOADS.issubset(node.nic.offloads),
             send_window_bytes=send_window_bytes,
             receive_window_bytes=receive_window_bytes,
             entity_key=hash_name(name),

@@ -28,7 +28,10 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
     work, endpoint, profile = server.work, server.task.endpoint, server.task.node.profile
     template_key = endpoint, id(server.task.spec), id(profile)
     if template_key not in builder.server_templates:
-        buffer_bytes, kernel = work.receive_buffer, profile.kernel
+        buffer_bytes, kernel = (
+            work.receive_buffer,
+            builder.topology.model.get_namespace_settings(server.name),
+        )
         is_tracked = builder.topology.model.tracks_connections(server.task)
         builder.server_templates[template_key] = builder.servers.make_template(
             conntrack_namespace_id=NULL_ROW_INDEX if is_tracked else 0,
@@ -46,6 +49,7 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
             max_workers=work.workers,
             holds_worker_during_calls=work.blocking,
             listen_backlog=work.backlog,
+            keeps_idle_window=not kernel["tcp_slow_start_after_idle"],
             latency_counters_id=server.latency_meter.row_id,
             cpu_time_random_key=hash_name(f"{endpoint}.cpu"),
             wait_time_random_key=hash_name(f"{endpoint}.wait"),

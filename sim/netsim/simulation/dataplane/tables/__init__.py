@@ -2,7 +2,7 @@
 
 `RunState` is the first row and holds the header of every table. Handlers receive it as `run` and
 reach other rows by ID, as in `run.attempts[attempt_id].deadline_ps`. This package also exports the
-row classes of `hosts`, `routes`, `clients`, `applications` and `in_flight`.
+row classes of `hosts`, `routes`, `clients`, `applications`, `in_flight` and `tcp`.
 
 All fields are integers, with the types in `ids`. An ID can also be `NULL_ROW_INDEX`. A field
 named `is_*`, `has_*` or `uses_*` is 0 or 1. Times are on the simulation clock, where the measured
@@ -88,6 +88,7 @@ from netsim.simulation.dataplane.tables.ids import (
     BackendPolicyId,
     BucketId,
     ClientId,
+    CongestionId,
     ConnectionId,
     ConnectionManagerId,
     ConnectionRoutesId,
@@ -114,6 +115,7 @@ from netsim.simulation.dataplane.tables.ids import (
     SlotId,
     SocketId,
     StageId,
+    StreamId,
     SubchannelId,
     SwitchBufferId,
     TaskLimitsId,
@@ -136,7 +138,6 @@ from netsim.simulation.dataplane.tables.in_flight import (
     RequestAttempt,
     RequestRow,
     Skb,
-    TcpTransfer,
 )
 from netsim.simulation.dataplane.tables.proxies import BackendRow, CallLimitRow, LimitBucket
 from netsim.simulation.dataplane.tables.routes import (
@@ -163,6 +164,7 @@ from netsim.simulation.dataplane.tables.run_parts import (
     UnitAddresses,
 )
 from netsim.simulation.dataplane.tables.sessions import SessionRow, WorkloadSessionSettings
+from netsim.simulation.dataplane.tables.tcp import TcpSocket, TcpStream, TcpTransfer
 
 #: The constants of Linux's TCP. The compiler inlines them.
 TCP = load_tcp_constants()
@@ -244,6 +246,8 @@ class NetworkTables(Row, line=False):
     connection_routes_table: Table[ConnectionRoutesId, ConnectionRoutesRow]
     route_templates: Table[TemplateId, RouteTemplate]
     route_cache: Table[int, RouteCacheEntry]
+    # Until when each external client receives and sends, plus `NEVER` so that 0 is long ago.
+    client_links: Table[int, Annotated[IntView, 2]]
     switch_buffers: Table[SwitchBufferId, SwitchBufferRow]
     # For each link and flow slot, when the flow's last packet leaves.
     flow_departures_ps: Table[int, Annotated[IntView, CONCURRENT_FLOW_HASH_BUCKETS]]
@@ -289,6 +293,8 @@ class TrafficTables(Row, line=False):
     request_breakdowns: Table[RequestId, Annotated[IntView, LATENCY_BREAKDOWN_INT64_COUNT]]
     request_failures: Table[RequestId, FailureRow]
     transfers: Table[TransferId, TcpTransfer]
+    tcp_streams: Table[StreamId, TcpStream]
+    congestion_states: Table[CongestionId, CongestionState]
     connections: Table[ConnectionId, ConnectionRow]
     pool_slots: Table[SlotId, ConnectionPoolSlot]
     subchannels: Table[SubchannelId, Subchannel]
@@ -349,7 +355,6 @@ class RunState(EventTables, TrafficTables, ApplicationTables, NetworkTables, Sta
     float_parameters_array_address: int
     # A function that is called before each step of an attempt, or 0. See `request_tracer`.
     request_tracer_callback_address: int
-    counts_implied_acks: int  # 1 if device counters can be read. See `skb.count_implied_ack`.
     link_or_cpu_speed_change_count: int
     pending_histogram_cell_count: int
 

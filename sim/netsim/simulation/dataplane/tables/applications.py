@@ -65,6 +65,7 @@ class ServerRow(Row):
     entity_key: int
     max_workers: int  # 0 while it listens but is still starting.
     listen_backlog: int
+    keeps_idle_window: int  # Whether tcp_slow_start_after_idle is off.
     accept_queue_length: int
     quota_id: QuotaId
     non_worker_thread_count: int  # Threads that are not workers.

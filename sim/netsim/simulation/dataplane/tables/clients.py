@@ -152,6 +152,7 @@ class ClientSocket(Row, line=False):
     server_closes_first_probability: int  # In units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     syn_linear_timeouts: int  # The SYN retries before the timeout starts to double.
     congestion_algorithm: int
+    keeps_idle_window: int  # Whether tcp_slow_start_after_idle is off.
     connect_timeout_ps: Ps  # Or `UNSET`, to wait for all SYN retries.
     user_timeout_ps: Ps  # `TCP_USER_TIMEOUT`, or `UNSET`.
     dead_peer_timeout_ps: Ps  # When a proxy's TCP keepalive closes a dead connection, or `NEVER`.

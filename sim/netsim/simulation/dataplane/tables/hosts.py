@@ -55,10 +55,10 @@ class LinkTransmitQueue(Row):
     resource_counters_id: ResourceId
     feature_flags: int  # If 0, the fields from `min_packet_interval_ps` on are not read.
     buffer_bytes: int  # Or `UNSET`.
-    ring_packets: int  # Or `UNSET`.
+    limit_skbs: int  # Or `UNSET`.
     busy_until_ps: Ps  # When the newest skb has left.
     backlog_bytes: int  # Waiting or being sent.
-    backlog_packets: int
+    backlog_skbs: int
     newest_skb_packet_count: int  # 0 once the newest skb has left.
     newest_skb_bytes: int
     byte_transmit_ps: Ps  # The time to send one byte, rounded down. 0: not computed yet.
@@ -136,6 +136,7 @@ class NodeRow(Row):
     may_have_waiting_threads: int  # Spares idle cores the search, like Linux's `rd->overloaded`.
     conntrack_node_id: int
     conntrack_buckets: int
+    has_gro: int
     send_window_bytes: int  # The limits that the socket buffers set on the data in flight.
     receive_window_bytes: int
     # Most packets on an open connection without TLS read only the two cache lines above.

@@ -42,6 +42,10 @@ class ClientId(DistinctInt):
     """A row of `RunState.clients`."""
 
 
+class CongestionId(DistinctInt):
+    """A row of `RunState.congestion_states`."""
+
+
 class ConnectionId(DistinctInt):
     """A row of `RunState.connections`."""
 
@@ -140,6 +144,10 @@ class SocketId(DistinctInt):
 
 class StageId(DistinctInt):
     """A row of `RunState.stages`."""
+
+
+class StreamId(DistinctInt):
+    """A row of `RunState.tcp_streams`."""
 
 
 class SubchannelId(DistinctInt):

@@ -1,11 +1,10 @@
-"""The rows of traffic in flight: requests, attempts, connections, transfers and skbs."""
+"""The rows of traffic in flight: requests, attempts, connections and skbs."""
 
 from __future__ import annotations
 
 from typing import Any
 
 from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
-from netsim.network.linux.congestion.window import CongestionState
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     BackendId,
@@ -19,19 +18,19 @@ from netsim.simulation.dataplane.tables.ids import (
     ServerId,
     SlotId,
     SocketId,
+    StreamId,
     SubchannelId,
-    ThreadId,
-    TransferId,
     WorkerId,
     WorkloadId,
 )
+from netsim.simulation.dataplane.tables.tcp import TcpSocket
 
 # The values of `Skb.accounting`: nothing, its latency breakdown, or also its bytes in the sender's
 # TCP small queues limit.
 SKB_LATENCY_NOT_TRACKED, SKB_TRACKS_LATENCY, SKB_TRACKS_LATENCY_AND_TSQ = range(3)
 #: The low bits of `Skb.interleaving` that hold the flow count.
 INTERLEAVED_FLOW_COUNT_BITS = 7
-#: The low bits of the first value in `TcpTransfer.unread_skbs` that hold the size in bytes.
+#: The low bits of the first value in `TcpStream.unread_skbs` that hold the size in bytes.
 UNREAD_SKB_SIZE_BIT_WIDTH = 32
 
 
@@ -58,10 +57,11 @@ class Skb(Row):
     latency_recorded_until_ps: Ps  # The end of the time in its latency breakdown.
     kind: int  # A `PacketKind`, which also determines the table of `owner_id`.
     owner_id: Any
-    data_or_acked_bytes: int  # The bytes of a transfer that it carries or acknowledges.
-    transmission_id: int  # Distinguishes it from its owner's other skbs of the same kind.
+    acked_stream_id: StreamId  # For data: the opposite stream, if that waits for this skb's ACK.
+    transmission_id: int  # For data, see `tcp_stream.make_segment_id`. For a SYN, its retries.
     accounting: int
-    sent_at_ps: Ps  # Unique within the connection; see `congestion.steps.on_send`.
+    # Its packets count as sent 1 ps apart from then on, so that a time identifies each of them.
+    sent_at_ps: Ps
     # The packet spacing at the slowest link so far, and the number of flows interleaved there.
     interleaving: int
     skb_count_after_gro: int  # The number of skbs that GRO merged its packets into.
@@ -196,70 +196,32 @@ class ConnectionRow(Row):
     reference_count: int
     attempt_id: AttemptId  # The attempt that is using it.
     server_request_phase: int  # A `ServerRequestPhase`.
-    # A request on an open connection reads only the fields above, and the congestion states.
     handshake_rtt_ps: Ps
+    is_shared: int  # Whether it belongs to a channel.
+    client_socket: TcpSocket
+    server_socket: TcpSocket
+    congestion_algorithm: int
+    drop_reason: int  # The `Reason` why it last lost a packet.
+    # A request on an open connection reads only the fields above.
     found_listen_backlog_full: int
     ingress_node_index: int
+    external_host_index: int  # Which of the external clients has opened it.
     entity_key: int
     last_conntrack_verdict: int  # The verdict of conntrack and IPVS on its last SYN or datagram.
-    blocked_response_transfer_id: TransferId  # A large response that occupies a worker.
     exceeded_mtu: int
     backend_index: int
     port_search_cpu_ps: Ps  # What connect() spends on the search for a source port.
     bypasses_nat_until_ps: Ps  # How long a conntrack entry without NAT diverts the flow.
-    client_congestion_state: CongestionState
-    server_congestion_state: CongestionState
     is_in_accept_queue: int
     carries_session: int
     held_bucket_id: BucketId  # The concurrency limit of its server in which it has a place.
     client_number: int  # See `call_limits.get_client_number`.
-    drop_reason: int  # The `Reason` why it last lost a packet.
     drop_place_id: Any
     dropped_at_ps: Ps
     retransmit_at_ps: Ps  # The client's next retransmission after a timeout.
     opened_at_ps: Ps  # For a client with a `ConnectionManager`, like the next field.
     expires_at_ps: Ps
-    is_shared: int  # Whether it belongs to a channel. Otherwise the next fields are not used.
+    # Only a shared connection uses the next fields.
     subchannel_id: SubchannelId  # `NULL_ROW_INDEX` once it takes no new streams.
     stream_count: int
     streams: LinkedQueueHeadAndTail  # Entries: attempt ID. Some of the attempts may have ended.
-
-
-class TcpTransfer(Row):
-    """One message that is being sent over a TCP connection."""
-
-    connection_id: ConnectionId
-    is_server_to_client: int
-    size_bytes: int
-    entity_key: int
-    kind: int  # A `MessageKind`.
-    attempt_id: AttemptId
-    sent_bytes: int  # Not counting retransmissions.
-    in_flight_bytes: int
-    arrived_bytes: int
-    skb_count: int
-    reference_count: int
-    writer_thread_id: ThreadId  # `NULL_ROW_INDEX` if the kernel already has the whole message.
-    is_writing: int  # Whether the writer thread is preparing an skb.
-    skb_number_being_written: int
-    blocks_server_worker: int
-    reader_thread_id: ThreadId  # For a bulk flow.
-    unread_skbs: LinkedQueueHeadAndTail  # Entries: size and GRO skb count, segment ID, send time.
-    undetected_losses: LinkedQueueHeadAndTail  # Entries: bytes, segment ID, send time.
-    retransmit_queue: LinkedQueueHeadAndTail  # Entries: bytes, segment ID.
-    lost_unretransmitted_bytes: int  # Lost and not yet retransmitted.
-    timer_at_ps: Ps
-    retransmit_timer_sequence_number: int  # A timer event with another number is stale.
-    is_paused: int  # Whether a resume event is scheduled.
-    pause_count: int
-    current_gso_skb_bytes_left: int  # The rest of the skb that the writer has already paid for.
-    write_bytes: int  # The size of each write call. 0: at least one full skb.
-    last_ack_at_ps: Ps
-    last_tail_loss_probe_at_ps: Ps
-    consecutive_rto_count: int  # Timeouts since the last ACK.
-    # When `TCP_USER_TIMEOUT` expires. Valid after the first of those timeouts.
-    tcp_user_timeout_deadline_ps: Ps
-    tsq_limit_bytes: int  # 0: TCP small queues does not apply.
-    tsq_queued_bytes: int  # In the queues of the sender's own host.
-    tsq_pending_skb_departures: LinkedQueueHeadAndTail  # Entries: departure time, bytes.
-    is_blocked_by_tsq: int  # Throttled until an skb reaches the NIC's queue.

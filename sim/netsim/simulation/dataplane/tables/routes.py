@@ -57,7 +57,6 @@ class HopRow(Row):
     cost_per_extra_skb_ps: Ps  # The cost of each further skb if GRO cannot merge all packets.
     traffic_kind: int  # On a link; see `PacketStage.traffic_kind`.
     # The traffic through a hop on a node's CPUs in the measured period, for `device_counters`.
-    # On a link, only the ACKs that are not simulated as packets.
     passed_packet_count: int
     passed_payload_bytes: int
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import Row
-from netsim.simulation.dataplane.tables.ids import ClientId, EventId, NodeId, Ps
+from netsim.simulation.dataplane.tables.ids import ClientId, EventId, LinkId, NodeId, Ps
 
 
 class EventQueueState(Row, line=False):
@@ -60,7 +60,11 @@ class ExternalLb(Row, line=False):
 class OutsideHosts(Row, line=False):
     """The hosts outside the swarm, and their path to it."""
 
-    # The probabilities for each packet from an external client, in units of
+    has_impaired_links: int  # Whether their links have a rate, or lose or reorder packets.
+    port_id: LinkId  # The switch port that leads to them.
+    rate_bps: int  # Of each client's link. 0: unlimited.
+    buffer_bytes: int
+    # The probabilities for each packet of an external host, in units of
     # 1 / `PROBABILITY_FIXED_POINT_SCALE`.
     loss_probability: int
     reorder_probability: int

@@ -1,0 +1,2 @@
+base: stock
+kernel: {net.bridge.bridge-nf-call-iptables: 0}

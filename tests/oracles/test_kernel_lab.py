@@ -1,0 +1,41 @@
+"""Throughput and latency, compared with recordings of Linux 7.3 (`validation.kernel_lab`)."""
+
+from __future__ import annotations
+
+import pytest
+
+from validation.kernel_lab.recordings import Row, predict, read_rows
+
+#: The figures outside their tolerance, which docs/validation.md lists.
+MISSES = {
+    "accept-overload x.mean",
+    "incast-4x256kB-buffer-64kB x.mean",
+    "udp-slow-reader-200B x.p50",
+}
+#: One case for each mechanism runs by default.
+QUICK_CASES = (
+    "accept-idle-server-40ms",
+    "beside-bulk",
+    "bytes",
+    "idle-pool",
+    "idle-upload",
+    "loss-responses",
+    "outside",
+    "streams-16",
+    "udp-above-nic",
+)
+ROWS = [
+    pytest.param(
+        row,
+        id=f"{row.case}-{row.metric}",
+        marks=() if row.case.startswith(QUICK_CASES) else pytest.mark.slow,
+    )
+    for row in read_rows("development")
+]
+
+
+@pytest.mark.parametrize("row", ROWS)
+def test_prediction_agrees_with_linux(row: Row) -> None:
+    value = predict(row)
+    assert 0.5 < value / row.measured < 2
+    assert row.agrees_with(value) or f"{row.case} {row.metric}" in MISSES

@@ -1,0 +1,1 @@
+"""Tools that compare netsim with real systems."""
