@@ -1,0 +1,32 @@
+netsim: 1
+duration: 8s
+warmup: 3s
+runs: 3
+thresholds: []
+nodes:
+  a:
+    role: manager
+    kernel: '7.3'
+    nic: {rate: 1Gbit, qdisc: pfifo_fast}
+  b:
+    kernel: '7.3'
+    nic: {rate: 30Mbit, qdisc: pfifo_fast}
+fabric: {latency: 3000us, buffer: 100kB}
+networks:
+  nw: {driver: overlay, attachable: true}
+containers:
+  client:
+    node: a-1
+    networks: [nw]
+  server:
+    node: b-1
+    networks: [nw]
+load:
+  x:
+    from: client
+    to: server
+    rate: 40/s
+    response_size: 400B
+    connection: {pool: 60}
+    dns: {cache: true}
+  bulk: {from: client, to: server, bulk: 100GB}

@@ -1,0 +1,34 @@
+netsim: 1
+duration: 15s
+warmup: 0s
+runs: 3
+thresholds: []
+nodes:
+  a:
+    role: manager
+    kernel: '7.3'
+    nic: {rate: 1Gbit, qdisc: pfifo_fast}
+  b:
+    kernel: '7.3'
+    nic: {rate: 1Gbit, qdisc: pfifo_fast}
+fabric: {latency: 7000us}
+networks:
+  nw: {driver: overlay, attachable: true}
+containers:
+  client:
+    node: a-1
+    networks: [nw]
+  server:
+    node: b-1
+    networks: [nw]
+load:
+  x:
+    from: client
+    to: server
+    users: 8
+    request_size: 50kB
+    response_size: 200B
+    connection: {pool: 8}
+    dns: {cache: true}
+faults:
+- {link: b-1, loss: 2%}
