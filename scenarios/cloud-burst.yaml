@@ -18,6 +18,7 @@ services:
     networks: [shop]
     ports: ["8080:80"]
     work: {cpu: 200us, workers: 64}
+    sysctls: {tcp_slow_start_after_idle: 0}
 load:
   users: {from: outside, to: "web:8080", rate: {poisson: 450/s}, response_size: 256KiB, connection: {pool: 300}, timeout: 5s}
 thresholds:

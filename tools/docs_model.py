@@ -131,7 +131,7 @@ SIMPLIFICATIONS = """\
 - `connect()` tries all even ports before the odd ones, and each port in use costs `port_probe_s`.
   This matters from 235 new connections per second to one address, and only once TIME_WAIT has
   filled, so use a `warmup` of 60 s. A search that finds no port costs no CPU time.
-- A new connection costs eight packets and a socket at each end (`tcp.socket`, which includes closing
+- A new connection costs eight packets and a socket at each end (`tcp.socket`, including closing
   it). The client pays when it sends the SYN, and the server when it reads the first request. The
   client's last ACK travels together with its FIN.
 - Closing sends no packets after a timeout, when the process exits, or if the profile gives
