@@ -20,6 +20,7 @@ import yaml
 Spec = dict[str, Any]
 LIBC = ctypes.CDLL(None, use_errno=True)
 TUNSETIFF, IFF_TAP_NO_PI = 0x400454CA, 0x1002
+NICENESS = -20
 FACTOR_BY_UNIT = {
     "": 1, "B": 1, "kB": 1e3, "MB": 1e6, "GB": 1e9, "KiB": 2**10, "MiB": 2**20,
     "s": 1, "ms": 1e-3, "us": 1e-6, "%": 0.01, "/s": 1, "Mbit": 1e6, "Gbit": 1e9,
@@ -67,6 +68,11 @@ def isolate() -> None:
         options = "-nmpf", "--mount-proc", "--kill-child"
         os.execvp("unshare", ["unshare", *options, sys.executable, *sys.orig_argv[1:]])
     shell("mount -t tmpfs run /run")
+    # Other work must not delay packets. With autogroups, only a session's priority counts.
+    os.setsid()
+    os.setpriority(os.PRIO_PROCESS, 0, NICENESS)
+    if (autogroup := Path("/proc/self/autogroup")).exists():
+        autogroup.write_text(str(NICENESS))
 
 
 class Topology:
