@@ -44,13 +44,13 @@ PROFILE_YAML_BY_FILE = {
         "name: cores\nbase: tuned\nstages:\n"
         "  nic.rx: {per_packet: 230, poll: 900, cross: 0.9}\n"
         "  ip.recv: {fixed: 450, cross: 1.3}\n"
-        "  tcp.recv: {fixed: 350, per_byte: 0.11, cross: 0.45}\n"
-        "  tcp.send: {fixed: 850, per_byte: 0.06, held: 9000}\n"
+        "  tcp.recv: {fixed: 350, per_byte: 0.11, cross: 0.45, per_packet: 0}\n"
+        "  tcp.send: {fixed: 850, per_byte: 0.06, held: 9000, per_packet: 0}\n"
     ),
     # A short receive backlog on each core.
     "short.yaml": (
         "name: short\nbase: tuned\nkernel: {netdev_max_backlog: 9}\nstages:\n"
-        "  nic.rx: {per_packet: 230, poll: 900}\n"
+        "  nic.rx: {per_packet: 230, poll: 900, cross: 0}\n"
     ),
     # A low limit for TCP small queues.
     "narrow.yaml": "name: narrow\nbase: stock\nkernel: {tcp_limit_output_bytes: 20000}\n",

@@ -250,7 +250,9 @@ def test_slow_start_doubles_the_window_each_round_trip(
         log = simulate_transfers(tmp_path, load, rtt_s=rtt, duration_s=2).workloads["copy"].log
         duration_s = (log.finish_ps[0] - log.start_ps[0]) / 1e12
         expected = rtt * (1 + (rounds - 1 + extra) + 0.5)
-        assert expected <= duration_s <= expected + 2.5 * size * FRAME_BYTES / MSS * 8 / 1e10 + slack_s
+        assert (
+            expected <= duration_s <= expected + 2.5 * size * FRAME_BYTES / MSS * 8 / 1e10 + slack_s
+        )
 
 
 def test_incast_collapses_with_small_buffer_but_not_with_large_one(tmp_path: Path) -> None:

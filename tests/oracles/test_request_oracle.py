@@ -335,7 +335,8 @@ def test_multi_core_metrics_agree_with_oracle(number: int, tmp_path: Path) -> No
 def test_callers_sharing_a_core_agree_with_oracle(tmp_path: Path) -> None:
     """A worker makes its downstream calls within its own time slice, without sleeping first."""
     (tmp_path / "names.yaml").write_text(
-        "name: names\nbase: stock\nstages: {dns.query: {}, dns.answer: {}}\n"
+        "name: names\nbase: stock\n"
+        "stages: {dns.query: {fixed: 0}, dns.answer: {fixed: 0, per_packet: 0}}\n"
     )
     assert is_statistically_equal(
         *collect_paired_metrics(load_scenario_text(CALLERS_SCENARIO_YAML, tmp_path))

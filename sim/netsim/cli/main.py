@@ -13,6 +13,7 @@ import typer
 
 import netsim
 from netsim.cli.base import NetsimCommand
+from netsim.cli.calibrate import calibrate_profile
 from netsim.cli.check import check_scenario
 from netsim.cli.compare import compare_scenarios
 from netsim.cli.errors import ExitCode, report_error
@@ -68,6 +69,7 @@ _COMMANDS: dict[str, Callable[..., None]] = {
     "import": import_scenario,
     "record": record_swarm,
     "verify": verify_scenario,
+    "calibrate": calibrate_profile,
     "report": regenerate_report,
     "schema": print_schema,
     "warmup": compile_engine,

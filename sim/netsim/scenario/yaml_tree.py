@@ -229,13 +229,16 @@ def substitute_files(texts: Mapping[str, str]) -> Iterator[None]:
         _SUBSTITUTED_TEXTS.reset(token)
 
 
-def read_text(path: str, on_too_large: Callable[[str, str], None] | None = None) -> str:
+def read_text(
+    path: str, on_too_large: Callable[[str, str], None] | None = None, *, has_colors: bool = False
+) -> str:
     """Read a UTF-8 text file of at most `MAX_FILE_BYTES`.
 
     Args:
         path: The file to read.
         on_too_large: Receives the start and the path of a larger file, so that it can raise a more
             helpful error than the one about the size.
+        has_colors: Whether to remove the color codes of a terminal.
 
     Raises:
         ScenarioError: The file cannot be read, is too large, or is not text.
@@ -258,7 +261,7 @@ def read_text(path: str, on_too_large: Callable[[str, str], None] | None = None)
         )
     if on_too_large and len(raw) > MAX_FILE_BYTES:
         on_too_large(raw.decode("utf-8-sig", "replace"), path)
-    return decode_text(raw, path)
+    return decode_text(re.sub(rb"\x1b\[[\d;]*m", b"", raw) if has_colors else raw, path)
 
 
 def decode_text(raw: bytes, file: str) -> str:

@@ -92,13 +92,14 @@ def scale_to_cpu_generation(profile: HostProfile, generation: str) -> HostProfil
     if speed == 1:
         return profile
     stages = {
-        name: cost if name in STAGES_WITHOUT_CPU_TIME else _scale_cost_to_speed(cost, speed)
+        name: cost if name in STAGES_WITHOUT_CPU_TIME else scale_cost_to_speed(cost, speed)
         for name, cost in profile.stages.items()
     }
     return replace(profile, stages=stages, speed=speed)
 
 
-def _scale_cost_to_speed(cost: StageCost, speed: float) -> StageCost:
+def scale_cost_to_speed(cost: StageCost, speed: float) -> StageCost:
+    """Return the cost of a stage on a CPU that is `speed` times as fast."""
     return replace(
         cost,
         fixed_ps=round(cost.fixed_ps / speed),

@@ -1,14 +1,14 @@
 """Host profiles: the CPU cost of each packet stage on one kind of machine.
 
 A profile is a YAML file that gives each value with its unit, source and confidence. A custom
-profile can set `base` to a built-in profile or to `zero`, and list only what differs.
+profile can set `base` to a built-in profile or to `zero`, and list only the fields that differ.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field, replace
 from functools import cache
 from importlib import resources
 from typing import Any, TypeGuard
@@ -42,6 +42,19 @@ BUILT_IN_PROFILES = ("stock", "tuned", "lab")
 BASE_PROFILE_NAMES = (*BUILT_IN_PROFILES, "zero")
 #: Profiles that describe the reference CPU of `data/generations.yaml` and scale with `cpu_model`.
 PROFILES_SCALED_BY_CPU_MODEL = ("stock", "tuned")
+#: The `StageCost` field of each time in a profile file, and the field's units per picosecond.
+TIME_FIELD_BY_KEY = {
+    "fixed": ("fixed_ps", 1),
+    "per_packet": ("per_packet_ps", 1),
+    "per_byte": ("per_byte_fs", FS_PER_PS),
+    "chain": ("conntrack_collision_cost_ps", 1),
+    "poll": ("cold_start_ps", 1),
+    "held": ("split_write_ps", 1),
+}
+FRACTION_FIELD_BY_KEY = {
+    "per_core": "per_core_slowdown_per_mille",
+    "cross": "cross_core_slowdown_per_mille",
+}
 CONFIDENCE_LEVELS = ("high", "medium", "low")
 
 _PACKET_STAGE_DEFINITIONS = load_data_table("stages.yaml")
@@ -126,24 +139,33 @@ class HostProfile:
         return self.stages[stage]
 
 
-def load_profile(name: str, base_dir: str | os.PathLike[str] = ".") -> HostProfile:
+#: Adapts a profile of the reference CPU to another CPU.
+CpuScaling = Callable[[HostProfile], HostProfile]
+
+
+def load_profile(
+    name: str, base_dir: str | os.PathLike[str] = ".", scale: CpuScaling | None = None
+) -> HostProfile:
     """Load a host profile (packet CPU costs and kernel settings) by built-in name or from a file.
 
     Args:
         name: "stock", "tuned", "lab", or the path of a YAML file.
         base_dir: The directory that a relative path starts from.
+        scale: Applies to "stock" and "tuned", also as the base of a file. The values in a file
+            describe the real CPU, so they are not scaled.
 
     Raises:
         ScenarioError: The profile does not exist or is invalid. The exception lists the problems.
     """
     if name in BUILT_IN_PROFILES:
-        return _load_built_in_profile(name)
+        profile = _load_built_in_profile(name)
+        return scale(profile) if scale and name in PROFILES_SCALED_BY_CPU_MODEL else profile
     path = os.path.join(os.fspath(base_dir), name)
     if not name.endswith((".yaml", ".yml")) and "/" not in name and not os.path.exists(path):
         help = suggest_valid_names(name, BUILT_IN_PROFILES, "profiles")
         problem = "it is not a built-in profile (stock, tuned or lab) or a YAML file"
         raise ScenarioError([Problem(path, 0, 0, "UNKNOWN_PROFILE", "", problem, help)])
-    return _parse_profile(read_text(path), path)
+    return _parse_profile(read_text(path), path, scale)
 
 
 @cache
@@ -163,9 +185,9 @@ def make_zero_cost_profile() -> HostProfile:
     )
 
 
-def _parse_profile(text: str, file: str) -> HostProfile:
+def _parse_profile(text: str, file: str, scale: CpuScaling | None = None) -> HostProfile:
     problems: list[Problem] = []
-    profile = _ProfileParser(file, parse_yaml(text, file, problems), problems).parse_profile()
+    profile = _ProfileParser(file, parse_yaml(text, file, problems), problems).parse_profile(scale)
     if problems:
         raise ScenarioError(problems)
     return profile
@@ -215,7 +237,7 @@ class _ProfileParser:
                 self.report((*path, key), "UNKNOWN_KEY", problem, help, of_key=True)
         return True
 
-    def parse_profile(self) -> HostProfile:
+    def parse_profile(self, scale: CpuScaling | None) -> HostProfile:
         data = self.tree.to_python()
         base = make_zero_cost_profile()
         keys = ("name", "description", "base", "speed", "quantum", "kernel", "stages")
@@ -223,7 +245,7 @@ class _ProfileParser:
             return base
         base_name = data.get("base")
         if base_name in BUILT_IN_PROFILES:
-            base = _load_built_in_profile(str(base_name))
+            base = load_profile(str(base_name), scale=scale)
         elif base_name not in (None, "zero"):
             problem = f"unknown base profile {format_yaml_value(base_name)}"
             self.report(
@@ -237,7 +259,7 @@ class _ProfileParser:
         if self.check_mapping(given, ("stages",), STAGE_DESCRIPTIONS):
             for name, value in given.items():
                 if name in STAGE_DESCRIPTIONS:
-                    stages[name] = self.parse_stage(name, value)
+                    stages[name] = self.parse_stage(name, value, stages[name])
             missing = [name for name in stages if name not in given and "base" not in data]
             stages |= {
                 name: _load_built_in_profile("stock").stages[name]
@@ -301,11 +323,9 @@ class _ProfileParser:
         number = self.parse_number((*path, "value"), value.get("value", 1), 0, 1e18 / unit_ps)
         return max(1, round(number * unit_ps))
 
-    def parse_stage(self, name: str, value: object) -> StageCost:
+    def parse_stage(self, name: str, value: object, base: StageCost) -> StageCost:
         path = ("stages", name)
-        time_keys = ("fixed", "per_packet", "per_byte", "chain", "poll", "held")
-        fraction_keys = ("per_core", "cross")
-        keys = (*time_keys, *fraction_keys, "unit", "source", "confidence")
+        keys = (*TIME_FIELD_BY_KEY, *FRACTION_FIELD_BY_KEY, "unit", "source", "confidence")
         if not self.check_mapping(value, path, keys):
             return StageCost()
         unit_ps = self.parse_time_unit_ps(path, value)
@@ -313,25 +333,17 @@ class _ProfileParser:
         if confidence not in CONFIDENCE_LEVELS:
             expected = f"one of {', '.join(CONFIDENCE_LEVELS)}"
             self.report_mismatch((*path, "confidence"), "BAD_VALUE", expected, confidence)
-        fixed, packet, byte, chain, poll, held = (
-            self.parse_number((*path, key), value.get(key, 0), 0, 1e15 / unit_ps) * unit_ps
-            for key in time_keys
-        )
-        per_core, cross = (
-            self.parse_number((*path, key), value.get(key, 0), 0, 10) for key in fraction_keys
-        )
-        return StageCost(
-            fixed_ps=round(fixed),
-            per_packet_ps=round(packet),
-            per_byte_fs=round(byte * FS_PER_PS),
-            source=str(value.get("source", "user")),
-            confidence=str(confidence),
-            per_core_slowdown_per_mille=round(per_core * 1000),
-            conntrack_collision_cost_ps=round(chain),
-            cross_core_slowdown_per_mille=round(cross * 1000),
-            cold_start_ps=round(poll),
-            split_write_ps=round(held),
-        )
+        given: dict[str, Any] = {}
+        for key, number in value.items():
+            if key in TIME_FIELD_BY_KEY:
+                field_name, per_ps = TIME_FIELD_BY_KEY[key]
+                time_ps = self.parse_number((*path, key), number, 0, 1e15 / unit_ps) * unit_ps
+                given[field_name] = round(time_ps * per_ps)
+            elif key in FRACTION_FIELD_BY_KEY:
+                fraction = self.parse_number((*path, key), number, 0, 10)
+                given[FRACTION_FIELD_BY_KEY[key]] = round(fraction * 1000)
+        source = str(value.get("source", "user"))
+        return replace(base, **given, source=source, confidence=str(confidence))
 
     def parse_time_unit_ps(self, path: tuple[str, ...], value: dict[str, object]) -> int:
         """Return the length of an entry's `unit` in picoseconds. The default unit is ns."""

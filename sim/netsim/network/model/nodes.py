@@ -4,12 +4,17 @@ from __future__ import annotations
 
 import os
 from dataclasses import replace
+from functools import partial
 
 from netsim.network.devices.nic import TUNNEL_TSO_OFFLOAD
 from netsim.network.devices.vpn import VPN_STAGE
-from netsim.network.linux.cpu_speed import scale_to_cpu_generation, scale_to_cpu_socket_count
+from netsim.network.linux.cpu_speed import (
+    load_cpu_generation_speeds,
+    scale_cost_to_speed,
+    scale_to_cpu_generation,
+    scale_to_cpu_socket_count,
+)
 from netsim.network.linux.host_profile import (
-    PROFILES_SCALED_BY_CPU_MODEL,
     HostProfile,
     StageCost,
     load_profile,
@@ -31,27 +36,24 @@ from netsim.scenario.vpns import VpnImplementation, load_vpns
 def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmNode]:
     """Create all nodes, by name, in the order of the scenario."""
     base_dir = os.path.dirname(scenario.source) if scenario.source else ""
-    profiles: dict[str, HostProfile | None] = {}
+    profiles: dict[tuple[str, str | None], HostProfile | None] = {}
     nodes: dict[str, SwarmNode] = {}
     hypervisor_by_node = scenario.map_nodes_to_hypervisors()
     check_rack_and_site_labels(scenario, problems)
     vpn = load_vpns().get(scenario.underlay.vpn or "")
     for group, spec in scenario.nodes.items():
-        if spec.profile not in profiles:
-            profiles[spec.profile] = _load_group_profile(
-                spec.profile, base_dir or ".", group, problems
-            )
-        profile = profiles[spec.profile]
+        kind = spec.profile, spec.cpu_model
+        if kind not in profiles:
+            profiles[kind] = _load_group_profile(*kind, base_dir or ".", group, problems)
+        profile = profiles[kind]
         if profile is None:
             continue
         inter_node_interface_mtu_bytes = scenario.underlay.mtu
         if vpn is not None:
-            profile = _add_vpn_cost(profile, vpn)
+            profile = _add_vpn_cost(profile, vpn, spec.cpu_model)
             inter_node_interface_mtu_bytes = (
                 inter_node_interface_mtu_bytes or vpn.get_default_mtu_bytes(spec.nic.mtu)
             )
-        if spec.cpu_model is not None and spec.profile in PROFILES_SCALED_BY_CPU_MODEL:
-            profile = scale_to_cpu_generation(profile, spec.cpu_model)
         if spec.kernel is not None:
             profile = replace(
                 profile, kernel=change_kernel_version(profile.kernel, KernelVersion(spec.kernel))
@@ -92,7 +94,9 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
     return nodes
 
 
-def _add_vpn_cost(profile: HostProfile, vpn: VpnImplementation) -> HostProfile:
+def _add_vpn_cost(
+    profile: HostProfile, vpn: VpnImplementation, cpu_model: str | None
+) -> HostProfile:
     """Return a host profile with the CPU cost of a VPN, unless the profile has its own."""
     if profile.cost(VPN_STAGE).has_cost:
         return profile
@@ -102,6 +106,8 @@ def _add_vpn_cost(profile: HostProfile, vpn: VpnImplementation) -> HostProfile:
         per_byte_fs=round(vpn.per_byte_ns * 1e6),
         cold_start_ps=round(vpn.wakeup_ns * 1e3),
     )
+    if cpu_model is not None:
+        cost = scale_cost_to_speed(cost, load_cpu_generation_speeds()[cpu_model])
     return replace(profile, stages={**profile.stages, VPN_STAGE: cost})
 
 
@@ -121,14 +127,15 @@ def _as_virtual_nic(nic: NicSpec) -> NicSpec:
 
 
 def _load_group_profile(
-    name: str, base_dir: str, group: str, problems: ModelProblems
+    name: str, cpu_model: str | None, base_dir: str, group: str, problems: ModelProblems
 ) -> HostProfile | None:
     """Load the host profile (CPU costs and kernel settings) that a node group names.
 
     If it cannot be loaded, the errors are added to `problems` and None is returned.
     """
+    scale = partial(scale_to_cpu_generation, generation=cpu_model) if cpu_model else None
     try:
-        return load_profile(name, base_dir)
+        return load_profile(name, base_dir, scale)
     except ScenarioError as error:
         for problem in error.problems:
             if problem.line:  # It has a position in the profile file.

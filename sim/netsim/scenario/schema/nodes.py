@@ -253,7 +253,7 @@ class NodeGroup(SchemaModel):
     cpu_model: Annotated[str, choice(*load_data_table("generations.yaml"))] | None = Field(
         default=None,
         description="CPU generation, which scales the CPU time of the network stack and of "
-        "dockerd. Default: that of the profile. A custom profile is not scaled.",
+        "dockerd. Default: that of the profile. The values in a profile file are not scaled.",
     )
     kernel: KernelVersion | None = Field(
         default=None,

@@ -1,0 +1,68 @@
+"""`netsim calibrate`: fit a host profile to network benchmarks."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from netsim.cli import options
+from netsim.cli.errors import ExitCode
+from netsim.cli.options import OutputFormat, declare_option
+from netsim.cli.output import print_result, write_output
+
+HELP_HEADING = "Calibration options"
+
+
+def calibrate_profile(
+    files: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="[FILE]...",
+            help="Output of iperf3 -J, sockperf ping-pong or ping between two hosts.",
+        ),
+    ] = None,
+    *,
+    overlay: Annotated[
+        list[str] | None,
+        declare_option(
+            "--overlay FILE",
+            "Such output from two containers on an overlay. Repeatable.",
+            HELP_HEADING,
+        ),
+    ] = None,
+    out: Annotated[
+        Path | None,
+        declare_option("-o --out FILE", "Write the host profile to this file.", HELP_HEADING),
+    ] = None,
+    output_format: options.FormatOption = OutputFormat.TEXT,
+) -> None:
+    """Fit a host profile to your own iperf3, sockperf or ping results.
+
+    Without files, prints the commands to run. Exits with code 98 if no measurement can be used,
+    for example because the link limited it.
+
+    Examples:
+        netsim calibrate
+        netsim calibrate throughput.json latency.txt -o profile.yaml
+    """
+    from netsim.analysis.host_calibration import calibrate, format_profile
+    from netsim.importers.benchmarks import read_measurements
+    from netsim.report.text.calibrate import INSTRUCTIONS, render_calibration
+
+    if not files and not overlay:
+        typer.echo(INSTRUCTIONS)
+        return
+    result = calibrate(read_measurements({"host": files or (), "overlay": overlay or ()}))
+    if out and result.factors:
+        write_output(format_profile(result.base, result.factors), out)
+    print_result(
+        lambda: json.dumps(asdict(result), indent=2),
+        lambda: render_calibration(result, str(out) if out else None),
+        output_format,
+        quiet=False,
+    )
+    raise typer.Exit(ExitCode.OK if result.factors else ExitCode.INCONCLUSIVE)

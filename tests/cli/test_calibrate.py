@@ -1,0 +1,99 @@
+"""`netsim calibrate`, on real output of iperf3, sockperf and ping."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from netsim.analysis.host_calibration import calibrate
+from netsim.importers.benchmarks import Measurement, read_measurements
+from netsim.network.build import build_model
+from netsim.scenario.problems import ScenarioError
+from tests.cli.helpers import invoke
+from tests.helpers import REPO_ROOT, load_scenario_text
+from validation.kernel_lab import host_costs
+
+#: Measured through token buckets of 50 Mbit/s out and 20 Mbit/s back.
+FILES = REPO_ROOT / "tests/data/benchmark_output"
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "use"),
+    [
+        ("iperf3-3.22-tcp.json", 47.2e6, "link_limited"),
+        ("iperf3-3.22-stream.jsonl", 47.2e6, "link_limited"),
+        ("iperf3-3.22-reverse.json", 18.9e6, "link_limited"),
+        ("iperf3-3.22-bidir.json", 38.2e6, "not_one_flow"),
+        ("iperf3-3.22-udp-cut.json", 4e6, "not_one_flow"),
+        ("sockperf-ping-pong.txt", 8.2e-3, "distant"),
+        ("ping-loss.txt", 56e-6, "fitted"),
+    ],
+)
+def test_only_a_measurement_of_the_hosts_is_fitted(
+    name: str, value: float, use: str, tmp_path: Path
+) -> None:
+    result = invoke(f"calibrate '{FILES / name}' --format json -o '{tmp_path}/host.yaml'")
+    (row,) = json.loads(result.stdout)["rows"]
+    assert row["measurement"]["value"] == pytest.approx(value, rel=0.02)
+    assert row["use"] == use
+    assert result.exit_code == (0 if use == "fitted" else 98)
+    assert (tmp_path / "host.yaml").exists() == (use == "fitted")
+
+
+def test_all_failed_truncated_and_unknown_files_are_refused_at_once(tmp_path: Path) -> None:
+    codes = {
+        FILES / "iperf3-3.12-refused.json": "FAILED_RUN",
+        FILES / "ping-unreachable.txt": "FAILED_RUN",
+        FILES / "iperf-2.2.1-udp.txt": "UNKNOWN_FORMAT",
+    }
+    for name in (
+        "iperf3-3.22-tcp.json",
+        "iperf3-3.22-stream.jsonl",
+        "sockperf-ping-pong.txt",
+        "ping-loss.txt",
+    ):
+        (tmp_path / name).write_text("\n".join((FILES / name).read_text().splitlines()[:-1]))
+        codes[tmp_path / name] = "TRUNCATED"
+    with pytest.raises(ScenarioError) as error:
+        read_measurements({"host": list(map(str, codes))})
+    assert {Path(each.file): each.code for each in error.value.problems} == codes
+
+
+def test_overlay_that_is_faster_than_its_hosts_sets_no_factor() -> None:
+    result = calibrate([Measurement("ping", 2e-4), Measurement("ping", 1e-4, network="overlay")])
+    assert [row.use for row in result.rows] == ["fitted", "out_of_range"]
+    assert list(result.factors) == ["idle"]
+
+
+def test_commands_are_printed_without_files() -> None:
+    assert "iperf3 -c" in invoke("calibrate").stdout
+
+
+def test_written_profile_reproduces_its_measurements_in_a_run(tmp_path: Path) -> None:
+    files = [str(host_costs.RECORDING / f"{x}.txt") for x in ("host-64", "host-bulk", "overlay-64")]
+    invoke("calibrate '{}' '{}' --overlay '{}' -o '{}'".format(*files, tmp_path / "host.yaml"))
+    for each in read_measurements({"": files}):
+        predicted = host_costs.predict(Path(each.file).stem, (tmp_path / "host.yaml").read_text())
+        assert predicted == pytest.approx(each.value, rel=0.1)
+
+
+@pytest.mark.slow
+def test_three_quarters_of_other_figures_are_within_a_factor_of_1_5() -> None:
+    ratios = host_costs.compare().values()
+    assert sum(1 / 1.5 <= ratio <= 1.5 for ratio in ratios) >= 0.75 * len(ratios)
+
+
+def test_profile_keeps_the_cpu_model_for_the_fields_that_it_omits(tmp_path: Path) -> None:
+    (tmp_path / "own.yaml").write_text("base: stock\nstages: {nic.rx: {fixed: 2000}}")
+    text = """netsim: 1
+nodes:
+  fast: {role: manager}
+  slow: {cpu_model: cortex-a72}
+  own: {cpu_model: cortex-a72, profile: own.yaml}
+"""
+    nodes = build_model(load_scenario_text(text, tmp_path)).nodes.values()
+    fast, slow, own = (node.profile.cost("nic.rx") for node in nodes)
+    assert own.fixed_ps == 2_000_000
+    assert own.per_packet_ps == slow.per_packet_ps > fast.per_packet_ps
