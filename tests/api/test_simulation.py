@@ -103,6 +103,7 @@ FAST_CASES = [
 ]
 SLOW_CASES = [
     ("faults", "crash: leader, for: 5s", lambda sim: sim.crash("leader", duration_s=5)),
+    ("faults", "restart_daemon: worker-1", lambda sim: sim.restart_daemon("worker-1")),
     ("faults", "reboot: worker-1", lambda sim: sim.reboot("worker-1")),
     ("faults", "kill_daemon: worker-1, for: 9s", lambda s: s.kill_daemon("ant", duration_s=9)),
     ("faults", "link_down: ant, one_way: true", lambda s: s.link_down("ant", one_way=True)),

@@ -45,6 +45,7 @@ class CauseCode(StrEnum):
     UNHEALTHY = auto()
     EXIT_CODE = auto()
     RESTART_POLICY = auto()
+    DOCKERD = auto()
     REJOIN_FAILED = auto()
     PERMANENT_FAULT = auto()
     RUN_ENDED = auto()

@@ -46,6 +46,8 @@ work_cv: {value: 0.15, unit: ratio, source: "variation among the kill_task trial
 background_threads: {value: 0.1, unit: threads, source: "fitted to the kill_task trials on an idle machine (tests/data/swarm/five-nodes-3.jsonl). The load of the scenario is simulated separately", confidence: low}
 background_thread_lifetime_s: {value: 10, unit: s, source: "assumed: in the second series of tests/data/swarm, only two consecutive kill_task trials are slow, and they are at least 10 s apart", confidence: low}
 boot_s: {value: 30, unit: s, source: "typical time from powering on a virtual machine until dockerd is ready", confidence: low}
+daemon_start_work_s: {value: 0.2, unit: core s, source: "on a guest of the swarm lab, which has a tenth of the reference speed, dockerd 28.5.2 signaled its leftover containers about 2 s after its start (one trial)", confidence: low}
+daemon_join_work_s: {value: 0.6, unit: core s, source: "on the same guest, the node was Ready and served its routing mesh 5 to 8 s after that (three trials)", confidence: low}
 freeze_cpu_fraction: {value: 0.01, unit: fraction of CPU, source: "assumed: a virtual machine with this little CPU freezes, because its virtual CPUs wait for each other. dockerd 20.10.24 alone kept sending heartbeats for 40 s with 0.0025 cores (a quota of 1 ms per 400 ms)", confidence: low}
 stop_timeout_s: {value: 10, unit: s, source: "Moby daemon/config DefaultStopTimeout, which applies to standalone containers", confidence: high}
 leave_timeout_s: {value: 1, unit: s, source: "Moby networkdb/cluster.go clusterLeave: memberlist.Leave(time.Second)", confidence: high}

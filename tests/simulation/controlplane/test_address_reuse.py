@@ -37,7 +37,8 @@ services:
   db: {replicas: 2, networks: [shop], work: {cpu: 100us},
     restart_policy: {delay: 100ms}, placement: {constraints: [node.hostname == w-1]}}
 containers: {a: {node: x-1, networks: [shop]}}
-load: {asks: {from: a, to: web, rate: {constant: 40/s}, connection: new, timeout: 300ms}}
+load: {asks: {from: a, to: web, rate: {constant: 40/s}, connection: new, timeout: 300ms,
+  dns: {cache: true}}}
 """
 
 

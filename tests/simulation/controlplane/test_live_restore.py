@@ -156,7 +156,7 @@ faults: [{at: 2s, kill_daemon: w-1, for: 3s}]
     if live_restore:
         assert failed_at_s == []
     else:
-        assert len(failed_at_s) in range(245, 256)
+        assert len(failed_at_s) in range(235, 246)  # dockerd kills it 0.2 s after its start.
         assert min(failed_at_s) > 4.4
 
 

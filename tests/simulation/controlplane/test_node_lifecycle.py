@@ -39,7 +39,7 @@ def test_reboot_is_detected_by_gossip_sooner_than_crash() -> None:
     results = simulate_scenario(REBOOT_YAML.replace("FAULT", "reboot: worker-1"), "60s", 5)
     for record in results:
         (row,) = record.failovers
-        assert 1 < float(row["gossip_removed_s"] or 0) < 2.5
+        assert 0 < float(row["gossip_removed_s"] or 0) < 1  # Before its containers have exited.
         assert 10 < float(row["node_down_s"] or 0) < 16.5
         # Stopping the containers, leaving gossip, a 30 s boot and a new dispatcher session.
         assert 31 < float(row["node_back_s"] or 0) < 34

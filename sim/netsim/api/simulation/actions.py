@@ -52,6 +52,10 @@ class FaultAndOperationMethods(ABC):
         """Kill dockerd on a node. It starts again after `duration_s`."""
         self._inject("kill_daemon", node, duration_s)
 
+    def restart_daemon(self, node: str, *, duration_s: float | None = None) -> None:
+        """Stop dockerd on a node gracefully, and start it at once or after `duration_s`."""
+        self._inject("restart_daemon", node, duration_s)
+
     def link_down(
         self,
         node: str,

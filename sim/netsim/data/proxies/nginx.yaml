@@ -52,6 +52,11 @@ rules:
     if: has_tasks and ('resolve' in given or 'variable_address' in given)
     set:
       discovery: =time(args.get('valid', '600s'))
+  - match: 'resolver .*'
+    if: not has_tasks and 'variable_address' in given
+    set:
+      dns.once: false
+      dns.min_interval: =time(args.get('valid', '600s'))
   # Such addresses have no state that outlasts a request.
   - match: variable_address
     set: {passive_check: null}

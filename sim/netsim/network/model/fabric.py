@@ -42,7 +42,8 @@ def find_nodes_targeted_by_fault(model: Model, target: Selector) -> list[SwarmNo
 
     Args:
         model: The model.
-        target: A node, a hypervisor, or a label selector such as "rack=a".
+        target: A node, a node group, a hypervisor, a pattern, or a label such as "rack=a". A
+            service takes precedence over a node group of the same name.
 
     Returns:
         The nodes. The list is empty for targets that are resolved at run time, such as "leader".
@@ -56,7 +57,9 @@ def find_nodes_targeted_by_fault(model: Model, target: Selector) -> list[SwarmNo
     if target.label:
         key, value = target.label
         return [node for node in model.nodes.values() if node.labels.get(key) == value]
-    return [model.nodes[name] for name in target.nodes or [target.text] if name in model.nodes]
+    is_other = target.text == "leader" or target.text in model.scenario.services
+    names = target.nodes or ([target.text] if is_other else model.scenario.match_nodes(target.text))
+    return [model.nodes[name] for name in names if name in model.nodes]
 
 
 def iter_bond_and_ecmp_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:

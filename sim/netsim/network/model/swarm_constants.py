@@ -59,6 +59,8 @@ class SwarmConstants:
     background_threads: float
     background_thread_lifetime_ps: int
     boot_ps: int
+    daemon_start_work_ps: int
+    daemon_join_work_ps: int
     freeze_cpu_fraction: float
     stop_timeout_ps: int
     leave_timeout_ps: int

@@ -52,6 +52,8 @@ retry_storm: >-
   storm), and {{ error_rate | percent }} of the requests still fail at the end
 cpu: the CPUs of {{ node }} were all busy
 cpu_steal: "{{ node }} was short of CPU time while {{ fraction | percent }} of it was stolen"
+daemon_dead: "{{ caller }} could not resolve names, because dockerd was not running on {{ node }}"
+mesh_closed: a node closed its routing mesh while its dockerd was stopping or starting
 frozen: "{{ node }} was frozen because its CPU time was stolen"
 cpu_limit: "{{ service }} was throttled by its CPU limit"
 threads: all threads of {{ service }} were busy

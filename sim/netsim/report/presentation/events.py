@@ -47,6 +47,7 @@ _NOUN_BY_EVENT_KIND = {
     "link_down": "link failure",
     "flap": "flapping link",
     "kill_daemon": "dockerd crash",
+    "restart_daemon": "dockerd restart",
     "restart_vpn": "VPN restart",
 }
 

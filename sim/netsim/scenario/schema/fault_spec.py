@@ -44,6 +44,7 @@ FAULT_KINDS = {
     "crash": FaultKind("the crash of {}"),
     "reboot": FaultKind("the reboot of {}"),
     "kill_daemon": FaultKind("the dockerd failure on {}"),
+    "restart_daemon": FaultKind("the dockerd restart on {}"),
     "link_down": FaultKind("the link failure of {}", ("one_way", "cable"), isolates_nodes=True),
     "flap": FaultKind(
         "the link flapping of {}", ("one_way", "period", "times"), isolates_nodes=True
@@ -71,6 +72,7 @@ class FaultSpec(ScheduledEvent):
     """A failure to inject during the run.
 
     The target is a name, `leader`, `random(worker)`, `random(web)` or a label such as `rack=a`.
+    A node group or a pattern such as `worker-*` selects all of its nodes. Faults may overlap.
     """
 
     verbs = tuple(FAULT_KINDS)
@@ -86,7 +88,14 @@ class FaultSpec(ScheduledEvent):
         default=None, description="Node that reboots gracefully: its containers are stopped first."
     )
     kill_daemon: SelectorField | None = Field(
-        default=None, description="Node whose dockerd is killed."
+        default=None,
+        description="Node whose dockerd is killed. Its containers and routing mesh keep working, "
+        "but without DNS, until the next dockerd removes them.",
+    )
+    restart_daemon: SelectorField | None = Field(
+        default=None,
+        description="Node whose dockerd restarts gracefully, as in an engine upgrade. It stops its "
+        "containers and routing mesh, and starts again at once or after `for`.",
     )
     link_down: SelectorField | None = Field(
         default=None, description="Node whose network link goes down."

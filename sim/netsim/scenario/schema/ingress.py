@@ -36,6 +36,12 @@ class LoadBalancerHealthcheck(SchemaModel):
     timeout: PositiveDurationPs = Field(
         default=1 * PS_PER_S, description="Time after which a check without a response fails."
     )
+    through_mesh: StrictBoolean = Field(
+        default=False,
+        description="Whether a check also needs an answer from the task that the node's IPVS "
+        "picks, as a TCP or HTTP check of the published port does. Otherwise the node only has "
+        "to be up and serve the routing mesh.",
+    )
 
     @property
     def mean_detection_time_ps(self) -> int:

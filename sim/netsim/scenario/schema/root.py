@@ -427,6 +427,13 @@ class Scenario(SchemaModel):
             f"{group}-{i}" for group, spec in self.nodes.items() for i in range(1, spec.count + 1)
         ]
 
+    def match_nodes(self, pattern: str) -> list[str]:
+        """Return the nodes that a node name, a node group or a pattern like `worker-*` selects."""
+        names = self.node_names()
+        return fnmatch.filter(names, pattern) or [
+            x for x in names if x.rpartition("-")[0] == pattern
+        ]
+
     def release(self, group: str | None = None) -> str:
         """Return the Docker Engine version that the named node group runs.
 

@@ -68,7 +68,7 @@ def _check_bond_link(collector: ProblemCollector, path: PathTuple, target: str, 
     This applies to a `link_down` fault that takes down a single link of a bond.
     """
     groups = collector.scenario.nodes
-    group = target.rpartition("-")[0]
+    group = target if target in groups else target.rpartition("-")[0]
     specs = [groups[group]] if group in groups else groups.values()
     max_links = max(1 if spec.nic.bond is None else spec.nic.bond.links for spec in specs)
     if cable > max_links or max_links == 1:
@@ -87,17 +87,16 @@ def _check_partition_groups(
     for index_in_group, group in enumerate(groups):
         for index, name in enumerate(group):
             name_path = (*path, index_in_group, index)
-            exists = collector.check_reference(
-                name_path, name, collector.scenario.node_names(), "node"
-            )
-            if exists and name in seen:
+            if not (nodes := collector.scenario.match_nodes(name)):
+                collector.check_reference(name_path, name, collector.scenario.node_names(), "node")
+            if repeated := seen.intersection(nodes):
                 collector.report(
                     name_path,
                     "BAD_VALUE",
-                    f'node "{name}" appears more than once in the partition',
+                    f'node "{min(repeated)}" appears more than once in the partition',
                     "list each node in only one group",
                 )
-            seen.add(name)
+            seen.update(nodes)
 
 
 def _check_switch_down_target(
@@ -147,7 +146,7 @@ def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target:
 def _check_random_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
     scenario, target = collector.scenario, fault.target.text
     names = [*scenario.nodes, *scenario.services, *scenario.node_names(), "worker", "manager"]
-    if (fault.target.random_of or target) not in names:
+    if (fault.target.random_of or target) not in names and not scenario.match_nodes(target):
         hint = suggest_valid_names(target, names, "names")
         collector.report_mismatch(
             (*path, "random"), "UNKNOWN_TARGET", "a node group or a service", target, hint

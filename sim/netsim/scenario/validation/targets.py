@@ -51,7 +51,7 @@ def _report_unknown_host(
 def check_multi_node_target(collector: ProblemCollector, path: PathTuple, target: Selector) -> None:
     """Check that the target of a fault refers to at least one existing node.
 
-    The target can be a hypervisor, a node label such as `rack=a`, or a single node.
+    The target can be a hypervisor, a label such as `rack=a`, a node group, a pattern or one node.
     """
     if target.label:
         labels = {
@@ -67,7 +67,9 @@ def check_multi_node_target(collector: ProblemCollector, path: PathTuple, target
                 else "add labels to the nodes"
             )
             collector.report(path, "UNKNOWN_TARGET", f'no node has the label "{target}"', help)
-    elif target.text not in collector.scenario.hypervisors:
+    elif not (
+        target.text in collector.scenario.hypervisors or collector.scenario.match_nodes(target.text)
+    ):
         check_single_node_target(collector, path, target)
 
 

@@ -323,7 +323,10 @@ def _has_no_upcoming_swarm_changes(swarm: SwarmCluster) -> bool:
     return not (
         any(
             fault.random is not None
-            or (fault.for_ is not None and fault.at + fault.for_ + boot_ps > now_ps)
+            or (
+                (fault.for_ or fault.reboot or fault.restart_daemon)
+                and fault.at + (fault.for_ or 0) + boot_ps > now_ps
+            )
             for fault in swarm.context.faults
         )
         or any(operation.at > now_ps for operation in scenario.operations)

@@ -216,6 +216,7 @@ class SwarmCluster(SwarmComponent):
                 or task.desired_state <= TaskState.RUNNING
             ):
                 self.agents.handle_assignment(task)
+        self.failovers.on_node_registered(node)
         self.env.process(self.orchestrator.reconcile_node(node))
 
     def on_leader_change(self, leader: int | None) -> None:

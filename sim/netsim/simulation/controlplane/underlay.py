@@ -19,6 +19,7 @@ from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules_as_n
 from netsim.simulation.controlplane import reachability
 from netsim.simulation.controlplane.reachability import Bools, FabricState, UnderlayArrays
 from netsim.simulation.controlplane.transmitters import ParallelLinkGroups, assign_ids_to_names
+from netsim.simulation.dataplane.commands import DaemonState
 
 #: One-way delay through the network stacks of two idle hosts: half of an 80 us round trip.
 HOST_STACK_DELAY_PS = 40_000_000
@@ -32,7 +33,7 @@ class Underlay:
 
     Attributes:
         powered: Whether the host is on.
-        daemon_running: Whether dockerd is running.
+        daemon_states: The state of dockerd.
         joined: Whether dockerd is a member of the swarm.
         frozen: Whether the host is a virtual machine that gets no CPU time.
         live: Whether the node is powered, runs dockerd, has joined and is not frozen.
@@ -58,7 +59,8 @@ class Underlay:
         nodes, fabric, count = list(model.nodes.values()), model.fabric, len(model.nodes)
         self.names = list(model.nodes)
         self.index = {node.name: node.index for node in nodes}
-        self.powered, self.daemon_running, self.joined, self.live = np.ones((4, count), np.bool_)
+        self.powered, self.joined, self.live = np.ones((3, count), np.bool_)
+        self.daemon_states = [DaemonState.READY] * count
         self.frozen = np.zeros(count, np.bool_)
         self._live_list = [True] * count  # Faster than the array for single lookups.
         self.rejoin_errors: dict[int, str] = {}
@@ -111,23 +113,19 @@ class Underlay:
         self._is_congested, self.has_extra_delay = False, False
         self.is_lossless, self.is_ideal = True, True
         if self.drop_rules:
-            self.change_drop_rules()
+            self.set_drop_rules(self.drop_rules)
 
-    def change_drop_rules(
-        self, *, add: Iterable[DropRule] = (), remove: Iterable[DropRule] = ()
-    ) -> None:
-        """Add and remove rules that drop traffic between nodes, as a firewall or a VPN outage does.
+    def set_drop_rules(self, rules: list[DropRule]) -> None:
+        """Replace the rules that drop traffic between nodes, as a firewall or a VPN outage does.
 
         Call `SwarmCluster.on_topology_change` afterward.
         """
-        self.drop_rules += add
-        for rule in remove:
-            self.drop_rules.remove(rule)
+        self.drop_rules = rules
         self._drop_rule_masks[:] = encode_drop_rules_as_node_masks(self.drop_rules, len(self.names))
         self.recompute_delay_and_loss_flags()
 
     def set_node_state(self, node: int, **states: bool) -> None:
-        """Set any of `powered`, `daemon_running`, `joined` and `frozen` for a node."""
+        """Set any of `powered`, `joined` and `frozen` for a node."""
         for name, state in states.items():
             getattr(self, name)[node] = state
         self.live[node] = self._live_list[node] = bool(
@@ -190,7 +188,7 @@ class Underlay:
 
     def is_daemon_up(self, node: int) -> bool:
         """Return whether a node runs dockerd, even if it is frozen or outside the swarm."""
-        return bool(self.powered[node] and self.daemon_running[node])
+        return self.daemon_states[node].is_running
 
     def has_carrier(self, node: int) -> bool:
         """Return whether a node's NIC has a link in at least one direction."""

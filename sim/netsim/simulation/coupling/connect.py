@@ -23,4 +23,4 @@ def connect_data_plane(swarm: SwarmCluster, sink: CommandSink) -> None:
     ReusedAddressTracker(swarm.views)
     ClientNetworkSelector(swarm.views, model)
     LocalhostPortRouter(swarm.context)
-    ExternalHostPortRouter(LoadBalancerHealthChecks(swarm.context), model)
+    ExternalHostPortRouter(LoadBalancerHealthChecks(swarm), model)

@@ -6,9 +6,12 @@ from collections.abc import Callable
 from functools import partial
 
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.traffic import TrafficKind
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, RecoveryStep, Repair
 from netsim.results.schema.phases import PhaseKind
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.agents.process import Phase
+from netsim.simulation.controlplane.context import SwarmComponent
+from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import AFTER_OTHER_EVENTS, SimpyProcessGenerator
 
@@ -39,24 +42,35 @@ class LoadBalancerHealthChecks(SwarmComponent):
 
     One successful check adds a target, and `failures` consecutive failures remove it. A refused
     check fails after a round trip, and an unanswered check after its timeout. A node is silent
-    while it is off, is frozen or has a link direction down. Packet loss and delay have no effect.
+    while it is off, is frozen or has a link direction down. It refuses the check while its dockerd
+    has closed the routing mesh. Packet loss and delay have no effect.
 
-    Checks that would only confirm a target's status are not simulated.
+    Checks that would only confirm a target's status are not simulated, except with `through_mesh`.
     """
 
-    def __init__(self, context: SwarmContext) -> None:
-        super().__init__(context)
+    def __init__(self, swarm: SwarmCluster) -> None:
+        super().__init__(swarm.context)
+        self._swarm = swarm
+        meshed = [port.endpoint for port in self.model.ports if port.mode == "ingress"]
+        used = {x.to.host for x in self.scenario.workloads.values() if x.from_ == OUTSIDE_ENDPOINT}
+        self._checked_service = next((name for name in meshed if name in used), None)
         self._check = self.scenario.outside.load_balancer.healthcheck
         self._targets: dict[str, list[HealthCheckTarget]] = {}
         self._ingress_targets: dict[str, HealthCheckTarget] = {}
-        self._outage_causes: dict[str, set[str]] = {n: set() for n in self.model.entry_nodes()}
+        self._is_silent = dict.fromkeys(self.model.entry_nodes(), False)
         self.channel.subscribe(
             self._on_node_change,
             CommandKind.NODE_DOWN,
             CommandKind.NODE_UP,
             CommandKind.CPU_STEAL,
             CommandKind.LINK_STATE,
+            CommandKind.DAEMON_STATE,
         )
+        if self._check and self._check.through_mesh and self._checked_service:
+            for node in self._is_silent:
+                target = self._get_ingress_target(node)
+                target.is_being_checked = True
+                self.env.process(self._run_checks(target, self._checked_service))
 
     def add_target(self, target: HealthCheckTarget) -> None:
         """Add a backend address to those that the external load balancer health checks."""
@@ -74,37 +88,54 @@ class LoadBalancerHealthChecks(SwarmComponent):
             self.env.process(self._run_checks(target))
 
     def _would_pass_health_check(self, target: HealthCheckTarget) -> bool:
-        return target.is_listening and not self._outage_causes.get(target.node)
+        return target.is_listening and not self._is_silent.get(target.node)
 
     def _on_node_change(self, command: DataPlaneCommand) -> None:
         node = command.subject
-        if node not in self._outage_causes:
+        if node not in self._is_silent:
             return
-        if command.link is not None:
-            cause, is_broken = command.link.direction, not command.link.up
-        elif command.kind == CommandKind.CPU_STEAL:
-            cause, is_broken = "cpu", self.constants.is_machine_frozen(command.value / 1e6)
-        else:
-            cause, is_broken = "power", command.kind == CommandKind.NODE_DOWN
-        causes = self._outage_causes[node]
-        (causes.add if is_broken else causes.discard)(cause)
-        if node not in self._ingress_targets and self.scenario.outside.load_balancer.vrrp is None:
+        underlay, index = self.underlay, self.underlay.index[node]
+        is_up = underlay.powered[index] and underlay.has_bidirectional_link(index)
+        self._is_silent[node] = not is_up or bool(underlay.frozen[index])
+        if self.scenario.outside.load_balancer.vrrp is None:
+            has_mesh = underlay.daemon_states[index].has_routing_mesh
+            self._get_ingress_target(node).is_listening = has_mesh or not self._checked_service
+        for target in self._targets.get(node, ()):
+            self.resume_checks(target)
+
+    def _get_ingress_target(self, node: str) -> HealthCheckTarget:
+        if node not in self._ingress_targets:
             send = partial(self._send_node_lb_rotation_status, node)
             self._ingress_targets[node] = HealthCheckTarget(node, send, is_healthy=True)
             self.add_target(self._ingress_targets[node])
-        for target in self._targets.get(node, ()):
-            self.resume_checks(target)
+        return self._ingress_targets[node]
 
     def _send_node_lb_rotation_status(self, node: str) -> None:
         is_added = self._ingress_targets[node].is_in_rotation
         kind = CommandKind.EXTERNAL_LB_ADD if is_added else CommandKind.EXTERNAL_LB_REMOVE
-        self.channel.send(DataPlaneCommand(kind, node, self.env.now_ps))
+        is_mesh_only = not is_added and not self._is_silent[node]
+        self.channel.send(DataPlaneCommand(kind, node, self.env.now_ps, int(is_mesh_only)))
+
+    def _reaches_task(self, name: str, service: str) -> bool:
+        """Return whether the backend that a node picks answers. The load makes that pick random."""
+        node, swarm = self.underlay.index[name], self._swarm
+        tasks = self.store.services[service].tasks
+        backends = [task for task in tasks if swarm.views.is_scheduled_to(node, task)]
+        chosen = self.rng.choice(name, "checked task", backends) if backends else None
+        container = chosen and swarm.agents.get_container(chosen)
+        return bool(
+            container
+            and container.process
+            and container.process.phase in (Phase.LISTENING, Phase.READY)
+            and self.underlay.can_deliver(node, container.node, TrafficKind.VXLAN)
+            and self.underlay.can_deliver(container.node, node, TrafficKind.VXLAN)
+        )
 
     def draw_phase_ps(self, node: str) -> int:
         """Return a random time at which a node is checked. It is the same throughout a run."""
         return self.rng.derive_stream_key(node, "load balancer check phase")
 
-    def _run_checks(self, target: HealthCheckTarget) -> SimpyProcessGenerator:
+    def _run_checks(self, target: HealthCheckTarget, service: str = "") -> SimpyProcessGenerator:
         check, failures, since_ps = self._check, 0, self.env.now_ps
         assert check is not None
         # A check sees changes made at the same instant.
@@ -112,12 +143,16 @@ class LoadBalancerHealthChecks(SwarmComponent):
         while True:
             yield self.env.timeout_ps(delay_ps, AFTER_OTHER_EVENTS)
             passes, delay_ps = self._would_pass_health_check(target), check.interval
+            passes = passes and (not service or self._reaches_task(target.node, service))
             if passes == target.is_healthy:
-                break
+                if not service:
+                    break
+                failures, since_ps = 0, self.env.now_ps
+                continue
             failures += 1
             if passes or failures == check.failures:
                 target.is_healthy, failures = passes, 0
-                is_silent = self._outage_causes.get(target.node)
+                is_silent = self._is_silent.get(target.node)
                 self.env.call_later(
                     check.timeout if is_silent else self.scenario.outside.rtt,
                     partial(self._apply_health_check_result, target, since_ps),

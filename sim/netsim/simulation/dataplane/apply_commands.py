@@ -7,7 +7,13 @@ from netsim.network.linux.cpu_speed import MILLION
 from netsim.network.traffic import TrafficKind, encode_drop_rules_as_node_masks
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.command_registry import register_handler
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, Drain, LinkState
+from netsim.simulation.dataplane.commands import (
+    CommandKind,
+    DaemonState,
+    DataPlaneCommand,
+    Drain,
+    LinkState,
+)
 from netsim.simulation.dataplane.handlers import changes as handlers
 from netsim.simulation.dataplane.handlers import cpu, message_queues, rate_changes
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
@@ -20,7 +26,7 @@ from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.state import DataPlaneState
-from netsim.simulation.dataplane.tables import NO_FLOATING_VIP, VIP_UNASSIGNED, has_exited
+from netsim.simulation.dataplane.tables import NEVER, NO_FLOATING_VIP, VIP_UNASSIGNED, has_exited
 from netsim.simulation.dataplane.tables.ids import Ps
 from netsim.simulation.dataplane.tables.proxies import MAX_WAIT_PS
 
@@ -247,10 +253,21 @@ def _set_external_lb_rotation(plane: DataPlaneState, command: DataPlaneCommand) 
     memory = plane.memory
     node = get_node_row(memory, command.subject)
     is_out = int(command.kind == CommandKind.EXTERNAL_LB_REMOVE)
-    memory.run.external_lb.nodes_out_of_lb_rotation_count += (
-        is_out - node.is_out_of_external_lb_rotation
+    memory.run.external_lb.nodes_out_of_lb_rotation_count += is_out - bool(
+        node.is_out_of_external_lb_rotation
     )
-    node.is_out_of_external_lb_rotation = is_out
+    node.is_out_of_external_lb_rotation = is_out + command.value
+
+
+@register_handler(CommandKind.DAEMON_STATE)
+def _set_daemon_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
+    """Let a node's embedded DNS server and routing mesh follow the state of its dockerd."""
+    node, state = get_node_row(plane.memory, command.subject), DaemonState(command.value)
+    node.is_daemon_dead = not state.is_running
+    if not state.has_routing_mesh:
+        node.mesh_reopened_at_ps, plane.memory.run.external_lb.has_any_mesh_closed = NEVER, 1
+    elif node.mesh_reopened_at_ps == NEVER:
+        node.mesh_reopened_at_ps = Ps(plane.now_ps)
 
 
 @register_handler(CommandKind.FLOATING_VIP_MOVED)

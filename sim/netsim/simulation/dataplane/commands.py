@@ -75,7 +75,10 @@ class CommandKind(IntEnum):
     # the name of a link between racks, sites or hypervisors.
     BACKGROUND_TRAFFIC = 27
     DOCKERD_WORK = 28  # dockerd uses `value` picoseconds of CPU time.
-    EXTERNAL_LB_REMOVE = 30  # The external load balancer sends no new connections to the node.
+    DAEMON_STATE = 33  # `value` is a `DaemonState`.
+    # The external load balancer sends no new connections to the node, or if `value` is 1, none to
+    # its routing mesh.
+    EXTERNAL_LB_REMOVE = 30
     EXTERNAL_LB_ADD = 31
     # The floating VIP moves to the node, which resets connections that it does not know. If
     # `subject` is empty, no node has the VIP and external packets are lost.
@@ -92,6 +95,26 @@ class CommandKind(IntEnum):
     # stepped down and the set has no primary.
     PRIMARY_CHANGED = 90
     PRIMARY_ANNOUNCED = 91  # The replica set `subject` tells its subscribers about its primary.
+
+
+class DaemonState(IntEnum):
+    """The state of a node's dockerd."""
+
+    READY = 0
+    DEAD = 1  # It was killed, and has left its rules in the kernel.
+    STOPPING = 2
+    STOPPED = 3  # It is dead, and its rules are gone.
+    JOINING = 4  # It has started, but is not in the swarm yet.
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the process runs, and with it the DNS server of the node's containers."""
+        return self not in (DaemonState.DEAD, DaemonState.STOPPED)
+
+    @property
+    def has_routing_mesh(self) -> bool:
+        """Whether the node forwards connections to the ports of the routing mesh."""
+        return self in (DaemonState.READY, DaemonState.DEAD)
 
 
 class Drain(IntFlag):

@@ -126,9 +126,8 @@ class Agents(SwarmComponent):
     def shut_down_containers(self, node: int) -> list[simpy.Process]:
         """Stop all containers of a node in parallel, as dockerd does when it exits gracefully.
 
-        Unlike in a stop that the managers request, the containers stay in the load balancers until
-        they exit, so connections are refused meanwhile (Moby daemon/daemon.go, Shutdown). The
-        managers learn of the exits when the node returns.
+        Unlike in a stop that the managers request, there is no pause for the load balancers (Moby
+        daemon/daemon.go, Shutdown). The managers learn of the exits when the node returns.
 
         Returns:
             One process for each container, which ends when the container is gone.

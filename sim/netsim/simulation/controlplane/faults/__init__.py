@@ -1,6 +1,6 @@
 """Faults and operations, and the components outside the swarm that react to them.
 
 `injection` runs the scenario's faults and `operations` its operator commands; `targets` resolves
-the nodes and tasks that they name. They act through `power` (hosts and daemons) and `bonds` (bonded
-NICs). `vrrp` models keepalived.
+the nodes and tasks that they name. `active` derives the state of the swarm from the faults in
+force, with `power` (hosts and daemons) and `bonds` (bonded NICs). `vrrp` models keepalived.
 """

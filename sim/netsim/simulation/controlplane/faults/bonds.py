@@ -6,8 +6,6 @@ The bonding driver polls its links every `miimon` interval and then moves traffi
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind, LinkState
@@ -20,9 +18,8 @@ class BondDrivers(SwarmComponent):
     The links of a bond are numbered from 1.
     """
 
-    def __init__(self, context: SwarmContext, on_topology_change: Callable[[], None]) -> None:
+    def __init__(self, context: SwarmContext) -> None:
         super().__init__(context)
-        self._on_topology_change = on_topology_change
         self.bonds = {n.index: n.nic.bond for n in self.model.nodes.values() if n.nic.bond}
         self.down_links: dict[int, set[int]] = {node: set() for node in self.bonds}
         self.active_links = {
@@ -30,16 +27,16 @@ class BondDrivers(SwarmComponent):
             for node, bond in self.bonds.items()
         }
 
-    def set_link_state(self, node: int, link: int, *, up: bool) -> None:
-        """Bring one link of a bonded NIC up or down. With all links down, the node is offline."""
-        down_links = self.down_links[node]
-        (down_links.discard if up else down_links.add)(link)
-        self.channel.record_node_event(CommandKind.BOND_CABLE_STATE, node, link, LinkState(up))
-        # Connectivity changes when the last link goes down or the first one comes back.
-        if len(down_links) == self.bonds[node].links - up:
-            self.underlay.tx_up[node] = self.underlay.rx_up[node] = up
-            self._on_topology_change()
-        self.env.process(self._switch_links_after_miimon_check(node))
+    def set_down_links(self, node: int, links: set[int]) -> bool:
+        """Set which links of a node's bond are down, and return whether its NIC still has one."""
+        if node not in self.bonds:
+            return True
+        for link in sorted(links ^ self.down_links[node]):
+            state = LinkState(link not in links)
+            self.channel.record_node_event(CommandKind.BOND_CABLE_STATE, node, link, state)
+            self.env.process(self._switch_links_after_miimon_check(node))
+        self.down_links[node] = links
+        return not links.issuperset(range(1, self.bonds[node].links + 1))
 
     def _switch_links_after_miimon_check(self, node: int) -> SimpyProcessGenerator:
         """Wait for the bonding driver's next link check, and then switch to the working links."""

@@ -2,25 +2,78 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+from contextlib import suppress
+
+import simpy
+
 from netsim.core.messages import message
 from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from netsim.simulation.dataplane.commands import CommandKind
+from netsim.simulation.dataplane.commands import CommandKind, DaemonState
 from netsim.simulation.environment import SimpyProcessGenerator
 
 
 class NodePower(SwarmComponent):
     """Simulates power loss, boot, reboot and freezing of nodes, and restarts of their dockerd."""
 
+    #: The faults that keep dockerd from running.
+    FAULTS = ("crash", "reboot", "kill_daemon", "restart_daemon")
+
     def __init__(self, swarm: SwarmCluster) -> None:
         super().__init__(swarm.context)
         self.swarm = swarm
-        self._boot_started_ps: dict[int, int] = {}
+        self._faults: dict[int, Collection[str]] = {}
+        self._transitions: dict[int, simpy.Process] = {}  # A boot, or a start or stop of dockerd.
         self._certificate_expiry_ps: dict[int, int] = {}  # Of the nodes that are down.
+
+    def set_faults(self, node: int, faults: Collection[str]) -> None:
+        """Take the next step toward the state that the `FAULTS` in force on a node leave it in."""
+        self._faults[node], state = faults, self.underlay.daemon_states[node]
+        is_idle = node not in self._transitions
+        is_gone = "kill_daemon" in faults or not state.is_running
+        if "crash" in faults or ("reboot" in faults and is_gone):
+            self._begin_transition(node, None)
+            self.power_off(node)
+        elif not self.underlay.powered[node]:
+            if is_idle:
+                self._begin_transition(node, self._boot(node))
+        elif faults and is_gone:
+            self._begin_transition(node, None)
+            self._end_daemon(node)
+        elif faults and state != DaemonState.STOPPING:
+            self._begin_transition(node, self._stop_daemon(node))
+        elif is_gone and is_idle:
+            self._begin_transition(node, self._start_daemon(node))
+
+    def wait_for_daemon_exit(self, node: int) -> SimpyProcessGenerator:
+        """Wait until the dockerd of a node that has one of the `FAULTS` has exited."""
+        while self.underlay.is_daemon_up(node):
+            yield self._transitions[node]
+
+    def _begin_transition(self, node: int, steps: SimpyProcessGenerator | None) -> None:
+        """Abandon a node's transition in progress, and begin another one, if given."""
+
+        def run(steps: SimpyProcessGenerator) -> SimpyProcessGenerator:
+            with suppress(simpy.Interrupt):
+                if self._transitions.get(node) is self.env.active_process:
+                    yield from steps
+                    del self._transitions[node]
+                    self.set_faults(node, self._faults[node])
+
+        if old := self._transitions.pop(node, None):
+            old.interrupt()
+        if steps is not None:
+            self._transitions[node] = self.env.process(run(steps))
+
+    def _set_daemon_state(self, node: int, state: DaemonState) -> None:
+        self.underlay.daemon_states[node] = state
+        if state != DaemonState.STOPPING:  # It still has to announce that it leaves.
+            self.underlay.set_node_state(node, joined=state == DaemonState.READY)
+        self.channel.record_node_event(CommandKind.DAEMON_STATE, node, state)
 
     def power_off(self, node: int) -> None:
         """Cut a node's power. Its peers are not notified."""
-        self._boot_started_ps.pop(node, None)
         if self.underlay.powered[node]:
             self.underlay.set_node_state(node, powered=False)
             self.channel.record_node_event(CommandKind.NODE_DOWN, node)
@@ -28,62 +81,61 @@ class NodePower(SwarmComponent):
             self.swarm.agents.on_power_loss(node)
             self._leave_swarm(node)
 
-    def power_on(self, node: int) -> SimpyProcessGenerator:
-        """Boot a node and start its dockerd, unless it loses power again meanwhile."""
-        if self.underlay.powered[node] or node in self._boot_started_ps:
-            return
-        self._boot_started_ps[node] = started_ps = self.env.now_ps
+    def _boot(self, node: int) -> SimpyProcessGenerator:
+        """Boot a node. The boot time includes the start of dockerd."""
         yield self.env.timeout_ps(self.constants.boot_ps)
-        if self._boot_started_ps.get(node) == started_ps:
-            del self._boot_started_ps[node]
-            self.underlay.set_node_state(node, powered=True, daemon_running=True)
-            self.channel.record_node_event(CommandKind.NODE_UP, node)
-            self._restore_standalone_containers(node, live_restore=True)  # Nothing is left to kill.
+        self.underlay.set_node_state(node, powered=True)
+        self.channel.record_node_event(CommandKind.NODE_UP, node)
+        if self._faults[node]:
+            self._set_daemon_state(node, DaemonState.STOPPED)
+            self.swarm.on_connectivity_change()
+        else:
             self._rejoin_swarm(node)
+            self._restore_standalone_containers(node, live_restore=True)  # Nothing is left to kill.
 
-    def reboot(self, node: int, downtime_ps: int) -> SimpyProcessGenerator:
-        """Shut a node down gracefully, and boot it after `downtime_ps`.
+    def _has_live_restore(self, node: int) -> bool:
+        return self.scenario.nodes[self.model.nodes[self.underlay.names[node]].group].live_restore
 
-        dockerd disconnects from the managers, stops its containers and leaves the gossip cluster,
-        in this order (Moby daemon/command/daemon.go).
+    def _stop_daemon(self, node: int) -> SimpyProcessGenerator:
+        """Stop dockerd gracefully.
+
+        It disconnects from the managers, closes the routing mesh and leaves the gossip cluster at
+        once, while its containers are still stopping (measured with Docker 28.5.2).
         """
-        swarm = self.swarm
-        if self.underlay.is_daemon_up(node):
-            if swarm.vrrp is not None:
-                swarm.vrrp.stop_keepalived(node)
-            swarm.sessions.on_daemon_stop(node)
-            swarm.raft.on_daemon_stop(node)
-            yield self.env.all_of(
-                swarm.agents.shut_down_containers(node) + swarm.standalone.stop_all_on_node(node)
-            )
-            if self.underlay.is_daemon_active_in_swarm(node):
-                leave_ps = swarm.members.leave_cluster(node)
-                swarm.membership.resume_gossip()
-                yield self.env.timeout_ps(leave_ps)
-        self.power_off(node)
-        yield self.env.timeout_ps(downtime_ps)
-        yield from self.power_on(node)
+        swarm, is_reboot = self.swarm, "reboot" in self._faults[node]
+        self._set_daemon_state(node, DaemonState.STOPPING)
+        if is_reboot and swarm.vrrp is not None:
+            swarm.vrrp.stop_keepalived(node)
+        swarm.sessions.on_daemon_stop(node)
+        swarm.raft.on_daemon_stop(node)
+        stops = []
+        if is_reboot or not self._has_live_restore(node):
+            stops += swarm.agents.shut_down_containers(node)
+            stops += swarm.standalone.stop_all_on_node(node)
+        if self.underlay.is_daemon_active_in_swarm(node):
+            leave_ps = swarm.members.leave_cluster(node)
+            swarm.membership.resume_gossip()
+            yield self.env.timeout_ps(leave_ps)
+        self.underlay.set_node_state(node, joined=False)
+        swarm.on_connectivity_change()
+        yield self.env.all_of(stops)
+        self._end_daemon(node)
 
-    def kill_daemon(self, node: int) -> None:
-        """Kill dockerd. Containers keep running, but gossip, heartbeats and Raft stop."""
+    def _end_daemon(self, node: int) -> None:
+        """End dockerd. Its containers keep running, but DNS, gossip, heartbeats and Raft stop."""
         if self.underlay.is_daemon_up(node):
-            self.underlay.set_node_state(node, daemon_running=False)
             self.swarm.standalone.on_daemon_stop(node)
             self.swarm.agents.on_daemon_stop(node)
             self._leave_swarm(node)
 
-    def start_daemon(self, node: int) -> None:
-        """Start dockerd on a node where it was killed, and let the node rejoin the swarm.
-
-        Without live-restore, dockerd first kills the containers that kept running in its absence.
-        """
-        if self.underlay.daemon_running[node]:
-            return
-        self.underlay.set_node_state(node, daemon_running=True)
-        group = self.model.nodes[self.underlay.names[node]].group
-        live_restore = self.scenario.nodes[group].live_restore
+    def _start_daemon(self, node: int) -> SimpyProcessGenerator:
+        """Start dockerd. Without live-restore, it removes what its predecessor has left behind."""
+        work, live_restore = self.swarm.cpus.run_dockerd_operation, self._has_live_restore(node)
+        yield from work(node, "daemon", self.constants.daemon_start_work_ps)
+        self._set_daemon_state(node, DaemonState.JOINING)
         self._restore_standalone_containers(node, live_restore=live_restore)
         self.swarm.agents.on_daemon_start(node, live_restore=live_restore)
+        yield from work(node, "daemon", self.constants.daemon_join_work_ps)
         self._rejoin_swarm(node)
 
     def freeze(self, node: int) -> None:
@@ -94,14 +146,16 @@ class NodePower(SwarmComponent):
     def unfreeze(self, node: int) -> None:
         """Let a frozen virtual machine continue where it stopped."""
         self.underlay.set_node_state(node, frozen=False)
-        if self.underlay.is_daemon_active_in_swarm(node):
+        if self.underlay.daemon_states[node] == DaemonState.READY:
             self.swarm.sessions.on_daemon_resume(node)
+            self.swarm.members.on_daemon_resume(node)
         self.swarm.on_connectivity_change()
 
     def unlock_manager(self, node: int) -> None:
         """Run `docker swarm unlock` on a manager that is waiting for its key."""
         name = self.underlay.names[node]
-        if self.underlay.rejoin_errors.get(node) == "locked" and self.underlay.is_daemon_up(node):
+        is_waiting = self.underlay.is_daemon_up(node) and node not in self._transitions
+        if is_waiting and self.underlay.rejoin_errors.get(node) == "locked":
             self.log("unlocked", name)
             self._rejoin_swarm(node, has_unlock_key=True)
         else:
@@ -114,6 +168,8 @@ class NodePower(SwarmComponent):
         )
 
     def _leave_swarm(self, node: int) -> None:
+        has_mesh = self.underlay.daemon_states[node].has_routing_mesh
+        self._set_daemon_state(node, DaemonState.DEAD if has_mesh else DaemonState.STOPPED)
         self._certificate_expiry_ps.setdefault(node, self._draw_certificate_expiry_ps(node))
         self.swarm.sessions.on_daemon_stop(node)
         self.swarm.raft.on_daemon_stop(node)
@@ -136,7 +192,7 @@ class NodePower(SwarmComponent):
 
     def _rejoin_swarm(self, node: int, *, has_unlock_key: bool = False) -> None:
         swarm, error = self.swarm, self._find_rejoin_error(node, has_unlock_key=has_unlock_key)
-        self.underlay.set_node_state(node, joined=error is None)
+        self._set_daemon_state(node, DaemonState.JOINING if error else DaemonState.READY)
         if error is not None:
             self.underlay.rejoin_errors[node] = error
             self.log(

@@ -11,10 +11,10 @@ from netsim.simulation.controlplane.swarm import SwarmCluster
 def resolve_nodes(swarm: SwarmCluster, target: Selector) -> list[int]:
     """Return the indices of the nodes that a fault's target names.
 
-    A hypervisor, a label or a list selects all matching nodes. Other targets select at most one.
+    `leader`, `random(...)`, a service and a task select at most one.
     """
-    if target.text in swarm.scenario.hypervisors or target.label or target.nodes:
-        return [node.index for node in find_nodes_targeted_by_fault(swarm.model, target)]
+    if nodes := find_nodes_targeted_by_fault(swarm.model, target):
+        return [node.index for node in nodes]
     node = resolve_node(swarm, target)
     return [] if node is None else [node]
 

@@ -341,7 +341,7 @@ class VrrpGroup(SwarmComponent):
     def _run_track_script(self, instance: VrrpInstance, script: TrackScriptState) -> None:
         if instance.state == VrrpState.OFF:
             return
-        is_ok = bool(self.underlay.daemon_running[instance.node]) and (
+        is_ok = self.underlay.is_daemon_up(instance.node) and (
             script.config.script != "quorum" or self._can_reach_raft_leader(instance.node)
         )
         script.consecutive_opposite_results = (

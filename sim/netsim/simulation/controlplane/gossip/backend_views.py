@@ -300,6 +300,10 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         """Return whether a node has a task as a backend."""
         return task.id in self._tasks and not self._table.is_missing_on_node[task.id, node]
 
+    def is_scheduled_to(self, node: int, task: StoredTask) -> bool:
+        """Return whether a node sends new connections to a task."""
+        return self.has_backend(node, task) and task not in self._draining_tasks
+
     def find_nodes_with_backend(self, task: StoredTask) -> Bools:
         """Return a boolean mask of the nodes that have a started task as a backend."""
         has_backend: Bools = ~self._table.is_missing_on_node[task.id]

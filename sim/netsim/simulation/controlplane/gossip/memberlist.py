@@ -14,9 +14,12 @@ from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import NEVER_PS
 from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmConstants
+from netsim.network.traffic import TrafficKind
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip import broadcasts, probes, push_pull, suspicion, views
 from netsim.simulation.controlplane.gossip.draws import draw_datagram_delivery_success
+from netsim.simulation.controlplane.gossip.push_pull import dial_peer
+from netsim.simulation.controlplane.gossip.suspicion import refute_own_failure
 from netsim.simulation.controlplane.gossip.ticks import GossipTimerSchedule
 from netsim.simulation.controlplane.gossip.views import (
     CHANGE_BECAME_ALIVE,
@@ -295,6 +298,19 @@ class Memberlist(SwarmComponent):
         local.cluster_size, local.local_health_score, local.is_leaving = len(self.nodes), 0, 0
         local.probe.target = NO_NODE
         local.reconnect.next_start_ps, local.reconnect.next_stage_at_ps = self.env.now_ps, NEVER_PS
+
+    def on_daemon_resume(self, node: int) -> None:
+        """Let a node that was frozen receive the packets that its hypervisor has queued.
+
+        It refutes the gossip about its death before it answers its peers' attempts to reconnect.
+        They therefore relearn its networks at once, unlike after a partition (see `attachments`).
+        """
+        slot, now_ps = self.allocate_belief_row_for_member(node), self.env.now_ps
+        beliefs = self.state.beliefs[slot]
+        senders = self.underlay.find_reachable_nodes(node, TrafficKind.GOSSIP)
+        for peer in np.flatnonzero(senders & (beliefs["state"] == MEMBER_DEAD)).tolist():
+            refute_own_failure(self.state, node, int(beliefs["incarnation"][peer]))
+            dial_peer(self.nodes[peer].reconnect, node, now_ps, now_ps)
 
     def leave_cluster(self, node: int) -> int:
         """Make a node leave the gossip cluster gracefully, and return how long that takes (ps).

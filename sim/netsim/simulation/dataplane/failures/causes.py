@@ -363,6 +363,11 @@ class Failure:
             case Reason.BLOCKED:
                 text = message("impact.blocked", service=self.call.callee)
                 return _cause(CauseCode.BLOCKED, node or client.node, text)
+            case Reason.DAEMON_DEAD:
+                text = message("impact.daemon_dead", caller=self.call.caller, node=client.node)
+                return _cause(CauseCode.DOCKERD, client.node, text)
+            case Reason.MESH_CLOSED:
+                return _cause(CauseCode.DOCKERD, self.call.callee, message("impact.mesh_closed"))
             case Reason.MTU:
                 network = client.networks[-1]
                 return _cause(

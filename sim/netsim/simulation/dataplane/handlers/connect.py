@@ -11,6 +11,7 @@ from netsim.simulation.dataplane.handlers.attempt import get_sending_client
 from netsim.simulation.dataplane.handlers.connection_pool import close_pooled_connection
 from netsim.simulation.dataplane.handlers.dns import (
     draw_lost_dns_queries,
+    is_embedded_dns_down,
     pick_dns_address,
     start_dns_lookup,
 )
@@ -60,6 +61,7 @@ from netsim.simulation.dataplane.tables import (
     ClientRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.clients import IPVS_MODE_ROUTING_MESH
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
@@ -111,6 +113,7 @@ def choose_ingress_node(
             i
             if dns_address_list_id == NULL_ROW_INDEX
             else find_backend_of_nth_dns_record(tables, dns_address_list_id, i),
+            is_host_port=dns_address_list_id != NULL_ROW_INDEX,
         )
     remaining = (
         pick_node_index_by_lb_policy(run, available_count, machine_index) if available_count else 0
@@ -121,18 +124,31 @@ def choose_ingress_node(
             if dns_address_list_id == NULL_ROW_INDEX
             else find_backend_of_nth_dns_record(tables, dns_address_list_id, i)
         )
-        remaining -= is_node_in_external_lb_rotation(run, nodes_offset, index)
+        remaining -= is_node_in_external_lb_rotation(
+            run, nodes_offset, index, is_host_port=dns_address_list_id != NULL_ROW_INDEX
+        )
         if remaining < 0:
             return index
     return NULL_ROW_INDEX
 
 
-def is_node_in_external_lb_rotation(run: RunState, nodes_offset: int, index: int) -> bool:
+def is_node_in_external_lb_rotation(
+    run: RunState, nodes_offset: int, index: int, *, is_host_port: bool = False
+) -> bool:
     """Return whether the external load balancer currently sends new connections to a node.
 
     The node is item `index` of the node list that starts at `nodes_offset` in `run.int_lists`.
     """
-    return run.nodes[run.int_lists[nodes_offset + index]].is_out_of_external_lb_rotation == 0
+    state = run.nodes[run.int_lists[nodes_offset + index]].is_out_of_external_lb_rotation
+    return state != 1 if is_host_port else state == 0
+
+
+def has_mesh_closed(run: RunState, client: ClientRow, node_index: int, since_ps: int) -> bool:
+    """Return whether a client's ingress node has closed its routing mesh since a time."""
+    if not run.external_lb.has_any_mesh_closed or client.target.ipvs_mode != IPVS_MODE_ROUTING_MESH:
+        return False
+    node = run.nodes[get_first_node(run, client, node_index)]
+    return node.mesh_reopened_at_ps > max(0, since_ps) and not node.is_down
 
 
 def pick_node_index_by_lb_policy(run: RunState, count: int, machine_index: int) -> int:
@@ -208,7 +224,11 @@ def try_forward_on_open_connection(run: RunState, attempt_id: AttemptId) -> bool
     """
     attempt = run.attempts[attempt_id]
     conn = run.connections[attempt.connection_id]
-    if steps.send_request_on_connection(
+    if has_mesh_closed(
+        run, run.clients[conn.client_id], conn.ingress_node_index, conn.last_used_ps
+    ):
+        attempt.failure_reason = Reason.MESH_CLOSED
+    elif steps.send_request_on_connection(
         conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
     ):
         note_reply_through_vip(run, conn)
@@ -247,6 +267,9 @@ def handle_dns_answer(run: RunState, attempt_id: AttemptId) -> None:
     ):
         if disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:
             attempt.failure_reason = Reason.DISCONNECTED
+        end_attempt(run, attempt_id, RequestOutcome.DNS)
+    elif is_embedded_dns_down(run, client):
+        attempt.failure_reason = Reason.DAEMON_DEAD
         end_attempt(run, attempt_id, RequestOutcome.DNS)
     elif not pick_dns_address(run, attempt_id):
         attempt.failure_reason = Reason.NO_BACKEND
@@ -344,7 +367,11 @@ def connect_to_address(
         return
     if network_row.target.uses_host_port:
         run.external_lb.connection_count += 1
-    if is_refused_by_node(run, network_row, ingress_node_index):
+    if has_mesh_closed(run, network_row, ingress_node_index, run.now_ps):
+        attempt.failure_reason = Reason.MESH_CLOSED
+    if attempt.failure_reason == Reason.MESH_CLOSED or is_refused_by_node(
+        run, network_row, ingress_node_index
+    ):
         fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.REFUSED)
         return
     flow_id = allocate_source_port_and_flow(

@@ -101,6 +101,12 @@ def start_dns_lookup(run: RunState, attempt_id: AttemptId) -> None:
     )
 
 
+def is_embedded_dns_down(run: RunState, client: ClientRow) -> bool:
+    """Return whether a client asks a dockerd that is not running, so its queries are refused."""
+    is_embedded = run.dns_costs[client.resolver.dns_cost_id].answer_cpu_ps > 0
+    return is_embedded and run.nodes[client.node_id].is_daemon_dead != 0
+
+
 def draw_lost_dns_queries(run: RunState, attempt_id: AttemptId) -> int:
     """Draw how many queries of a DNS lookup are lost to a race condition before one succeeds.
 

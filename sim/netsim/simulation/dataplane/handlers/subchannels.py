@@ -21,6 +21,7 @@ from netsim.simulation.dataplane.handlers.attempt import (
 from netsim.simulation.dataplane.handlers.connection_pool import create_connection_pool_slot
 from netsim.simulation.dataplane.handlers.dns import (
     count_dns_answer_addresses,
+    is_embedded_dns_down,
     pick_service_with_shared_name,
 )
 from netsim.simulation.dataplane.handlers.opcodes import DisconnectFlag
@@ -98,9 +99,16 @@ def resolve_channel_addresses(run: RunState, channel: ConnectionManager) -> bool
     count = (
         1 if client.resolver.dns_mode == DNS_MODE_NONE else count_dns_answer_addresses(run, client)
     )
-    if count == 0 or network_row.target.disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK:
+    is_down = client.resolver.dns_mode != DNS_MODE_NONE and is_embedded_dns_down(run, client)
+    if (
+        is_down
+        or count == 0
+        or network_row.target.disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK
+    ):
         channel.last_failure_outcome = RequestOutcome.DNS
         channel.failure_reason = Reason.DISCONNECTED if count else Reason.NO_BACKEND
+        if is_down:
+            channel.failure_reason = Reason.DAEMON_DEAD
         channel.failure_routes_id = NULL_ROW_INDEX
         return False
     client.resolver.client_row_id_for_current_network = (

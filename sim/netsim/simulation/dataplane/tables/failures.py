@@ -31,6 +31,7 @@ class Reason:
     WORKERS, BACKLOG = range(22, 24)  # A server.
     POOL = 24  # A client.
     # Errors.
+    DAEMON_DEAD, MESH_CLOSED = range(41, 43)
     NO_BACKEND, NO_PORT, PORT_CLOSED, CONNECTION_LIMIT, CALLER_EXITED = range(25, 30)
     RESET, IPVS_EXPIRED, INVALID_PACKET, SOCKET_BUFFER_FULL, QUEUE_FULL = range(30, 35)
     RATE_LIMIT, CONCURRENCY_LIMIT, DEGRADED_TASK = range(35, 38)  # A client, for the limits.

@@ -150,7 +150,9 @@ class NodeRow(Row):
     entity_key: int
     non_container_thread_count: int  # Threads of processes that run outside any container.
     partition_index: int  # The side of a network partition. Negative: reaches all sides.
-    is_out_of_external_lb_rotation: int  # Whether the external load balancer skips it.
+    is_out_of_external_lb_rotation: int  # 1: the load balancer skips it. 2: only its routing mesh.
+    is_daemon_dead: int
+    mesh_reopened_at_ps: Ps  # `NEVER` while its routing mesh is closed, and 0 if it never was.
     # What connect() spends on each source port that it finds in use.
     cpu_per_used_port_tried_ps: Ps
     # Nodes of one class differ only in name, location and hypervisor.

@@ -55,6 +55,7 @@ class ExternalLb(Row, line=False):
     random_key: int
     floating_vip_node_id: NodeId  # The node that has its floating (VRRP) address.
     nodes_out_of_lb_rotation_count: int
+    has_any_mesh_closed: int  # Whether some node has ever closed its routing mesh.
 
 
 class OutsideHosts(Row, line=False):

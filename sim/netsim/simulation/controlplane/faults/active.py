@@ -1,0 +1,173 @@
+"""Derives the state of nodes, links, disks, tasks and the registry from the faults in force.
+
+Nothing is ever undone, so faults can overlap and end in any order. Delays add up, losses and
+errors are independent, partitions intersect, and the lowest rate and the highest steal apply.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from netsim.core.grouping import group_by_key
+from netsim.core.time_units import NEVER_PS
+from netsim.network.path.blockages import list_permanent_drop_rules
+from netsim.network.traffic import DropRule
+from netsim.scenario.schema.fault_spec import FaultSpec
+from netsim.simulation.controlplane.context import SwarmComponent
+from netsim.simulation.controlplane.faults.bonds import BondDrivers
+from netsim.simulation.controlplane.faults.power import NodePower
+from netsim.simulation.controlplane.reachability import DIRECTION_RX, DIRECTION_TX
+from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, Degradation
+from netsim.simulation.environment import SimpyProcessGenerator
+
+DEFAULT_STEAL_FRACTION = 0.5
+DEFAULT_DISK_SLOWDOWN = 10.0
+
+
+@dataclass(eq=False)
+class Effect:
+    """A fault, or one phase of it, with its target resolved.
+
+    Attributes:
+        kind: The key of the fault that it acts as. A `flap` acts as `link_down` half of the time.
+        spec: The fault, for its options.
+        nodes: The indices of the affected nodes.
+        tasks: The data plane's names of the affected tasks.
+        rules: The traffic that is dropped.
+        sides: For a partition, the side of each node.
+    """
+
+    kind: str
+    spec: FaultSpec
+    nodes: Sequence[int] = ()
+    tasks: Sequence[str] = ()
+    rules: Sequence[DropRule] = ()
+    sides: Sequence[int] = ()
+
+
+class ActiveFaults(SwarmComponent):
+    """The effects that are in force."""
+
+    def __init__(self, swarm: SwarmCluster, power: NodePower) -> None:
+        super().__init__(swarm.context)
+        self.swarm, self.power = swarm, power
+        self.bonds = BondDrivers(swarm.context)
+        self._effects: list[Effect] = []
+        self._updaters: dict[str, Callable[[Effect], None]] = {
+            **dict.fromkeys(NodePower.FAULTS, self._update_power),
+            **dict.fromkeys(("link_down", "switch_down"), self._update_carriers),
+            "link": self._update_link_quality,
+            "block": self._update_drop_rules,
+            "partition": self._update_partition,
+            "steal": self._update_steal,
+            "slow_disk": self._update_disks,
+            "degrade_task": self._update_tasks,
+            "registry_down": self._update_registry,
+        }
+
+    def hold(self, effect: Effect, wait: SimpyProcessGenerator) -> SimpyProcessGenerator:
+        """Keep an effect in force until `wait` is over."""
+        self._effects.append(effect)
+        self._updaters[effect.kind](effect)
+        yield from wait
+        self._effects.remove(effect)
+        self._updaters[effect.kind](effect)
+
+    def _find(self, kind: str) -> Iterator[Effect]:
+        return (each for each in self._effects if each.kind == kind)
+
+    def _find_on_node(self, kind: str, node: int) -> list[FaultSpec]:
+        return [each.spec for each in self._find(kind) if node in each.nodes]
+
+    def _update_power(self, changed: Effect) -> None:
+        for node in changed.nodes:
+            self.power.set_faults(
+                node, [x for x in NodePower.FAULTS if self._find_on_node(x, node)]
+            )
+
+    def _update_carriers(self, changed: Effect) -> None:
+        self.underlay.fabric.switch_up = not any(self._find("switch_down"))
+        for node in changed.nodes:
+            faults = self._find_on_node("link_down", node)
+            has_cable = self.bonds.set_down_links(node, {x.cable for x in faults if x.cable})
+            cuts = [each for each in faults if not each.cable]
+            self.underlay.tx_up[node] = has_cable and not cuts
+            self.underlay.rx_up[node] = has_cable and all(each.one_way for each in cuts)
+        self.swarm.on_topology_change()
+
+    def _update_link_quality(self, _: Effect) -> None:
+        underlay = self.underlay
+        for column in (underlay.loss_rate, underlay.link_delay_ps, underlay.rate_limit_bps):
+            column[:] = 0
+        underlay.rate_limit_end_ps[:] = NEVER_PS
+        for effect in sorted(self._find("link"), key=lambda each: -(each.spec.rate or 0)):
+            fault = effect.spec
+            directions = [DIRECTION_TX] if fault.one_way else [DIRECTION_TX, DIRECTION_RX]
+            links = np.ix_(directions, effect.nodes)
+            underlay.link_delay_ps[links] += fault.delay or 0
+            underlay.loss_rate[links] += (fault.loss or 0) * (1 - underlay.loss_rate[links])
+            if fault.rate is not None:
+                underlay.rate_limit_bps[links] = fault.rate
+                underlay.rate_limit_end_ps[links] = fault.at + (fault.for_ or NEVER_PS // 2)
+        self.swarm.on_topology_change()
+
+    def _update_drop_rules(self, _: Effect) -> None:
+        rules = (rule for each in self._find("block") for rule in each.rules)
+        self.underlay.set_drop_rules([*list_permanent_drop_rules(self.model), *rules])
+        self.swarm.on_topology_change()
+
+    def _update_partition(self, _: Effect) -> None:
+        sides = zip(*(each.sides for each in self._find("partition")), strict=True)
+        groups = group_by_key((side, node) for node, side in enumerate(sides))
+        self.underlay.partition(groups[side] for side in sorted(groups) if any(side))
+        self.swarm.on_topology_change()
+
+    def get_stolen_fraction(self, fault: FaultSpec) -> float:
+        """Return the fraction of CPU time that a `steal` fault takes, or 1 if it is a freeze."""
+        fraction = DEFAULT_STEAL_FRACTION if fault.share is None else fault.share
+        return 1 if self.constants.is_machine_frozen(fraction) else fraction
+
+    def _update_steal(self, changed: Effect) -> None:
+        cpus = self.swarm.cpus
+        steals = [
+            (n, self.get_stolen_fraction(x.spec)) for x in self._find("steal") for n in x.nodes
+        ]
+        by_node = group_by_key(steals)
+        by_machine = group_by_key((cpus.dockerd[node], fraction) for node, fraction in steals)
+        for node in changed.nodes:
+            left = max(1e-6, 1 - max(by_machine.get(cpus.dockerd[node], [0])))
+            for pool in (cpus.dockerd[node], cpus.busy_threads[node]):
+                pool.set_cores(pool.total_cores * left)
+        for node in changed.nodes:
+            fraction = max(by_node.get(node, [0]))
+            if (fraction == 1) != self.underlay.frozen[node]:
+                (self.power.freeze if fraction == 1 else self.power.unfreeze)(node)
+            self.channel.record_cpu_steal(node, fraction)
+
+    def _update_disks(self, changed: Effect) -> None:
+        for node in changed.nodes:
+            faults = self._find_on_node("slow_disk", node)
+            factors = (
+                x.factor or (DEFAULT_DISK_SLOWDOWN if x.delay is None else 1) for x in faults
+            )
+            delay_ps = sum(each.delay or 0 for each in faults)
+            self.swarm.raft.disk_faults[node] = math.prod(factors), delay_ps
+
+    def _update_tasks(self, changed: Effect) -> None:
+        for task in changed.tasks:
+            faults = [each.spec for each in self._find("degrade_task") if task in each.tasks]
+            state = Degradation(
+                1 - math.prod(1 - (fault.errors or 0) for fault in faults),
+                sum(fault.delay or 0 for fault in faults),
+                any(fault.refuse for fault in faults),
+            )
+            kind = CommandKind.TASK_DEGRADED
+            self.channel.send(DataPlaneCommand(kind, task, self.env.now_ps, degradation=state))
+
+    def _update_registry(self, _: Effect) -> None:
+        self.swarm.agents.is_registry_up = not any(self._find("registry_down"))
