@@ -269,6 +269,14 @@ limit:
     title: Task exceeds its memory limit
     why: The kernel kills a task that uses more memory than its limit (exit code 137), and Swarm restarts it.
     fix: Raise resources.limits.memory.
+  manager.cores:
+    title: Managers have too few CPUs
+    why: A new leader loads all tasks and registers all nodes. Nodes that it does not get to in time are marked as down, and their tasks are replaced.
+    fix: Give the managers more CPUs, or raise swarm.dispatcher_heartbeat.
+  manager.memory:
+    title: Managers have too little memory
+    why: Each manager holds all nodes and tasks in memory. If they do not fit, the kernel kills dockerd. The simulation does not show that kill.
+    fix: Give the managers more memory.
   memory.node:
     title: Node runs out of memory
     why: The scheduler counts only reservations, so the tasks on a node can use more memory than it has. The kernel then kills the largest process.

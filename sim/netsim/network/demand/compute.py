@@ -11,6 +11,7 @@ from netsim.network.demand.ledger import ResourceDemand
 from netsim.network.demand.times import ResponseTimes
 from netsim.network.demand.usage import Usage
 from netsim.network.model.entities import Model, cached_per_model
+from netsim.network.model.manager_costs import ManagerDemand, compute_manager_demand
 from netsim.scenario.call_graph import (
     iter_clients,
     list_queue_consumers,
@@ -43,6 +44,7 @@ class Demand:
             they can have together.
         cpus: The CPUs that each service and container uses, including the kernel's work for it,
             and that each node uses for the routing mesh or its own clients.
+        managers: What each manager needs in addition, at any load.
     """
 
     resources: tuple[ResourceDemand, ...]
@@ -50,6 +52,7 @@ class Demand:
     response_time_s: dict[str, float]
     limiting: tuple[ResourceDemand, ...]
     cpus: dict[str, float]
+    managers: ManagerDemand
 
     @property
     def max_load_factor(self) -> float:
@@ -68,7 +71,14 @@ def compute_demand(model: Model) -> Demand:
     time_s = {name: times.get_response_time_s(times.flows.get(("load", name))) for name in loads}
     rps = {name: _compute_rps(load, time_s[name]) for name, load in loads.items()}
     usage, limiting = Usage(times, rps), find_limiting_resources(model, rps)
-    return Demand(usage.list_utilizations(), rps, time_s, limiting, dict(usage.cpus_by_name))
+    return Demand(
+        usage.list_utilizations(),
+        rps,
+        time_s,
+        limiting,
+        dict(usage.cpus_by_name),
+        compute_manager_demand(model),
+    )
 
 
 def find_limiting_resources(

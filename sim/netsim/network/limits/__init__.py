@@ -19,6 +19,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     dns,
     dockerd,
     hypervisors,
+    managers,
     max_connections,
     memory,
     neighbors,

@@ -30,6 +30,8 @@ title: >-
     "hypervisor.cores": "Hypervisor CPUs",
     "invalid-packets": "Late packets through NAT",
     "ipvs-idle": "Keep-alive idle time (s)",
+    "manager.cores": "Manager CPUs",
+    "manager.memory": "Manager memory (MiB)",
     "masqueraded-ports": "Outbound NAT ports",
     "memory.limit": "Task memory (MiB)",
     "memory.node": "Node memory (MiB)",
@@ -250,6 +252,10 @@ heartbeats: >-
   Operators report that such nodes miss heartbeats and have all their tasks replaced. The simulation
   does not show this: in our measurements, CPU load alone did not delay heartbeats.
 fix_heartbeats: Set CPU limits that leave one CPU for dockerd, or raise swarm.dispatcher_heartbeat.
+manager_size: >-
+  For {{ nodes | plural("node") }} and {{ tasks | plural("task") }}, each manager needs {{ memory_bytes | bytes }} of memory, and
+  {{ cpus | number }} CPUs to register all nodes within {{ grace_s | number }} s of becoming the leader.
+fix_manager_size: Raise nodes.{{ group }}.{{ key }}.
 task_cpus: >-
   The CPU limit of {{ name }} is {{ limit | number }}, but {{ node }} has only {{ cpus | plural("CPU") }}.
   Docker does not start the container there. The simulation assumes that it does.

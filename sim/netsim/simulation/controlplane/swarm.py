@@ -94,6 +94,7 @@ class SwarmCluster(SwarmComponent):
         self.autoscaler = Autoscaler(context, self.updater)
 
         self.cpus = NodeCpus(context, on_daemon_slow=self.membership.resume_gossip)
+        self.raft.work.get_cores = self.cpus.get_granted_cores
         self.oom_killer = OomKiller(context)
         self.bindings = ServiceBindings(context, self.views, self.traffic, self.cpus)
         self.processes = MainProcesses(context, self.cpus)

@@ -82,6 +82,12 @@ class NodeCpus(SwarmComponent):
             if threads.jobs or threads.have_threads_run_recently:
                 threads.on_cpu_usage_sample()
 
+    def get_granted_cores(self, node: int, wanted: float) -> float:
+        """Return how many of the wanted cores CPU steal and requests leave a node's dockerd."""
+        cpu = self.dockerd[node]
+        left = max(self.constants.freeze_cpu_fraction, cpu.cores / cpu.total_cores)
+        return wanted * left * cpu.get_load().get_granted_cpu_fraction(wanted, cpu.total_cores)
+
     def draw_cpu_time_ps(self, node: int, purpose: str, mean_ps: int) -> int:
         """Draw the CPU time of a dockerd operation, scaled by the speed of the node's CPU.
 

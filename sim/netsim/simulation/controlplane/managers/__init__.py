@@ -1,7 +1,8 @@
 """The SwarmKit managers. A change to the swarm passes through the modules in this order.
 
 1. `dispatcher` keeps a session with each agent and marks nodes Down when their heartbeats stop.
-2. `raft` commits the change to the `store`, using `peer_links` and `snapshots`.
+2. `raft` commits the change to the `store`, using `peer_links` and `snapshots`. It waits for the
+   managers' CPU `work`.
 3. `orchestrator` decides which tasks to create or stop. `updates`, `jobs` and `autoscale` do the
    same for rolling updates, jobs and autoscaling rules. `restarts` applies the restart policy.
 4. `tasks` creates a task, has the `allocator` give it IP addresses and the `scheduler` a node,

@@ -298,6 +298,7 @@ class Dispatcher(SwarmComponent):
                 continue
             self._update_manager_selection_weight(session, MANAGER_SELECTION_WEIGHT_STEP)
             yield self.env.timeout_ps(handshake_ps)
+            self.raft.charge("register")
             yield from self.raft.commit()
             if session.connection_generation != epoch or not self.is_connected(node):
                 session.manager = None

@@ -10,9 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from functools import partial
 
+from netsim.network.model.manager_costs import ManagerOperation
 from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.peer_links import RaftTransport
 from netsim.simulation.controlplane.managers.snapshots import RaftSnapshots
+from netsim.simulation.controlplane.managers.work import ManagerWork
 from netsim.simulation.controlplane.random_streams import ItemT, SwarmRandomStreams
 from netsim.simulation.controlplane.reachability import Bools
 from netsim.simulation.environment import SimpyProcessGenerator
@@ -129,6 +131,7 @@ class RaftGroup(SwarmComponent):
         super().__init__(context)
         self.transport = RaftTransport(context)
         self.snapshots = RaftSnapshots(context)
+        self.work = ManagerWork(context)
         self.peers: dict[int, RaftPeer] = {}
         self.self_declared_leaders: list[RaftPeer] = []
         self.leader_by_term: dict[int, int] = {}
@@ -208,6 +211,7 @@ class RaftGroup(SwarmComponent):
         """Notify the leader change callbacks that the manager `peer` has won a Raft election."""
         winner = self.leader_by_term.setdefault(peer.term, peer.node)
         assert winner == peer.node, f"term {peer.term} has two leaders"
+        self.charge("load", self.snapshots.count_stored_tasks())
         for callback in self.on_leader_change:
             callback(peer.node)
 
@@ -227,6 +231,7 @@ class RaftGroup(SwarmComponent):
         self.transport.stopped_nodes.add(node)
         if peer := self.peers.get(node):
             self.snapshots.on_member_stop(node)
+            self.work.discard(node)
             peer.leader, peer.role = None, ROLE_FOLLOWER
             self._revoke_leadership(peer)
 
@@ -238,6 +243,13 @@ class RaftGroup(SwarmComponent):
             self.snapshots.send_snapshot_if_behind(node, self.leader)
             peer.leader = None
             peer.reset_election_timeout()
+
+    def charge(self, operation: ManagerOperation, count: int = 1) -> None:
+        """Give the leader and its followers the CPU work for `count` operations."""
+        if count and self.scenario.cluster_store is None and (leader := self.leader) is not None:
+            for node in self.peers:
+                if self.underlay.can_connect(leader, node):
+                    self.work.add(node, operation, count, is_leader=node == leader)
 
     def commit(self) -> SimpyProcessGenerator:
         """Wait until one Raft log entry has been written to disk by the leader and a quorum.
@@ -256,12 +268,12 @@ class RaftGroup(SwarmComponent):
                 continue
             ack_times_ps = sorted(
                 self.context.tcp.draw_round_trip_ps("append", leader, node)
-                + self._draw_fsync_ps(node)
+                + self._draw_write_ps(node)
                 for node in self._list_replicating_members(leader)
                 if node != leader
             )
             quorum_ps = ack_times_ps[self.quorum_size - 2] if self.quorum_size > 1 else 0
-            yield self.env.timeout_ps(max(1, self._draw_fsync_ps(leader), quorum_ps))
+            yield self.env.timeout_ps(max(1, self._draw_write_ps(leader), quorum_ps))
             if self.leader_with_quorum == leader:
                 self._replicate_entry(self.peers[leader])
                 return
@@ -273,10 +285,10 @@ class RaftGroup(SwarmComponent):
             if peer.leader == leader.node and self.transport.is_connected(leader.node, peer.node):
                 peer.last_log = leader.last_log
 
-    def _draw_fsync_ps(self, node: int) -> int:
+    def _draw_write_ps(self, node: int) -> int:
         fsync_ps = self.rng.exponential(self.underlay.names[node], "fsync", self.constants.fsync_ps)
         slowdown, delay_ps = self.disk_faults.get(node, (1.0, 0))
-        return round(fsync_ps * slowdown) + delay_ps
+        return round(fsync_ps * slowdown) + delay_ps + self.work.get_backlog_ps(node)
 
     def _send_raft_message(self, src: int, dst: int, handle: Callable[[RaftPeer], None]) -> None:
         """Send a Raft message from manager `src` to manager `dst`.

@@ -159,7 +159,10 @@ class TaskScheduler(SwarmComponent):
         task.node, task.state = node, TaskState.ASSIGNED
         self.store.nodes[node].tasks.add(task)
         self.update_node_reservations(task)
+        attachments = len(self.allocator.balancer_addresses)
         self.allocator.attach_node_to_task_networks(task)
+        self.raft.charge("attach", len(self.allocator.balancer_addresses) - attachments)
+        self.raft.charge("assign")
         self._on_scheduled(task)
 
     def _pick_random_tied_node(self, tied: Sequence[int]) -> int:

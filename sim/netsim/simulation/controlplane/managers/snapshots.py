@@ -38,7 +38,7 @@ class RaftSnapshots(SwarmComponent):
             self.snapshot_index = self.log_index
             detail = message(
                 "swarm.snapshot",
-                tasks=self._count_stored_tasks(),
+                tasks=self.count_stored_tasks(),
                 size_bytes=self._compute_size_bytes(),
                 retained=settings.max_snapshots,
             )
@@ -67,7 +67,7 @@ class RaftSnapshots(SwarmComponent):
         """
         return self.env.now_ps >= self._restoring_until_ps.get(node, self.env.now_ps)
 
-    def _count_stored_tasks(self) -> int:
+    def count_stored_tasks(self) -> int:
         """Count the tasks in the managers' store, including old tasks kept as task history."""
         total = 0
         for service in self.store.services.values():
@@ -77,5 +77,5 @@ class RaftSnapshots(SwarmComponent):
         return total
 
     def _compute_size_bytes(self) -> int:
-        objects = self._count_stored_tasks() + len(self.store.services) + len(self.store.nodes)
+        objects = self.count_stored_tasks() + len(self.store.services) + len(self.store.nodes)
         return objects * self.constants.store_object_bytes

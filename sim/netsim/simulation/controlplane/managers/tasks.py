@@ -63,6 +63,7 @@ class TaskLifecycle(SwarmComponent):
             The new task.
         """
         task = self.store.add_task(service, slot)
+        self.raft.charge("create")
         task.node = slot if service.spec.is_global else None
         task.times.created_ps = self.env.now_ps
         task.times.delayed_until_ps = self.env.now_ps + delay_ps if delay_ps else None
@@ -129,7 +130,10 @@ class TaskLifecycle(SwarmComponent):
             self.underlay.base_delay_ps
             + self.context.tcp.draw_congestion_and_loss_delay_ps("assignment", *path)
         )
-        self.env.call_later(self.constants.assignment_batch_ps + network_ps, deliver)
+        wait_ps = self.constants.assignment_batch_ps + self.raft.work.get_backlog_ps(
+            self.raft.leader
+        )
+        self.env.call_later(wait_ps + network_ps, deliver)
 
     def report_status(self, task: StoredTask, state: TaskState, node: int) -> SimpyProcessGenerator:
         """Report from the agent on `node` to the managers that a task has reached a new state.
@@ -146,6 +150,7 @@ class TaskLifecycle(SwarmComponent):
         batch_ps = self.rng.uniform(name, "status batch", 0, self.constants.status_batch_ps)
         extra_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("report", *path)
         yield self.env.timeout_ps(max(1, round(batch_ps) + self.underlay.base_delay_ps + extra_ps))
+        self.raft.charge("report")
         yield from self.raft.commit()
         self.set_observed_state(task, state)
 
