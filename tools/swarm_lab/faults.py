@@ -132,7 +132,7 @@ async def perform_trial(lab: Lab, case: str) -> dict[str, Any]:
     await asyncio.gather(*(asyncio.to_thread(inject, lab, fault) for fault in faults))
     await wait_until_quiet()
     traffic.cancel()
-    await asyncio.wait([traffic])
+    await asyncio.gather(traffic, return_exceptions=True)
     times_s = {name: list_failure_times(client, start_s) for name, client in clients.items()}
     return {
         "case": case,

@@ -21,7 +21,7 @@ faults: [{at: 1s, FAULT}]
 """
 INSIDE = "from: caller, to: web, connection: new"
 OUTSIDE = 'from: outside, to: "web:80", connection: new'
-RESTART, BLOCK = "restart_daemon: w-1, for: 20s", "block: w-1, traffic: vxlan"
+RESTART, BLOCK = "restart_daemon: w-1, for: 1m", "block: w-1, traffic: vxlan"
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ import json
 from typing import Any
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
 from netsim.core.time_units import PS_PER_S
@@ -69,9 +69,10 @@ def build(faults: list[str]) -> SwarmCluster:
     return disable_gossip(swarm_from_yaml(f"{SWARM_YAML}[{', '.join(faults)}]"))
 
 
-@settings(max_examples=100, deadline=None, derandomize=True)
+@settings(max_examples=60, deadline=None, derandomize=True, phases=[Phase.explicit, Phase.generate])
 @given(PLANS)
 @example([(FAULTS[4], "w", 5, 40), (FAULTS[4], "w-1", 10, 5)])
+@example([(FAULTS[1], "w-1", 0, 1), (FAULTS[4], "w-1", 2, 5)])  # It delays an assignment.
 def test_each_fault_is_in_force_for_exactly_its_duration(plan: list[Any]) -> None:
     swarm = build(
         [

@@ -124,6 +124,9 @@ class TaskLifecycle(SwarmComponent):
         def deliver() -> None:
             if self.sessions.is_connected(node):
                 self._on_assignment(task)
+            elif self.store.nodes[node].state != "down" and self.sessions.get_path_to_leader(node):
+                # TCP retransmits while the session lasts. A new session gets all assignments.
+                self.env.call_later(self.constants.redial_ps, deliver)
 
         path = reversed(self.sessions.get_path_to_leader(node))
         network_ps = (
