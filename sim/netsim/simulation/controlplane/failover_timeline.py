@@ -171,9 +171,9 @@ class FailoverTimeline(SwarmComponent):
     def on_node_registered(self, node: int) -> None:
         """Count a node's tasks as replicas again after its new dockerd has reported them."""
         for record in self.records:
-            if record.verb in ("kill_daemon", "restart_daemon"):
-                record.nodes_returned.update(record.failed_nodes & {node})
-        self.update_replacement_milestones()
+            if record.verb in ("kill_daemon", "restart_daemon") and node in record.failed_nodes:
+                record.nodes_returned.add(node)
+                self.update_replacement_milestones()
 
     def on_node_activated(self, node: int) -> None:
         """Record that a drained node takes tasks again, so that those count as replicas."""
