@@ -91,7 +91,7 @@ class NodePower(SwarmComponent):
             self.swarm.on_connectivity_change()
         else:
             self._rejoin_swarm(node)
-            self._restore_standalone_containers(node, live_restore=True)  # Nothing is left to kill.
+            self._restore_standalone_containers(node)
 
     def _has_live_restore(self, node: int) -> bool:
         return self.scenario.nodes[self.model.nodes[self.underlay.names[node]].group].live_restore
@@ -133,10 +133,11 @@ class NodePower(SwarmComponent):
         work, live_restore = self.swarm.cpus.run_dockerd_operation, self._has_live_restore(node)
         yield from work(node, "daemon", self.constants.daemon_start_work_ps)
         self._set_daemon_state(node, DaemonState.JOINING)
-        self._restore_standalone_containers(node, live_restore=live_restore)
+        self.swarm.standalone.on_daemon_start(node, live_restore=live_restore)
         self.swarm.agents.on_daemon_start(node, live_restore=live_restore)
         yield from work(node, "daemon", self.constants.daemon_join_work_ps)
         self._rejoin_swarm(node)
+        self._restore_standalone_containers(node)
 
     def freeze(self, node: int) -> None:
         """Stop giving a virtual machine any CPU time. Its daemon keeps its state."""
@@ -161,8 +162,8 @@ class NodePower(SwarmComponent):
         else:
             self.log("no target", f"unlock {name}", message("swarm.not_locked"))
 
-    def _restore_standalone_containers(self, node: int, *, live_restore: bool) -> None:
-        stopped = self.swarm.standalone.on_daemon_start(node, live_restore=live_restore)
+    def _restore_standalone_containers(self, node: int) -> None:
+        stopped = self.swarm.standalone.on_daemon_start(node, live_restore=True)  # Kill nothing.
         self.swarm.standalone.restart_containers_on_daemon_start(
             self.swarm.select_containers_to_restart(node, stopped)
         )
