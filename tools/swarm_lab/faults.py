@@ -22,12 +22,14 @@ from typing import Any
 import yaml
 
 import netsim
+from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.simulation.run import simulate
 from tools.swarm_lab.lab import Lab, LabError, run_script, start_lab
 from tools.swarm_lab.load import Client, NodeBalancer
+from tools.swarm_lab.recordings import read_trials
 
 FOLDER = Path(__file__).parents[2] / "tests" / "data" / "swarm_lab" / "faults"
 CASES = yaml.safe_load((FOLDER / "cases.yaml").read_text())
@@ -55,6 +57,13 @@ def predict(case: str, runs: int = 10) -> dict[str, float]:
         )
         for name in scenario.load
     }
+
+
+def read_failed(case: str, *, has_stalled_join: bool = False) -> dict[str, list[int]]:
+    """Return each workload's failed requests in the trials without, or with, the rejoin defect."""
+    key = case, has_stalled_join
+    trials = (x for x in read_trials(FOLDER) if (x["case"], x["has_stalled_join"]) == key)
+    return group_by_key(item for trial in trials for item in trial["failed"].items())
 
 
 def inject(lab: Lab, fault: FaultSpec) -> None:

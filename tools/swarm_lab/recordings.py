@@ -72,12 +72,14 @@ class Comparison:
     @property
     def is_close(self) -> bool:
         """Whether the predicted failed requests agree with the trials."""
-        low, high = min(self.failed), max(self.failed)
-        return (
-            min(low / MAX_FACTOR, low - MAX_DIFFERENCE)
-            <= self.row.failed
-            <= max(high * MAX_FACTOR, high + MAX_DIFFERENCE)
-        )
+        return is_close(self.row.failed, self.failed)
+
+
+def is_close(predicted: float, trials: list[int]) -> bool:
+    """Return whether a number of failed requests agrees with the range of the trials."""
+    low, high = min(trials), max(trials)
+    lowest = min(low / MAX_FACTOR, low - MAX_DIFFERENCE)
+    return lowest <= predicted <= max(high * MAX_FACTOR, high + MAX_DIFFERENCE)
 
 
 def predict(folder: Path) -> list[Row]:

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from statistics import fmean
 
+from tools.swarm_lab import faults
 from tools.swarm_lab.counters import read_counters, simulate_counters
-from tools.swarm_lab.recordings import Comparison, Row, compare
+from tools.swarm_lab.recordings import Comparison, Row, compare, is_close
 
 ROOT = Path(__file__).resolve().parents[2]
 DATA_DIR, PAGE = ROOT / "tests" / "data" / "swarm_lab", ROOT / "docs" / "validation.md"
@@ -103,11 +105,26 @@ def format_counters(folder: Path) -> str:
     return _format_table(("Workload", *COUNTER_TITLES.values()), rows)
 
 
+def format_faults() -> str:
+    """Return the predictions and the trials of `faults`, with a column for each workload."""
+    rows, names = [], ("mesh", "pool", "vip", "single", "lookup")
+    for case, predicted in json.loads((faults.FOLDER / "predicted.json").read_text()).items():
+        for suffix in ("", ", stalled join"):
+            cells = {
+                name: _mark(f"{predicted[name]:.0f}", is_miss=not is_close(predicted[name], trials))
+                + f": {', '.join(map(str, trials))}"
+                for name, trials in faults.read_failed(case, has_stalled_join=bool(suffix)).items()
+            }
+            rows += [[case + suffix, *(cells.get(name, "") for name in names)]] * bool(cells)
+    return _format_table(["Case", *names], rows)
+
+
 def publish() -> None:
     """Replace the tables in docs/validation.md."""
     tables = {
         "matrix": format_matrix(STACKS),
         "later": format_matrix(LATER_STACKS),
+        "faults": format_faults(),
         "fixes": format_fixes(STACKS),
         "counters": format_counters(DATA_DIR / "devices"),
     }

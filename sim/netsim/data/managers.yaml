@@ -8,6 +8,7 @@ report_s: {value: 0.00226, follower: 0.00068, unit: core s per report, source: "
 load_s: {value: 0.00118, follower: 0.00028, unit: core s per task, source: "fitted: after a change of leader, until all agents have their tasks again", confidence: medium}
 register_s: {value: 0.0039, follower: 0.0022, unit: core s per node, source: "fitted: the part of that time that grows with the nodes, including failed attempts", confidence: medium}
 heartbeat_s: {value: 0.00056, follower: 0.00033, unit: core s per heartbeat, source: "fitted: an idle swarm", confidence: medium}
+idle_cores: {value: 0.007, unit: cores, source: "fitted: the part of that load that does not grow with the nodes", confidence: medium}
 max_cores: {value: 4, unit: cores, source: "assumed: writes to the store are serial, but gRPC and garbage collection are not. SwarmKit issue 2763 starts 1,000 tasks in under 2.5 s, which needs about this many", confidence: low}
 base_bytes: {value: 99000000, unit: B, source: "fitted: the leader's largest resident memory after any phase", confidence: medium}
 task_bytes: {value: 42000, unit: B per task, source: "fitted, with one network and a minimal spec", confidence: medium}

@@ -18,7 +18,14 @@ from netsim.importers.stack.translate import sanitize_network_name
 from netsim.scenario.schema.services import parse_constraint
 
 #: The keys of a service that a stack file has under `deploy`, and those that it has directly.
-_DEPLOY_KEYS = ("replicas", "placement", "resources", "update_config", "endpoint_mode")
+_DEPLOY_KEYS = (
+    "replicas",
+    "placement",
+    "resources",
+    "restart_policy",
+    "update_config",
+    "endpoint_mode",
+)
 _SERVICE_KEYS = ("healthcheck", "ulimits", "stop_grace_period")
 _NETWORK_KEYS: dict[str, KeyPath] = {
     "mtu": ("driver_opts", "com.docker.network.driver.mtu"),

@@ -27,7 +27,7 @@ class ManagerDemand(NamedTuple):
 
     Attributes:
         tasks: The number of tasks if every service is scaled to its maximum in the scenario.
-        cpus: The CPUs that heartbeats use all the time.
+        cpus: The CPUs that timers and heartbeats use all the time.
         takeover_cpu_s: The CPU time of a new leader until all nodes have registered.
         memory_bytes: The resident memory of dockerd, without the history of ended tasks.
     """
@@ -53,7 +53,8 @@ def compute_manager_demand(model: Model) -> ManagerDemand:
     counts = {"base_bytes": 1, "task_bytes": tasks, "node_bytes": nodes}
     return ManagerDemand(
         tasks,
-        nodes * get_operation_cpu_s("heartbeat") * PS_PER_S / scenario.swarm.dispatcher_heartbeat,
+        get_manager_constant("idle_cores")
+        + nodes * get_operation_cpu_s("heartbeat") * PS_PER_S / scenario.swarm.dispatcher_heartbeat,
         tasks * get_operation_cpu_s("load") + nodes * get_operation_cpu_s("register"),
         round(sum(count * get_manager_constant(name) for name, count in counts.items())),
     )

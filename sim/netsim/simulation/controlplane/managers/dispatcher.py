@@ -273,7 +273,9 @@ class Dispatcher(SwarmComponent):
                 is_leaderless = self.raft.get_known_leader(manager) is None
                 if is_leaderless and self.underlay.can_connect(node, manager):
                     break  # The manager replies at once: "The swarm does not have a leader".
-                if self.underlay.can_deliver(node, manager) and not self.underlay.is_daemon_up(manager):
+                if self.underlay.can_deliver(node, manager) and not self.underlay.is_daemon_up(
+                    manager
+                ):
                     break  # Its kernel refuses the connection.
                 yield self.env.timeout_ps(min(retry_ps, deadline_ps - self.env.now_ps))
                 retry_ps *= 2
