@@ -95,5 +95,6 @@ nav:
           - internals/compiler.md
           - internals/consistency.md
           - internals/swarm-lab.md
+          - internals/kernel-lab.md
           - internals/extending.md
           - internals/software-files.md

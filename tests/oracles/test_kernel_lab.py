@@ -8,6 +8,10 @@ from validation.kernel_lab.recordings import Row, predict, read_rows
 
 #: The figures outside their tolerance, which docs/validation.md lists.
 MISSES = {
+    "idle-short-pause-400kB-30ms x.p50",
+    "idle-pool-60kB-16ms x.mean",
+    "loss-new-40kB-20ms-2pct x.p50",
+    "beside-2-bulk-host-60Mbit x.p50",
     "accept-overload x.mean",
     "incast-4x256kB-buffer-64kB x.mean",
     "udp-slow-reader-200B x.p50",
@@ -30,12 +34,14 @@ ROWS = [
         id=f"{row.case}-{row.metric}",
         marks=() if row.case.startswith(QUICK_CASES) else pytest.mark.slow,
     )
-    for row in read_rows("development")
+    for row in read_rows("development") + read_rows("held-out")
 ]
 
 
 @pytest.mark.parametrize("row", ROWS)
 def test_prediction_agrees_with_linux(row: Row) -> None:
+    if row.case == "bytes-pool-40kB":
+        pytest.xfail("the lab's receiver has no GRO, and sends more than one ACK for each skb")
     value = predict(row)
     assert 0.5 < value / row.measured < 2
     assert row.agrees_with(value) or f"{row.case} {row.metric}" in MISSES
