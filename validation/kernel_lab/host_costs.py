@@ -92,11 +92,14 @@ def predict(name: str, profile: str) -> float:
     else:
         load |= dict.fromkeys(("request_size", "response_size"), f"{size}B")
         load |= {"users": 1, "connection": {"pool": 1}}
+    overrides = {"nodes.n.profile": "host.yaml", "containers.bridge1.links": ["bridge2"]}
     with TemporaryDirectory() as folder:
         Path(folder, "host.yaml").write_text(profile)
         Path(folder, "lab.yaml").write_text(json.dumps(SCENARIO | {"load": {"x": load}}))
-        scenario = netsim.load(Path(folder, "lab.yaml"), {"nodes.n.profile": "host.yaml"})
-        result = netsim.run(scenario, advice="none").to_dict()["workloads"]["x"]
+        scenario = netsim.load(Path(folder, "lab.yaml"), overrides)
+        result = netsim.run(scenario, advice="none", execution=netsim.Execution(jobs=1)).to_dict()[
+            "workloads"
+        ]["x"]
     return (result["goodput_bps"] if size == "bulk" else result["latency_s"]["p50"])["value"]
 
 

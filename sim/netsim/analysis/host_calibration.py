@@ -66,12 +66,16 @@ def calibrate(measurements: Sequence[Measurement], base: str = "stock") -> HostC
     """Fit each factor for which there are usable measurements to their median."""
     uses: dict[Measurement, Use] = {each: _classify(each) for each in measurements}
     factors: dict[str, float] = {}
+    fitted: dict[str, list[Measurement]] = {}
     for name in RULES["factors"]:
         evidence = _select_evidence(name, [x for x in uses if uses[x] == "compared"], factors)
         if evidence:
             factor = _solve(name, evidence, base, factors)
             uses.update((each, "fitted" if factor else "out_of_range") for each in evidence)
-            factors |= {name: factor} if factor else {}
+            if factor:
+                factors[name], fitted[name] = factor, evidence
+    for name, evidence in fitted.items():  # Each factor has a small effect on the other figures.
+        factors[name] = _solve(name, evidence, base, factors) or factors[name]
     rows = [
         CalibratedRow(each, use, _predict(each, base, {}), _predict(each, base, factors))
         for each, use in uses.items()
