@@ -41,7 +41,7 @@ class LinkSpec:
 
     Attributes:
         rate_bps: The line rate.
-        buffer_bytes: The buffer of a switch port.
+        buffer_bytes: The buffer of a switch port, or the memory limit of a qdisc.
         limit_skbs: The capacity of a NIC's transmit ring and qdisc together.
         baseline_bps: The rate of a burstable NIC once its credit is used up.
         credit_bytes: The initial burst credit.

@@ -8,7 +8,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from netsim.network.devices.counters import CounterSource, LinkCounters, require_counter_source
-from netsim.network.linux.qdisc import FAIR_QDISCS, count_flow_queues, get_queue_limit_skbs
+from netsim.network.linux.qdisc import (
+    FAIR_QDISCS,
+    count_flow_queues,
+    get_queue_limit_bytes,
+    get_queue_limit_skbs,
+)
 from netsim.network.node import SwarmNode
 from netsim.network.path_builder import PathBuilder, convert_to_per_packet_cost
 from netsim.network.stage import LinkSpec, StageExecutionContext
@@ -49,9 +54,13 @@ class Nic:
         link = LinkSpec(nic.rate, packets_per_s=None if nic.pps is None else round(nic.pps))
         if nic.burst is not None:
             link = replace(link, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
-        limit_skbs = get_queue_limit_skbs(nic.qdisc)
         return (
-            replace(link, limit_skbs=limit_skbs, flow_queue_count=count_flow_queues(nic.qdisc)),
+            replace(
+                link,
+                buffer_bytes=get_queue_limit_bytes(nic.qdisc),
+                limit_skbs=get_queue_limit_skbs(nic.qdisc),
+                flow_queue_count=count_flow_queues(nic.qdisc),
+            ),
             replace(link, buffer_bytes=port_buffer_bytes),
         )
 

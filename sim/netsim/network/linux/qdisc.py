@@ -32,6 +32,11 @@ def get_queue_limit_skbs(qdisc: str) -> int:
     return _load_constants()[f"{qdisc}_limit_skbs"] + get_nic_ring_backlog_skbs()
 
 
+def get_queue_limit_bytes(qdisc: str) -> int | None:
+    """Return the memory limit of a qdisc, or None if it has none."""
+    return _load_constants().get(f"{qdisc}_limit_bytes")
+
+
 def get_nic_ring_backlog_skbs() -> int:
     """Return how many packet buffers (skbs) wait in the transmit ring of a congested NIC."""
     return _load_constants()["nic_ring_skbs"]
