@@ -1,6 +1,6 @@
 # Three small cloud instances with burstable bandwidth: 5 Gbit/s while they have credit, then 256
 # Mbit/s. At 450 req/s with 256 KiB responses, each NIC sends about 0.6 Gbit/s. For two minutes, p50
-# latency is 11 ms. Then the credit runs out, queues build up and two requests in five time out. A
+# latency is 11 ms. Then the credit runs out, queues build up and one request in three times out. A
 # one-minute load test would miss this.
 # The credit here is 6 GB, as after a busy hour. New instances have more; see docs/machines.md.
 netsim: 1
