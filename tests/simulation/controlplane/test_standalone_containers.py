@@ -120,7 +120,7 @@ def test_restart_policy_decides_restart_after_daemon_or_node_returns(
     assert len(starts) == restarts
     assert cluster.standalone.by_name["site"].is_running == restarts
     if restarts:
-        boot_s = 30.0 if fault == "crash" else 0.0
+        boot_s = 30.0 if fault == "crash" else 0.8  # The start of dockerd.
         assert 4 + boot_s < starts[0] < 4 + boot_s + START_MARGIN_S
 
 
