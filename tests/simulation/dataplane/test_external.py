@@ -13,6 +13,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.scenario.schema.root import Scenario
 from tests.helpers import SECOND_PS, simulate_with_log
 from tests.scenario.helpers import collect_problems
+from tools.consistency.leaks import find_leaks
 
 TEXT = """\
 netsim: 1
@@ -63,6 +64,15 @@ def test_latency_is_the_sum_of_round_trips_and_response_time(call: str, expected
 
     assert (log.outcome == RequestOutcome.COMPLETED).all()
     assert 0 < np.median(log.finish_ps - log.start_ps) * 1000 / SECOND_PS - expected_ms < 3
+
+
+@pytest.mark.parametrize("target", ["bank", "outside"])
+def test_packet_loss_of_the_clients_spares_external_services(target: str) -> None:
+    scenario = load({"outside.loss": "5%", "load.users.from": "db", "load.users.to": target})
+
+    log = simulate_with_log(scenario).workloads["users"].requests
+
+    assert ((log.finish_ps - log.start_ps).max() > 0.3 * SECOND_PS) == (target == "outside")
 
 
 def test_demand_counts_the_wait_against_the_callers_workers() -> None:
@@ -147,3 +157,27 @@ def test_wrong_name_is_reported_with_what_to_write(
 
     assert problem.line == line
     assert hint in str(problem.help)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "client",
+    [
+        "connection: new, dns: {next_address: 100ms}",
+        "connection: {pool: 3, tls: true}, dns: {next_address: timeout, cache: 1s}, retries: 1",
+        "client: grpc",
+    ],
+)
+def test_faults_during_external_calls_leak_nothing(client: str) -> None:
+    text = TEXT.replace("timeout: 3s", f"timeout: 1s, {client}").replace("5ms}", "5ms, qps: 70}")
+    text += """\
+  upload: {from: db, to: bank, bulk: 1MiB}
+  metrics: {from: db, to: bank, datagram: 300B, rate: 5/s}
+faults:
+  - {at: 0s, degrade_task: bank.1, refuse: true, for: 3s}
+  - {at: 2s, degrade_task: bank.2, delay: 2s, errors: 50%, for: 2s}
+  - {at: 5s, link_down: node-1, for: 2s}
+  - {at: 6s, kill_task: web.1}
+"""
+
+    assert find_leaks(loads(text), "checked") == []

@@ -486,7 +486,7 @@ class OutsideSpec(SchemaModel):
     )
     loss: ZeroToOneFraction = Field(
         default=0.0,
-        description="Fraction of the packets to and from external hosts that are lost, in each "
+        description="Fraction of the packets to and from `outside` that are lost, in each "
         "direction.",
     )
     reorder: ZeroToOneFraction = Field(

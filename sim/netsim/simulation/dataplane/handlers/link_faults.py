@@ -199,7 +199,9 @@ def transmit_over_impaired_link(
     if first_out_ps == NEVER:
         return DropCause.RESOURCE
     if is_inbound or link_id == run.outside.port_id:
-        loss_probability = max(loss_probability, run.outside.loss_probability)
+        routes_id = get_skb_connection(run, skb).connection_routes_id
+        if run.connection_routes_table[routes_id].external_host_id == NULL_ROW_INDEX:
+            loss_probability = max(loss_probability, run.outside.loss_probability)
         first_out_ps = cross_client_link(run, skb, hop, first_out_ps, is_inbound=is_inbound)
         if first_out_ps == NEVER:
             return DropCause.RESOURCE
