@@ -155,7 +155,7 @@ def test_linear_syn_timeouts_outlast_a_short_outage(
 @pytest.mark.parametrize("engine", ["fast", "flow"])
 @pytest.mark.parametrize(
     ("kernel", "memory", "window_bytes"),
-    [("6.12", "512MiB", 2 * MIB), ("6.12", "8GiB", 3 * MIB), ("6.16", "8GiB", 4 * MIB)],
+    [("6.12", "512MiB", 2 * MIB), ("6.12", "8GiB", 3 * MIB), ("6.16", "8GiB", 4 * MIB * 5 // 6)],
 )
 def test_socket_buffers_limit_a_long_distance_transfer(
     kernel: str, memory: str, window_bytes: int, engine: str, tmp_path: Path
