@@ -225,4 +225,6 @@ def test_expected_utilization_matches_the_simulation(name: str) -> None:
         rows = [each for each in expected if each.kind == kind and each.name in measured]
         total = sum(measured[each.name].utilization.value for each in rows)
         # 3,000 requests leave up to 5% of noise, and the model omits ACKs and short waits.
-        assert sum(each.utilization for each in rows) == pytest.approx(total, rel=0.1), kind
+        # Ports to nodes also carry the clients' ACKs, but not the responses that they belong to.
+        error = 0.15 if kind == "switch" else 0.1
+        assert sum(each.utilization for each in rows) == pytest.approx(total, rel=error), kind

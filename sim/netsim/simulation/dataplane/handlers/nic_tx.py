@@ -256,13 +256,23 @@ def compute_sparse_flow_start_ps(run: RunState, link: LinkTransmitQueue) -> Ps:
     return min(link.busy_until_ps, max(ring_free_at_ps, link.fq_codel_new_flows_sent_at_ps))
 
 
-def select_start_ps(run: RunState, link: LinkTransmitQueue, flow_hash: int, transmit_ps: Ps) -> Ps:
-    """Return when a busy link with fq_codel starts to send an skb that takes `transmit_ps`."""
-    queue_id = link.first_fq_codel_queue_id + select_flow_queue(flow_hash, link.flow_queue_count)
-    departure_ps, start_ps = run.fq_codel_departure_times_ps[queue_id], link.busy_until_ps
-    if departure_ps[0] <= run.now_ps:
-        start_ps = compute_sparse_flow_start_ps(run, link)
+def select_start_ps(run: RunState, link: LinkTransmitQueue, skb: Skb, transmit_ps: Ps) -> Ps:
+    """Return when a busy link with fq_codel starts to send an skb that takes `transmit_ps`.
+
+    An skb that goes ahead cannot delay those that are already queued. While new flows wait for each
+    other, the rest of short messages therefore delays them, or the link would exceed its rate.
+    """
+    queue_index = select_flow_queue(skb.flow_hash, link.flow_queue_count)
+    departure_ps = run.fq_codel_departure_times_ps[link.first_fq_codel_queue_id + queue_index]
+    start_ps, is_sparse = compute_sparse_flow_start_ps(run, link), departure_ps[0] <= run.now_ps
+    if is_sparse or (
+        start_ps == link.fq_codel_new_flows_sent_at_ps
+        and skb.kind == PacketKind.DATA
+        and skb.accounting != tables.SKB_TRACKS_LATENCY_AND_TSQ
+        and not run.tcp_streams[skb.owner_id].is_bulk
+    ):
         link.fq_codel_new_flows_sent_at_ps = start_ps + transmit_ps
+    start_ps = start_ps if is_sparse else link.busy_until_ps
     departure_ps[0] = start_ps + transmit_ps
     return start_ps
 
@@ -321,7 +331,7 @@ def enqueue_at_link(run: RunState, skb_id: SkbId, hop_id: HopId) -> Ps:
         credit_wait_ps = spend_burst_credit(link, start_ps, wire_bytes)
     count_sent_packets(run, link, start_ps, packets * fragments, wire_bytes)
     if features & tables.HAS_FAIR_QUEUEING and link.backlog_skbs > 0:
-        start_ps = select_start_ps(run, link, skb.flow_hash, credit_wait_ps + transmit_ps)
+        start_ps = select_start_ps(run, link, skb, credit_wait_ps + transmit_ps)
     add_to_backlog(run, link, packets, wire_bytes, credit_wait_ps + transmit_ps)
     record_queueing_delay(run, link.resource_counters_id, run.now_ps, start_ps - run.now_ps)
     first_ps = credit_wait_ps + serialize(
