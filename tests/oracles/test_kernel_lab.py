@@ -9,9 +9,6 @@ from validation.kernel_lab.recordings import Row, predict, read_rows
 #: The figures outside their tolerance, which docs/validation.md lists.
 MISSES = {
     "loss-100kB-10ms-0.1pct x.mean",
-    "idle-short-pause-400kB-30ms x.p50",
-    "idle-pool-60kB-16ms x.mean",
-    "loss-new-40kB-20ms-2pct x.p50",
     "beside-2-bulk-host-60Mbit x.p50",
     "accept-overload x.mean",
     "incast-4x256kB-buffer-64kB x.mean",
