@@ -16,7 +16,8 @@ from tempfile import TemporaryDirectory
 from unittest import mock
 
 import netsim
-from netsim.analysis import early_stopping
+from netsim.analysis.experiment import short_runs
+from netsim.analysis.experiment.effort import EFFORTS, Effort
 from netsim.scenario.schema.root import Scenario
 
 SINGLE_QUEUE = """netsim: 1
@@ -48,8 +49,9 @@ def load_single_queue(folder: Path, overrides: dict[str, str] | None = None) -> 
 def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, int]:
     """Return for how many seeds the interval covers the true mean, and how many stopped early."""
     scenario, covering, stopped_early = load_single_queue(folder), 0, 0
-    with mock.patch.multiple(
-        early_stopping, MIN_EVENTS_FOR_EARLY_STOP=0, MIN_SIM_EVENTS_PER_SHORT_RUN=0
+    with (
+        mock.patch.dict(EFFORTS, none=Effort(level="none", large_scenario_events=0)),
+        mock.patch.object(short_runs, "MIN_SIM_EVENTS_PER_SHORT_RUN", 0),
     ):
         for seed in seeds:
             result = netsim.run(scenario, seed=seed, advice="none")

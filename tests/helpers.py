@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import partial
 from pathlib import Path
+from typing import Any
+from unittest import mock
 
 import netsim
 from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
-from netsim.simulation.run import simulate
+from netsim.simulation.run import SimulationRun, simulate
 
 REPO_ROOT = Path(__file__).parents[1]
 #: The directory from which netsim is imported, for the PYTHONPATH of subprocesses. An installed
 #: package has cached bytecode, which the source tree may lack.
 NETSIM_IMPORT_DIR = str(Path(netsim.__file__).parents[1])
 SECOND_PS = 10**12
-#: Simulates a run in which the load has the links to itself.
-simulate_data_plane = partial(simulate, ideal_swarm=True)
 
 #: Profiles that the text passed to `load_scenario_text` can refer to, by file name.
 PROFILE_YAML_BY_FILE = {
@@ -79,3 +78,11 @@ def simulate_with_log(scenario: Scenario, replication: int = 0, seed: int = 1) -
     return simulate_data_plane(
         scenario, build_model(scenario), seed, replication, keep_requests=True
     )
+
+
+def simulate_data_plane(*args: Any, **options: Any) -> RunRecord:
+    """Simulate a run in which the load has the links to itself, and unhealthy tasks stay."""
+    with mock.patch.multiple(
+        SimulationRun, _start_monitors=mock.DEFAULT, _on_unhealthy=mock.DEFAULT
+    ):
+        return simulate(*args, **options)

@@ -12,10 +12,10 @@ from importlib import import_module  # noqa: TID251 (the public names are import
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from netsim.analysis.experiment.runner import Execution as Execution
+    from netsim.analysis.experiment.stopping import Stopping as Stopping
     from netsim.analysis.plan.planner import SearchOptions as SearchOptions
-    from netsim.analysis.run import Execution as Execution
-    from netsim.analysis.run import ProgressCallbacks as ProgressCallbacks
-    from netsim.analysis.run import Stopping as Stopping
+    from netsim.analysis.progress import ProgressCallbacks as ProgressCallbacks
     from netsim.analysis.sweep.sensitivity import Sensitivity as Sensitivity
     from netsim.api.check import CheckReport as CheckReport
     from netsim.api.check import check as check
@@ -52,7 +52,7 @@ _MODULE_BY_NAME = {
     "CheckReport": "netsim.api.check",
     "Comparison": "netsim.api.compare",
     "EngineError": "netsim.core.errors",
-    "Execution": "netsim.analysis.run",
+    "Execution": "netsim.analysis.experiment.runner",
     "Fix": "netsim.api.fix",
     "MissingExtraError": "netsim.core.extras",
     "ModelError": "netsim.network.model.problems",
@@ -60,7 +60,7 @@ _MODULE_BY_NAME = {
     "Overrides": "netsim.scenario.overrides",
     "Plan": "netsim.api.plan",
     "Problem": "netsim.scenario.problems",
-    "ProgressCallbacks": "netsim.analysis.run",
+    "ProgressCallbacks": "netsim.analysis.progress",
     "UnreachableError": "netsim.network.path.reachability",
     "Result": "netsim.api.result",
     "ResultError": "netsim.core.errors",
@@ -69,7 +69,7 @@ _MODULE_BY_NAME = {
     "SearchOptions": "netsim.analysis.plan.planner",
     "Sensitivity": "netsim.analysis.sweep.sensitivity",
     "Simulation": "netsim.api.simulation.simulation",
-    "Stopping": "netsim.analysis.run",
+    "Stopping": "netsim.analysis.experiment.stopping",
     "Sweep": "netsim.api.sweep",
     "Trace": "netsim.api.trace",
     "check": "netsim.api.check",

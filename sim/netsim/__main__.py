@@ -6,6 +6,8 @@ import sys
 
 def run_command() -> int:
     """Run the command line and return its exit code. Ctrl-C is safe even during the imports."""
+    # CI systems cancel a job with SIGTERM, which then keeps the finished results too.
+    signal.signal(signal.SIGTERM, lambda *_: signal.raise_signal(signal.SIGINT))
     try:
         from netsim.cli.main import main
     except KeyboardInterrupt:

@@ -67,8 +67,13 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("claims", "seeds"),
-    [(DEFAULT_CLAIMS, [10, 12, 18, 19]), (["queues"], [18]), (["failure-matrix"], [10])],
-    ids=["default", "queues", "failure-matrix"],
+    [
+        (DEFAULT_CLAIMS, [10, 12, 18, 19]),
+        (["queues"], [18]),
+        (["failure-matrix"], [10]),
+        (["load-interval", "answers"], [1]),
+    ],
+    ids=["default", "queues", "failure-matrix", "sizing"],
 )
 def test_claims_hold_on_a_fixed_sample(claims: list[str], seeds: list[int]) -> None:
     summaries = summarize(run_campaign(seeds, claims, processes=1, limit_s=600))

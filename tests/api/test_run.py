@@ -116,7 +116,7 @@ def test_ctrl_c_during_the_capacity_search_keeps_all_runs(engine: FakeEngine) ->
 
     result = netsim.run(make_scenario(), advice="quick", failure_matrix=False)
 
-    assert (result.manifest.runs, result.interrupted) == (3, False)
+    assert (result.manifest.runs, result.interrupted) == (3, True)
     assert result.warnings[-1].code == "run_warning.advice_interrupted"
     assert result.summary.capacity is None
 

@@ -12,7 +12,7 @@ import yaml
 from typer.main import get_command
 
 import netsim
-from netsim.analysis.advice.root_cause import BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS
+from netsim.analysis.search.root_cause import BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS
 from netsim.cli.errors import ExitCode
 from netsim.cli.main import app
 from netsim.results.io import build_json_schema

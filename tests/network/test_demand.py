@@ -6,12 +6,12 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.demand import Demand, compute_demand
 from netsim.scenario.load_factor import scale_scenario_load
+from tests.analysis.experiments import hold
 
 SCENARIOS = Path(__file__).parents[2] / "scenarios"
 TEMPLATE = """netsim: 1
@@ -214,7 +214,7 @@ def test_each_destination_address_has_its_own_ports(
     "name", ["web-shop", "east-west", "two-sites", "single-host-bridge", "keepalived", "quickstart"]
 )
 def test_expected_utilization_matches_the_simulation(name: str) -> None:
-    scenario = to_steady_state(netsim.load(SCENARIOS / f"{name}.yaml"))
+    scenario = hold(netsim.load(SCENARIOS / f"{name}.yaml")).loaded
     scenario = scenario.model_copy(update={"duration": 15 * PS_PER_S, "thresholds": ()})
     expected = compute_demand(build_model(scenario)).resources
 

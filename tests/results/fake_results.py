@@ -7,9 +7,12 @@ from functools import lru_cache
 
 import numpy as np
 
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import judge_runs, list_reported_checks
 from netsim.analysis.loading import loads
 from netsim.api.result import Result
 from netsim.network.build import build_model
+from netsim.network.model.entities import Model
 from netsim.results.build import build_result
 from netsim.results.records.histogram import get_bucket_index
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
@@ -19,6 +22,7 @@ from netsim.results.records.run_record import (
     RunRecord,
     WorkloadRecord,
 )
+from netsim.results.schema.summary import Summary
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.request_stats import (
     FIRST_LATENCY_COMPONENT_COLUMN,
@@ -168,7 +172,13 @@ def make_result_from(
 ) -> Result:
     """Return the result of the small scenario for the given runs."""
     model = build_model(make_scenario(*thresholds))
-    return Result.wrap(build_result(model, records, "reference", 1.0, baseline=baseline))
+    return _judge(Experiment(model.scenario, baseline=baseline), model, records, 1.0)
+
+
+def _judge(base: Experiment, model: Model, records: list[RunRecord], wall_s: float) -> Result:
+    evidence = judge_runs(base, model, records)
+    checks = list_reported_checks([evidence], Summary())
+    return Result.wrap(build_result(evidence.metrics, checks, "reference", wall_s))
 
 
 def make_result(
@@ -177,4 +187,4 @@ def make_result(
     """Return the result of the small scenario, with `errors` timeouts in each run."""
     records = [make_run_record(number, errors) for number in range(replications)]
     model = build_model(make_scenario(*thresholds))
-    return Result.wrap(build_result(model, records, "reference", wall_s))
+    return _judge(Experiment(model.scenario), model, records, wall_s)

@@ -30,7 +30,7 @@ def test_counts_are_summed_and_rates_averaged_over_runs() -> None:
 
 
 def test_p99_is_within_one_percent_of_the_exact_value() -> None:
-    exact_s = np.mean([get_latencies_s(run)[989] for run in range(3)])
+    exact_s = np.sort(np.concatenate([get_latencies_s(run) for run in range(3)]))[2969]
 
     p99 = make_result().workload_metrics["users"].latency_s["p99"]
 

@@ -26,6 +26,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     max_load,
     queues,
     screening,
+    sizing,
     verdicts,
 )
 from tools.consistency.case import Case

@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 import netsim
-from netsim.analysis.experiment.steady_state import to_steady_state
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.network.build import build_model
 from netsim.network.demand import Demand, compute_demand
 from netsim.results.result import ResultData
@@ -71,7 +71,7 @@ class Case:
     @cached_property
     def steady(self) -> netsim.Scenario:
         """The scenario at its peak load without events, to which the max load refers."""
-        return to_steady_state(self.scenario, may_grow=True)
+        return Experiment(self.scenario).list_peaks()[0].loaded
 
     @property
     def is_steady(self) -> bool:

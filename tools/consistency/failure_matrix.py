@@ -15,7 +15,7 @@ from statistics import fmean
 from typing import Any, NamedTuple
 
 import netsim
-from netsim.analysis.failure_matrix.maintenance import merge_drains
+from netsim.analysis.experiment.maintenance import merge_drains
 from netsim.analysis.failure_matrix.rows import is_missed
 from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate, estimate_mean

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.analysis.advice.objectives import remove_workloads
-from netsim.scenario.load_factor import scale_scenario_load
+from netsim.analysis.experiment.experiment import Experiment
 from tools.consistency.case import Case
 from tools.consistency.claims import Figure, Observation, claim
 from tools.consistency.long_run import (
@@ -29,8 +28,10 @@ def check_max_load(case: Case) -> Iterator[Observation]:
     if capacity is None or not (low := capacity.factor.low):
         return
     rates = case.demand.rps_by_workload
-    # The bound assumes a fixed mix of workloads, which a closed loop changes as it slows down.
-    if len(load) == 1 or all(each.rate for each in load.values()):
+    # The bound assumes a fixed mix of workloads, which a closed loop changes as it slows down,
+    # and a fixed number of replicas.
+    is_autoscaled = any(each.autoscale for each in case.scenario.services.values())
+    if not is_autoscaled and (len(load) == 1 or all(each.rate for each in load.values())):
         external_rps = sum(rates[name] for name in rates if load[name].from_ == "outside")
         own = [check for check in case.result.thresholds if not check.implicit]
         served = 1 - max((c.limit for c in own if c.metric.endswith(".errors")), default=0)
@@ -38,8 +39,8 @@ def check_max_load(case: Case) -> Iterator[Observation]:
         is_within = served * (rps.value or rps.low or 0) <= bound * (1 + ROUNDING)
         yield WITHIN_BOUND.observe(is_within, f"{rps.value} req/s, bound {bound:.5g}")
     # The max load is reported as "without" the workloads that fail at any load.
-    scenario = remove_workloads(case.steady, case.result.summary.failing_workloads)
-    scenario = scale_scenario_load(scenario, low, list(scenario.load))
+    left_out = case.result.summary.failing_workloads
+    scenario = Experiment(case.scenario, load_factor=low, left_out=left_out).list_peaks()[0].loaded
     for runs in (LONG_RUNS, 4 * LONG_RUNS, 16 * LONG_RUNS):
         long = run_longer(scenario, low * sum(rates.values()), runs)
         # A minimum throughput does not limit the load from above.

@@ -9,21 +9,19 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from unittest.mock import patch
 
 import netsim
-from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.experiment.steady_state import to_steady_state
-from netsim.analysis.failure_matrix import build
-from netsim.analysis.failure_matrix.cases import list_cases, list_drains, list_zone_failures
-from netsim.analysis.failure_matrix.observation import FailureCaseSimulator
+from netsim.analysis.experiment.cases import list_cases, list_drains, list_zone_failures
+from netsim.analysis.experiment.effort import EFFORTS
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
 from netsim.analysis.loading import loads
-from netsim.network.build import build_model
 from netsim.results.schema.failure_matrix import SCREENING_MARGIN, FailureImpact
 from netsim.results.thresholds.failure_matrix import find_screening_bound, get_estimate
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.run import simulate
 from tools.consistency.case import Case
 from tools.consistency.claims import Figure, Observation, claim
 
@@ -37,15 +35,12 @@ FULL_RUN_SEED = 4711
 
 def simulate_every_case(scenario: Scenario) -> list[FailureImpact]:
     """Return a row for each case, from one run with all workloads and without a budget."""
-    model = build_model(to_steady_state(scenario))
-    baseline = simulate(model.scenario, model, FULL_RUN_SEED, 0)
-    rows = []
-    with TrialRunner("fast", FULL_RUN_SEED, 1, lambda: False) as runner:
-        simulator = FailureCaseSimulator(runner, model, baseline)
-        for case in list_cases(model, baseline) + list_zone_failures(model) + list_drains(model):
-            index = next(case.iter_run_indexes(model, FULL_RUN_SEED))
-            if run := simulator.observe(model.scenario, case, index):
-                rows.append(build_failure_matrix_row(case, [run]))
+    runner, rows = Runner(seed=FULL_RUN_SEED), []
+    peak = runner.list_peaks(Experiment(scenario))[0]
+    model = runner.models.get(peak.loaded)
+    for case in list_cases(model, peak.pilot) + list_zone_failures(model) + list_drains(model):
+        if runs := runner.decide(peak.during(case)).case_runs:
+            rows.append(build_failure_matrix_row(case, runs))
     return sorted(rows, key=lambda row: row.severity, reverse=True)
 
 
@@ -96,7 +91,7 @@ def check_screening(case: Case) -> Iterator[Observation]:
     """Check the screened matrix of a scenario without its own events and thresholds."""
     omitted = ("faults", "operations", "thresholds")
     scenario = loads(json.dumps({k: v for k, v in case.document.items() if k not in omitted}))
-    with patch.object(build, "MIN_EVENT_BUDGET_FOR_FIRST_RUNS", 0):
+    with patch.dict(EFFORTS, {k: replace(x, matrix_events=0) for k, x in EFFORTS.items()}):
         yield from check_scenario(scenario)
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 import requests
 
-from netsim.analysis.failure_matrix.observation import MIN_DRAIN_PATIENCE_S
+from netsim.analysis.experiment.observation import MIN_DRAIN_PATIENCE_S
 from netsim.core.time_units import PS_PER_S
 from tools.swarm_lab.lab import POLL_INTERVAL_S, Lab, wait_until
 from tools.swarm_lab.load import Client, NodeBalancer, Request

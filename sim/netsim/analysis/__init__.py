@@ -1,14 +1,10 @@
 """Analyses that answer a question about a scenario, usually by simulating it several times.
 
-Every analysis returns typed data without prose. `netsim.report` renders it.
+Every analysis returns typed data without prose. `netsim.report` renders it. From the bottom up:
 
-- `loading` reads a scenario or stack file. `check` and `trace` inspect it without simulating.
-- `run` simulates it, and `advice` searches for its capacity, its bottleneck and fixes.
-- `experiment` has the run lengths and the search on noisy results that the analyses share.
-- `early_stopping` cuts the runs of a large scenario short, and `progress` tracks the steps.
-- `failure_matrix` tests the loss of each node and zone, each update, and a drain of all nodes.
-- `fix` searches for a patch that meets the user's goals.
-- `plan` searches for a load or node count, and `sweep` simulates many variants.
-- `compare` compares two results, and `verify` compares a result with measurements.
-- `result_base` and `rejections` have the parts that these analyses share.
+1. `experiment` is the only package that simulates and judges.
+2. `advice` proposes changes, and `failure_matrix` tests each crash, update and drain.
+3. `search` looks for loads and changes that pass.
+4. The commands are pipelines over these: `run`, `plan`, `fix`, `sweep`, `compare`, `verify` and
+   `what_if`. `loading` reads their input. `check` and `trace` inspect it without simulating.
 """

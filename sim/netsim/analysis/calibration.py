@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.calibration import CalibrationRunResult
-from netsim.scenario.load_factor import compute_load_factor_for_rate, scale_scenario_load
+from netsim.scenario.load_factor import compute_load_factor_for_rate
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 
@@ -37,9 +38,10 @@ def simulate_imported_scenario(text: str, rps: float) -> CalibrationRunResult | 
     """
     try:
         scenario = remove_client_latency(loads(text))
-        scenario = scale_scenario_load(scenario, compute_load_factor_for_rate(scenario, rps))
-        scenario = scenario.model_copy(update={"duration": choose_duration_ps(rps)})
-        result = run(scenario, runs=1, advice="none")
+        experiment = Experiment(scenario, load_factor=compute_load_factor_for_rate(scenario, rps))
+        result = run(
+            experiment.with_duration(choose_duration_ps(rps)).build(), runs=1, advice="none"
+        )
     except NetsimError:
         return None
     cpu_s = {

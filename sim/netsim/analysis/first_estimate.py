@@ -5,12 +5,11 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-from netsim.analysis.experiment.steady_state import (
-    list_workloads_counted_in_total_rps,
-)
 from netsim.analysis.result_base import get_hostnames
 from netsim.network.demand import ResourceDemand, compute_demand
 from netsim.network.model.entities import Model
+from netsim.network.model.placement import EQUAL_UTILIZATION_RATIO
+from netsim.scenario.load_factor import list_counted_workloads
 
 
 class FirstEstimate(NamedTuple):
@@ -21,12 +20,14 @@ class FirstEstimate(NamedTuple):
         busiest: The resource with the highest expected utilization at that load.
         bound_rps: The load that no balancing of the requests can exceed, or None if there is none.
         hostnames: The hostname of each node whose name differs from it.
+        group: The node group, if several of its nodes have a resource as busy as `busiest`.
     """
 
     load_rps: float
     busiest: ResourceDemand
     bound_rps: float | None
     hostnames: dict[str, str]
+    group: str | None = None
 
 
 def estimate_capacity(model: Model) -> FirstEstimate | None:
@@ -36,8 +37,17 @@ def estimate_capacity(model: Model) -> FirstEstimate | None:
     if not is_open or any(spec.autoscale for spec in scenario.services.values()):
         return None
     demand = compute_demand(model)
-    rps = sum(demand.rps_by_workload[k] for k in list_workloads_counted_in_total_rps(scenario))
+    rps = sum(demand.rps_by_workload[k] for k in list_counted_workloads(scenario))
     if not (rps and demand.resources and demand.resources[0].utilization):
         return None
     bound = rps * demand.max_load_factor if demand.max_load_factor < math.inf else None
-    return FirstEstimate(rps, demand.resources[0], bound, get_hostnames(scenario))
+    busiest = demand.resources[0]
+    tied = (
+        x
+        for x in demand.resources
+        if x.utilization * EQUAL_UTILIZATION_RATIO >= busiest.utilization
+    )
+    nodes = [model.nodes.get(x.name.partition("/")[0]) for x in tied if x.kind == busiest.kind]
+    groups = [node.group if node else None for node in nodes]
+    group = groups[0] if groups[0] in groups[1:] else None
+    return FirstEstimate(rps, busiest, bound, get_hostnames(scenario), group)

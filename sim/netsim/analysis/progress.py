@@ -1,114 +1,93 @@
-"""Combines the progress of the runs, the trials and the failure matrix into one fraction."""
+"""Combines the progress of the runs, the searches and the failure matrix into one fraction."""
 
 from __future__ import annotations
 
-import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 
-from netsim.analysis.failure_matrix.build import (
-    REQUIRED_FAILURE_CASE_COUNT,
-    TYPICAL_FAILURE_CASE_DURATION_S,
-)
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.first_estimate import FirstEstimate
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.schema.root import Scenario
+from netsim.results.result import ResultData
 from netsim.simulation.runner.cost_model import RunTimeAndMemoryEstimate
 
 #: The trials take about this many times as long as the runs, and the matrix at least as long.
 TRIALS_TO_RUNS_TIME_RATIO = 1.5
 #: Each takes at least this long, even for the smallest scenario.
 MIN_ANALYSIS_TIME_S = 1.5
-#: The number of trials is not known in advance, so each one shrinks the part of their progress that
+#: The number of further runs is not known in advance, so each one shrinks the part of its step that
 #: is left by this factor.
-REMAINING_PROGRESS_DECAY_PER_TRIAL = 0.88
+REMAINING_PROGRESS_DECAY_PER_RUN = 0.92
+#: The matrix simulates at least two cases of about 35 s. Detecting a dead node takes 15 to 20 s.
+MIN_MATRIX_PS = 70 * PS_PER_S
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProgressCallbacks:
+    """Functions that are called while a simulation is in progress.
+
+    They can be called from a worker thread.
+
+    Attributes:
+        on_progress: Receives the fraction of the work that is done, from 0 to 1.
+        on_compile: Receives the fraction of the engine that is compiled and the estimated seconds
+            left. The engine is compiled only on first use.
+        on_forecast: Receives the estimated total time in seconds before the first run starts.
+        on_partial_result: Receives the result so far: once after the runs, and again with its
+            `summary.capacity` as soon as that is known. Later steps only add to the summary.
+        on_estimate: Receives the demand model's figures before anything is simulated.
+    """
+
+    on_progress: Callable[[float], None] | None = None
+    on_compile: Callable[[float, float], None] | None = None
+    on_forecast: Callable[[float], None] | None = None
+    on_partial_result: Callable[[ResultData], None] | None = None
+    on_estimate: Callable[[FirstEstimate], None] | None = None
 
 
 class ProgressTracker:
-    """Combines the progress of the steps of `netsim run` into one fraction from 0 to 1.
-
-    The steps are the scenario's own runs, the trials (extra simulations that find the maximum load
-    and test changes) and the failure matrix (simulated node crashes and rolling updates). Each step
-    is weighted by its expected CPU time. Any thread can report progress.
+    """Weights each step of `netsim run` by its expected CPU time.
 
     Args:
-        scenario: The scenario as the user wrote it.
-        cost: The estimated cost of one of its runs.
         on_progress: Receives the fraction of all work that is done. The fraction never falls.
-        advice: Whether trials follow the runs.
-        matrix: Whether the failure matrix follows the runs.
+        cost: The estimated cost of one run of the scenario as it is written.
+        first: The experiment that is simulated first, which may be shorter.
+        runs: Its number of runs.
+        steps: Those of "advice" and "matrix" that follow.
     """
 
     def __init__(
         self,
-        scenario: Scenario,
-        cost: RunTimeAndMemoryEstimate,
         on_progress: Callable[[float], None] | None,
-        *,
-        advice: bool,
-        matrix: bool,
+        cost: RunTimeAndMemoryEstimate,
+        first: Experiment,
+        runs: int,
+        steps: Sequence[str],
     ) -> None:
-        self._cost, self._on_progress = cost, on_progress or (lambda fraction: None)
-        self._has_advice, self._has_matrix = advice, matrix
-        self._time_per_simulated_s = cost.simulation_time_s / _get_duration_with_warmup_s(scenario)
-        self._expected_s: dict[str, float] = {}
-        self._done: dict[str, float] = {}
-        self._discarded_s = self._reported = 0.0
-        self._lock = threading.Lock()
-
-    def set_expected_runs(self, scenario: Scenario, runs: int) -> None:
-        """Set the expected time of all steps, given that `scenario` will be simulated `runs` times.
-
-        Call this again if short runs were inconclusive and longer ones follow. The time of the
-        discarded runs then counts as work done.
-        """
-        run_s = self._cost.setup_time_s + self._time_per_simulated_s * _get_duration_with_warmup_s(
-            scenario
-        )
-        analysis_s = max(MIN_ANALYSIS_TIME_S, TRIALS_TO_RUNS_TIME_RATIO * runs * run_s)
-        cases_s = (
-            REQUIRED_FAILURE_CASE_COUNT
-            * TYPICAL_FAILURE_CASE_DURATION_S
-            * self._time_per_simulated_s
-        )
-        self._discarded_s += self._expected_s.get("runs", 0.0)
-        self._done = {}
-        self._expected_s = {
-            "runs": runs * run_s or 1.0,
-            "trials": analysis_s * self._has_advice,
-            "matrix": max(analysis_s, cases_s) * self._has_matrix,
-        }
+        written_ps = first.scenario.warmup_ps + first.scenario.duration
+        per_ps = cost.simulation_time_s / written_ps
+        runs_s = runs * (cost.setup_time_s + per_ps * sum(first.period or [written_ps])) or 1.0
+        advice_s = max(MIN_ANALYSIS_TIME_S, TRIALS_TO_RUNS_TIME_RATIO * runs_s)
+        later = {"advice": advice_s, "matrix": max(advice_s, MIN_MATRIX_PS * per_ps)}
+        self._expected_s = [runs_s, *(later[each] for each in steps)]
+        self._on_progress, self._cost = on_progress or (lambda fraction: None), cost
+        self._planned_runs, self._step, self._runs_done = runs, 0, 0.0
 
     def estimate_total_s(self, threads: int) -> float:
         """Return the expected wall-clock time of all steps, with at most two threads busy."""
-        return self._cost.process_startup_time_s + sum(self._expected_s.values()) / min(threads, 2)
+        return self._cost.process_startup_time_s + sum(self._expected_s) / min(threads, 2)
 
-    def report_run_progress(self, fraction: float) -> None:
-        """Record the fraction of the runs that is done."""
-        self._report(runs=fraction)
+    def add_runs(self, runs: float) -> None:
+        """Record that a further fraction of a run is done."""
+        self._runs_done += runs
+        done = 1 - REMAINING_PROGRESS_DECAY_PER_RUN**self._runs_done
+        done = done if self._step else min(1.0, self._runs_done / self._planned_runs)
+        done_s = sum(self._expected_s[: self._step]) + done * sum(
+            self._expected_s[self._step :][:1]
+        )
+        self._on_progress(done_s / sum(self._expected_s))
 
-    def report_trial_count(self, count: int) -> None:
-        """Advance the progress, given that `count` extra simulations of variants have finished."""
-        self._report(trials=1 - REMAINING_PROGRESS_DECAY_PER_TRIAL**count)
-
-    def finish_trials(self) -> None:
-        """Mark the search for the maximum load and for recommended changes as complete."""
-        self._report(trials=1.0)
-
-    def report_failure_matrix_progress(self, fraction: float) -> None:
-        """Record the fraction of the failure matrix that is done."""
-        self._report(matrix=fraction)
-
-    def finish(self) -> None:
-        """Report that all work is done."""
-        self._on_progress(1.0)
-
-    def _report(self, **fractions: float) -> None:
-        with self._lock:
-            self._done |= fractions
-            done_s = sum(self._expected_s[step] * done for step, done in self._done.items())
-            total_s = self._discarded_s + sum(self._expected_s.values())
-            self._reported = max(self._reported, min(1.0, (self._discarded_s + done_s) / total_s))
-            self._on_progress(self._reported)
-
-
-def _get_duration_with_warmup_s(scenario: Scenario) -> float:
-    return (scenario.duration + scenario.warmup_ps) / PS_PER_S
+    def finish_step(self) -> None:
+        """Go on to the next step."""
+        self._step, self._runs_done = self._step + 1, 0.0
+        self.add_runs(0)

@@ -13,6 +13,7 @@ from typing import Literal
 from pydantic import computed_field
 
 from netsim.analysis.calibration import choose_duration_ps, remove_client_latency
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
@@ -26,7 +27,6 @@ from netsim.importers.live.usage import measure_container_usage, measure_service
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.result import ResultData
 from netsim.scenario.fan_out import count_requests_by_endpoint
-from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.programs import identify_program
 from netsim.scenario.schema.root import Scenario
@@ -144,9 +144,7 @@ def verify(
     if load_factor is not None:
         # There are several runs, so each can be shorter than a single simulation.
         duration_ps = max(scenario.duration, choose_duration_ps(scenario_rps * load_factor) // 2)
-        scenario = scale_scenario_load(scenario, load_factor).model_copy(
-            update={"duration": duration_ps}
-        )
+        scenario = Experiment(scenario, load_factor=load_factor).with_duration(duration_ps).build()
     if recording.traffic and not recording.traffic.is_client_side:
         scenario = remove_client_latency(scenario)
     result = simulate(scenario)

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 from netsim.analysis.compare import run as analysis
 from netsim.analysis.compare.result import ComparisonData
 from netsim.analysis.compare.run import ComparisonInput
-from netsim.analysis.run import Execution, ProgressCallbacks
+from netsim.analysis.experiment.runner import Execution
+from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.report.html.compare_page import render_comparison
 from netsim.report.text.compare import render_comparison_text

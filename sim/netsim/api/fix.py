@@ -7,11 +7,12 @@ from html import escape
 
 from pydantic import PrivateAttr
 
+from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.fix import run as analysis
-from netsim.analysis.fix.fixer import FixGoals
+from netsim.analysis.fix.goals import FixGoals
 from netsim.analysis.fix.result import FixData
 from netsim.analysis.loading import InputFiles
-from netsim.analysis.run import Execution, ProgressCallbacks
+from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.core.file_patch import FilePatch
 from netsim.report.messages import render

@@ -7,11 +7,12 @@ from collections.abc import Mapping, Sequence
 from html import escape
 from typing import TYPE_CHECKING
 
+from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.loading import InputFiles
 from netsim.analysis.plan import search as analysis
 from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanData, PlanQuestion
-from netsim.analysis.run import Execution, ProgressCallbacks
+from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.api.tables import flatten_threshold
 from netsim.report.html.plan_page import render_plan

@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 
 from netsim.analysis import run as analysis
+from netsim.analysis.experiment.runner import Execution
+from netsim.analysis.experiment.stopping import Stopping
 from netsim.analysis.loading import InputFiles
-from netsim.analysis.run import Execution, ProgressCallbacks, Stopping
+from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.result import Result
 from netsim.network.model.entities import Model
 from netsim.results.result import ResultData

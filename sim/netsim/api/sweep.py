@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from netsim.analysis.run import Execution, ProgressCallbacks
+from netsim.analysis.experiment.runner import Execution
+from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.sweep import run as analysis
 from netsim.analysis.sweep.result import VARIANT_PARAMETER, SweepData
 from netsim.analysis.sweep.sensitivity import Sensitivity

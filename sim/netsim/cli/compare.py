@@ -81,7 +81,7 @@ def compare_scenarios(
         netsim compare before.yaml after.yaml --fail-on regression
         netsim compare scenario.yaml scenario.yaml --set services.web.replicas=2
     """
-    from netsim.analysis.run import Execution
+    from netsim.analysis.experiment.runner import Execution
     from netsim.api.compare import compare
     from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
 

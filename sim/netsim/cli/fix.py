@@ -72,7 +72,8 @@ def fix_scenario(
         netsim fix docker-stack.yml --load 120/s --patch fix.patch
         netsim fix scenario.yaml --load 3x --zero-downtime --n-plus 1 --accept db --write
     """
-    from netsim.analysis.run import Execution, ProgressCallbacks
+    from netsim.analysis.experiment.runner import Execution
+    from netsim.analysis.progress import ProgressCallbacks
     from netsim.api.fix import fix
     from netsim.report.text.fix import render_fix_text
 

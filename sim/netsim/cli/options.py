@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TypeVar
@@ -22,7 +20,6 @@ SIMULATION_HELP_HEADING = "Simulation options"
 OUTPUT_HELP_HEADING = "Output options"
 
 MAX_RUNS = 10_000
-_LOAD_FACTOR_PATTERN = re.compile(r"([0-9]{1,6}(?:\.[0-9]{1,30})?)\s*x?")
 QuantityT = TypeVar("QuantityT")
 
 
@@ -207,14 +204,10 @@ def parse_load(text: str | None) -> tuple[float, float | None]:
     Raises:
         UsageError: The value is neither a factor nor a rate, or is zero.
     """
-    from netsim.core.units import UnitError, parse_events_per_second
+    from netsim.scenario.overrides import parse_load_option
 
-    factor = _LOAD_FACTOR_PATTERN.fullmatch("1" if text is None else text.strip())
-    if factor is not None and float(factor[1]):
-        return float(factor[1]), None
-    with suppress(UnitError):
-        if factor is None and (rps := parse_events_per_second(text)):
-            return 1.0, rps
+    if scaling := parse_load_option("1" if text is None else text):
+        return scaling
     raise UsageError(
         f"invalid --load {text}: expected a rate or a factor above zero, such as 120/s or 3x"
     )

@@ -73,8 +73,8 @@ def prepare_report_in_background(
 ) -> Iterator[Callable[[], object]]:
     """Yield a function that starts to load Plotly and a page `template`, if a report is wanted.
 
-    Loading takes long, but can overlap with the event loop, which releases the GIL. Call the
-    function only after any workers have been forked. Further calls do nothing.
+    Loading takes long, but can overlap with the event loop, which releases the GIL. Further
+    calls do nothing.
     """
 
     def load() -> None:

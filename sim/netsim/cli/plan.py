@@ -152,9 +152,10 @@ def plan_capacity(
         netsim plan scenario.yaml --min-nodes worker --n-plus 1
         netsim plan scenario.yaml --cheapest worker --catalog hetzner --n-plus 1
     """
+    from netsim.analysis.experiment.runner import Execution
     from netsim.analysis.plan.planner import SearchOptions
     from netsim.analysis.plan.result import PlanPoint
-    from netsim.analysis.run import Execution, ProgressCallbacks
+    from netsim.analysis.progress import ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
     from netsim.report.text.plan import render_plan_text

@@ -16,12 +16,11 @@ import typer
 
 from netsim.cli.errors import print_stderr
 from netsim.core.formatting import format_number
-from netsim.core.ticker import Ticker
 
 if TYPE_CHECKING:
     from netsim.analysis.first_estimate import FirstEstimate
     from netsim.analysis.plan.result import PlanPoint
-    from netsim.analysis.run import ProgressCallbacks
+    from netsim.analysis.progress import ProgressCallbacks
     from netsim.results.result import ResultData
 
 #: In the estimate of the time left, the forecast weighs as much as this fraction of observed work.
@@ -110,7 +109,7 @@ def show_progress(
 
     `render_partial` returns the text to print for a partial result, with or without a terminal.
     """
-    from netsim.analysis.run import ProgressCallbacks
+    from netsim.analysis.progress import ProgressCallbacks
     from netsim.report.text.estimate import render_estimate
 
     def print_above_bar(text: str, *, err: bool = False) -> None:
@@ -151,9 +150,13 @@ def show_progress(
         return line
 
     console = Console(stderr=True)
-    live = Live(console=console, transient=True, get_renderable=build_line, auto_refresh=False)
-    # Rich's own refresh thread could not be paused while the failure matrix forks its workers.
-    with live, Ticker(live.refresh, REFRESH_INTERVAL_S):
+    live = Live(
+        console=console,
+        transient=True,
+        get_renderable=build_line,
+        refresh_per_second=1 / REFRESH_INTERVAL_S,
+    )
+    with live:
         yield replace(callbacks, on_progress=estimator.update, on_forecast=estimator.set_forecast)
 
 

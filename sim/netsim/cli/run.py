@@ -23,7 +23,7 @@ from netsim.cli.progress import show_progress
 from netsim.core.formatting import format_count, join_with_conjunction
 
 if TYPE_CHECKING:
-    from netsim.analysis.run import Stopping
+    from netsim.analysis.experiment.stopping import Stopping
     from netsim.network.model.entities import Model
     from netsim.results.result import ResultData
     from netsim.scenario.schema.root import Scenario
@@ -161,8 +161,8 @@ def run_scenario(
         netsim run scenario.yaml --load 2x --set services.web.replicas=6
         netsim run docker-stack.yml --nodes 3x4 --load 120/s --cpu web=25ms
     """
+    from netsim.analysis.experiment.runner import Execution
     from netsim.analysis.loading import load
-    from netsim.analysis.run import Execution
     from netsim.api.run import run
     from netsim.report.text.terminal import IncrementalRunText
 
@@ -196,7 +196,7 @@ def run_scenario(
             failure_matrix=failure_matrix,
             baseline=baseline,
             stopping=stopping,
-            execution=Execution(jobs=jobs, dask_address=dask, may_fork=True),
+            execution=Execution(jobs=jobs, dask_address=dask),
             progress=progress,
         )
     report_path = save_report(result, out)
@@ -218,7 +218,7 @@ def run_scenario(
 def _parse_stopping_rule(
     scenario: Scenario, precision: str | None, max_runs: int | None, max_time: str | None
 ) -> Stopping:
-    from netsim.analysis.run import Stopping
+    from netsim.analysis.experiment.stopping import Stopping
     from netsim.core.units import parse_relative_precision
 
     if precision is None and scenario.precision is None and (max_runs or max_time):

@@ -117,7 +117,7 @@ def run_sweep(
         netsim sweep sweep.yaml --fail-on any --summary sweep.md
         netsim sweep sweep.yaml --sensitivity morris --metric users.latency.p99
     """
-    from netsim.analysis.run import Execution
+    from netsim.analysis.experiment.runner import Execution
     from netsim.analysis.sweep.sensitivity import Sensitivity
     from netsim.api.sweep import sweep
     from netsim.core.extras import require_extra

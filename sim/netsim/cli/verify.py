@@ -56,8 +56,9 @@ def verify_scenario(
     Examples:
         netsim verify swarm.yaml --against recording --tolerance 30%
     """
+    from netsim.analysis.experiment.runner import Execution
     from netsim.analysis.loading import load
-    from netsim.analysis.run import Execution, run
+    from netsim.analysis.run import run
     from netsim.analysis.verify import verify
     from netsim.api.verify import Verification
     from netsim.core.units import parse_fraction

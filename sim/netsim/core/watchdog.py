@@ -10,14 +10,13 @@ from __future__ import annotations
 import os
 import signal
 import socket
+import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
 from typing import NoReturn
 
 from netsim.core.errors import StalledSimulationError
-from netsim.core.ticker import Ticker
 
 #: The CPU time after which a simulation whose clock stands still is given up.
 MAX_STALL_S = 60.0
@@ -32,21 +31,20 @@ running_clocks: set[Callable[[], int | None]] = set()
 
 def start_watchdog() -> None:
     """Watch `running_clocks` in a background thread. Call this from the main thread."""
-    running_clocks.clear()  # A forked process has none of its parent's other threads.
     signals, sender = socket.socketpair()
     signals.settimeout(0)
     sender.settimeout(0)
     signal.set_wakeup_fd(sender.detach(), warn_on_full_buffer=False)
-    Ticker(partial(next, _watch(signals)), POLL_INTERVAL_S).start()
+    threading.Thread(target=_watch, args=(signals,), name="netsim-watchdog", daemon=True).start()
 
 
-def _watch(signals: socket.socket) -> Iterator[None]:
-    """Check the clocks and the received signals once in each step."""
+def _watch(signals: socket.socket) -> None:
+    """Check the clocks and the received signals at regular intervals."""
     stalls_s: dict[tuple[int, int], float] = {}
     ctrl_c_count = 0
     while ctrl_c_count < 2:
         started_s = time.process_time()
-        yield
+        time.sleep(POLL_INTERVAL_S)
         with suppress(BlockingIOError):
             ctrl_c_count += signals.recv(4096).count(signal.SIGINT)
         # A process that is suspended or starved of CPU time has not stalled.

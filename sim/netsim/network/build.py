@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Collection
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -32,7 +33,7 @@ __all__ = [
     "add_runtime_task",
     "build_model",
     "copy_model_with_runtime_tasks",
-    "replace_services",
+    "build_surviving_model",
     "reuse_model",
 ]
 
@@ -176,8 +177,10 @@ def reuse_model(model: Model, scenario: Scenario) -> Model | None:
     return replace(model, scenario=scenario)
 
 
-def replace_services(model: Model, placed: dict[str, PlacedService]) -> Model:
-    """Return a copy of a model with other tasks, for calculating their demand.
+def build_surviving_model(
+    model: Model, placed: dict[str, PlacedService], down: Collection[str] = ()
+) -> Model:
+    """Return a copy of a model with other tasks and some nodes down, for its demand and limits.
 
     The tasks of a service are copies of its first one, including its addresses, so the model cannot
     be simulated. A service that started without tasks gets none.
@@ -187,6 +190,7 @@ def replace_services(model: Model, placed: dict[str, PlacedService]) -> Model:
             replace(first, name=f"{name}.{slot}", slot=slot, node=model.nodes[node], spec=new.spec)
             for first in model.services[name][:1]
             for slot, node in enumerate(new.nodes, 1)
+            if node not in down
         ]
         for name, new in placed.items()
     }
@@ -197,7 +201,14 @@ def replace_services(model: Model, placed: dict[str, PlacedService]) -> Model:
         "load": {k: load for k, load in model.scenario.load.items() if load.from_ not in gone},
     }
     scenario = model.scenario.model_copy(update=update)
-    return replace(model, scenario=scenario, services=services, tasks=tasks, packet_routes={})
+    return replace(
+        model,
+        scenario=scenario,
+        services=services,
+        tasks=tasks,
+        down_nodes=frozenset(down),
+        packet_routes={},
+    )
 
 
 def copy_model_with_runtime_tasks(model: Model) -> Model:

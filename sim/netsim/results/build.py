@@ -9,7 +9,6 @@ from itertools import islice
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
-from netsim.network.model.entities import Model
 from netsim.results.findings import collect_findings
 from netsim.results.measured_load import warn_if_latency_far_from_measured
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
@@ -25,21 +24,19 @@ from netsim.results.metrics.node_groups import compute_node_group_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.request_path import trace_request_paths
 from netsim.results.metrics.resource_columns import ColumnarResourceMetrics
-from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
+from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.samples import collect_per_run_values_by_metric, explain_missing_values
 from netsim.results.metrics.services import compute_service_metrics
 from netsim.results.metrics.sessions import compute_session_metrics
 from netsim.results.metrics.timeseries import compute_timeseries
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
-from netsim.results.records.run_record import RunRecord
 from netsim.results.result import MAX_RESOURCES_IN_JSON, ResultData
 from netsim.results.scenario_summary import describe_setup
 from netsim.results.schema.failovers import TimelineEvent
 from netsim.results.schema.manifest import Manifest, ScenarioIdentity
 from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.summary import Summary
-from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
-from netsim.results.thresholds.judge import judge, select_reported
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.versions import get_versions
 
 _KEY_BY_TASK_RESOURCE_KIND = {
@@ -51,38 +48,25 @@ _KEY_BY_TASK_RESOURCE_KIND = {
 
 
 def build_result(
-    model: Model,
-    records: Sequence[RunRecord],
-    engine: str,
-    wall_s: float,
-    *,
-    baseline: ResultData | None = None,
+    metrics: RunMetrics, checks: Sequence[ThresholdResult], engine: str, wall_s: float
 ) -> ResultData:
-    """Compute all metrics and verdicts of a simulation.
+    """Compute all sections of a simulation's result.
 
     Args:
-        model: The simulated system, with its scenario.
-        records: At least one complete run.
+        metrics: The metrics of at least one complete run. They must not be `brief`.
+        checks: The verdicts to list.
         engine: The name of the engine that simulated the runs.
         wall_s: The wall-clock time that the runs took.
-        baseline: The result that relative thresholds are compared with.
 
     Returns:
         The result. Its `summary` has only the verdict, because the rest needs further simulations.
     """
+    model, records = metrics.model, metrics.records
     scenario, first = model.scenario, records[0]
-    metrics = compute_run_metrics(model, records)
     measured_model = metrics.measured_model
     limit = find_connection_limit_bottleneck(measured_model, metrics.bottleneck)
     metrics = replace(metrics, bottleneck=limit or _add_source_position_to_bottleneck(metrics))
     samples = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
-    baseline_samples = (
-        None
-        if baseline is None
-        else BaselineAndCurrentSamples(
-            baseline.samples, samples, is_paired=baseline.manifest.seed == first.seed
-        )
-    )
     burst_credit = compute_nic_burst_credit_metrics(model, records)
     warnings = [warning for record in records for warning in record.warnings]
     warnings += warn_if_latency_far_from_measured(metrics)
@@ -94,7 +78,7 @@ def build_result(
     result = ResultData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         summary=Summary(is_load_assumed=scenario.is_load_assumed),
-        thresholds=select_reported(judge(metrics, baseline_samples)),
+        thresholds=list(checks),
         findings=findings,
         workloads=add_latency_and_throughput_ranges(
             model, metrics.workloads, busiest, load_network_stack_uncertainty()

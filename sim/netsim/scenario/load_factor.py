@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from netsim.core.units import MAX_EVENT_RATE_PER_S, MAX_SIZE_BYTES
+from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.load import MAX_FLOWS_PER_WORKLOAD, MAX_USERS_PER_WORKLOAD, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -55,9 +56,8 @@ def compute_load_factor_for_rate(scenario: Scenario, rps: float) -> float:
     Raises:
         ScenarioError: One of these workloads has users instead of a rate, or there are none.
     """
-    workloads = [each for each in scenario.load.values() if each.bulk is None]
-    workloads = [each for each in workloads if each.from_ == "outside"] or workloads
-    peaks = [each.rate.peak_per_s for each in workloads if each.rate]
+    workloads, rates = list_counted_workloads(scenario), get_peak_rates(scenario)
+    peaks = [rates[name] for name in workloads if name in rates]
     if len(peaks) < len(workloads) or not sum(peaks):
         text = "a rate can replace only workloads that have a rate"
         help = "pass a factor such as 2x" if workloads else 'add a workload under "load"'
@@ -98,3 +98,17 @@ def _iter_excessive_scaled_load_problems(scenario: Scenario, factor: float) -> I
                     f"{factor:g}x load is {amount:.16g}{unit}; the maximum is {maximum:.16g}{unit}",
                     "use a smaller load factor",
                 )
+
+
+def list_request_workloads(scenario: Scenario) -> list[str]:
+    """Return the names of the workloads that send requests or datagrams, not bulk transfers."""
+    return [name for name, workload in scenario.load.items() if workload.bulk is None]
+
+
+def list_counted_workloads(scenario: Scenario) -> list[str]:
+    """Return the names of the workloads whose request rates add up to the reported load.
+
+    These are the workloads from outside the swarm or, if there are none, all request workloads.
+    """
+    names = list_request_workloads(scenario)
+    return [name for name in names if scenario.load[name].from_ == "outside"] or names

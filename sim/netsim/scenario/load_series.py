@@ -21,6 +21,7 @@ from typing import Any
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_events_per_second
 from netsim.scenario.problems import (
+    PathTuple,
     Problem,
     ScenarioError,
     format_expected_vs_found_message,
@@ -33,7 +34,7 @@ MAX_CSV_LINES = 100_000
 _TIME_OF_DAY_PATTERN = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
 
 
-def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
+def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> tuple[str, dict[PathTuple, float]]:
     """Replace each reference to a CSV file in the tree with the file's `[time, rate]` points.
 
     Args:
@@ -41,9 +42,10 @@ def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
         problems: Receives a problem for each file that is missing or invalid.
 
     Returns:
-        The concatenated contents of the files, for the scenario's hash.
+        The concatenated contents of the files, for the scenario's hash, and each file's
+        `ArrivalRate.speed` by key path.
     """
-    texts = []
+    texts, speeds = [], dict[PathTuple, float]()
     for path, rate in tree.find_all("load", "*", "rate"):
         if _is_csv_reference(rate):
             rate.value = {"poisson": YamlEntry(rate.line, rate.col, replace(rate))}
@@ -52,7 +54,8 @@ def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
             if node is None or not _is_csv_reference(node):
                 continue
             try:
-                texts.append(_inline_csv_file(node))
+                content, speeds[*path, "speed"] = _inline_csv_file(node)
+                texts.append(content)
                 continue
             except UnitError as error:
                 code = error.code
@@ -62,7 +65,7 @@ def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> str:
                 code, text = problem.code, f"cannot load {problem.file}: {problem.message}"
             node.value = "1/s"  # A valid placeholder avoids a second problem for the same value.
             problems.append(tree.create_problem((*path, *keys), code, text))
-    return "".join(texts)
+    return "".join(texts), speeds
 
 
 def _is_csv_reference(node: YamlNode) -> bool:
@@ -70,10 +73,10 @@ def _is_csv_reference(node: YamlNode) -> bool:
     return is_file_name or node.get_child("series") is not None
 
 
-def _inline_csv_file(node: YamlNode) -> str:
+def _inline_csv_file(node: YamlNode) -> tuple[str, float]:
     """Replace a YAML node that names a CSV file with the file's `[time, rate]` points.
 
-    Returns the text of the file.
+    Returns the text of the file, and the speed of its replay.
     """
     value = node.to_python()
     options: dict[str, Any] = value if isinstance(value, dict) else {"series": value}
@@ -97,7 +100,7 @@ def _inline_csv_file(node: YamlNode) -> str:
     node.value = [
         YamlNode(*position, [YamlNode(*position, cell) for cell in point]) for point in points
     ]
-    return text
+    return text, speed
 
 
 def _parse_csv(text: str, file: str) -> Iterator[tuple[int, float]]:

@@ -29,6 +29,7 @@ from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
 from netsim.scenario.proxy_sizes import inherit_proxy_sizes
 from netsim.scenario.queues import find_delivery_risks, point_publish_calls_at_brokers
+from netsim.scenario.replace import replace_values
 from netsim.scenario.replica_sets import (
     find_calls_that_bypass_replica_sets,
     find_unused_sentinels,
@@ -118,7 +119,7 @@ def parse_scenario(
         tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), problems
     )
     stack = stack and stack.update_assumptions(tree, is_load_given=overrides.load_rps is not None)
-    csv_text = inline_csv_rates(tree, problems)
+    csv_text, speeds = inline_csv_rates(tree, problems)
     replace_hostnames_with_node_names(tree)
     _restore_version_strings(tree)
 
@@ -127,7 +128,7 @@ def parse_scenario(
         raise ScenarioError(_sort_problems(problems, file))
     scenario._tree, scenario._source = tree, source
     scenario = apply_presets(resolve_node_port_targets(scenario))
-    scenario = inherit_proxy_sizes(scenario)
+    scenario = inherit_proxy_sizes(replace_values(scenario, speeds))
     scenario = scenario.with_workloads(scenario.load)
 
     all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()

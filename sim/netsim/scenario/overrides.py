@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from netsim.core.units import UnitError, parse_events_per_second
 from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.problems import Problem
 
@@ -116,3 +118,13 @@ def _convert_override_values_to_yaml(
             text = f"expected a string, number, boolean, list or mapping, got {error}"
             problems.append(Problem(f"{option} {path}", 0, 0, "WRONG_TYPE", path, text))
     return texts
+
+
+def parse_load_option(text: str) -> tuple[float, float | None] | None:
+    """Parse `3x` to `(3, None)` and `120/s` to `(1, 120)`. Zero or any other text gives None."""
+    if factor := re.fullmatch(r"([0-9]{1,6}(?:\.[0-9]{1,30})?)\s*x?", text.strip()):
+        return (float(factor[1]), None) if float(factor[1]) else None
+    with suppress(UnitError):
+        if rps := parse_events_per_second(text):
+            return 1.0, rps
+    return None

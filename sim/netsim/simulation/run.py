@@ -68,17 +68,13 @@ class SimulationRun:
         engine: How the data plane runs: "fast", "checked" or "reference".
         keep_requests: Whether to keep a record of every request.
         progress: Receives the simulated time (ps) regularly, and returns True to stop the run.
-        ideal_swarm: Whether to assume that control traffic needs no bandwidth and is never delayed
-            by the load. A search for the maximum load does, because it overloads links on purpose.
-            Tasks that become unhealthy are then counted, but not replaced, and failed requests
-            get no causes.
         is_finished: Receives the run after each second of the measured period, and returns True to
             end that period early. Unlike a stopped run, it is then drained and complete.
         may_lag: Whether the data plane may fall behind `env.now` until it gets a command or an
             urgent event is due. Every process that reads it must then wait for an urgent event,
             such as `env.next_sample`, which rules out user code.
         is_trial: Whether this is an internal run, which splits the latency of only some requests
-            by cause. That is faster, and changes no other result. `ideal_swarm` implies it.
+            by cause. That is faster, and changes no other result.
 
     Attributes:
         data_plane: None if the scenario has faults or operations but no load.
@@ -96,7 +92,6 @@ class SimulationRun:
         engine: str = "fast",
         keep_requests: bool = False,
         progress: StopCallback | None = None,
-        ideal_swarm: bool = False,
         is_finished: Callable[[SimulationRun], bool] | None = None,
         may_lag: bool = False,
         is_trial: bool = False,
@@ -106,7 +101,7 @@ class SimulationRun:
         self.env = PicosecondEnvironment(-scenario.warmup_ps)
         self.data_plane: DataPlane | None = None
         self.notification_handlers: dict[int, Callable[[Notification], None]] = {
-            NotificationKind.TASK_UNHEALTHY: (lambda _: None) if ideal_swarm else self._on_unhealthy
+            NotificationKind.TASK_UNHEALTHY: self._on_unhealthy
         }
         self.record: RunRecord | None = None
         self._progress = progress or (lambda now_ps: False)
@@ -123,18 +118,15 @@ class SimulationRun:
             self.notification_handlers[NotificationKind.REQUEST_COUNT_ALARM] = (
                 self.data_plane.handle_request_count_alarm
             )
-            self.data_plane.memory.failures.is_enabled = not ideal_swarm
-            is_trial |= ideal_swarm
             if not keep_requests and _can_sample_latency_breakdowns(scenario, is_trial=is_trial):
                 self.data_plane.enable_latency_breakdown_sampling()
             self.env.process(self._advance_data_plane(self.data_plane))
-            if not ideal_swarm:
-                self._start_monitors(self.data_plane)
+            self._start_monitors(self.data_plane)
         # The control plane accounts for the CPU time of background threads from their start.
         has_threads = any(spec.work.background_threads for spec in scenario.endpoints.values())
         rules = list_permanent_drop_rules(model)
         is_cut_off = any(rule.traffic & TrafficKind.CONTROL_PLANE for rule in rules)
-        if scenario.has_task_changes or is_cut_off or (has_threads and not ideal_swarm):
+        if scenario.has_task_changes or is_cut_off or has_threads:
             _ = self._control_plane
         self.env.process(self._measure_and_drain())
 

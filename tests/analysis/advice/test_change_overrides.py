@@ -11,7 +11,6 @@ import pytest
 from netsim.analysis.advice.catalog import load_change_catalog
 from netsim.analysis.advice.remedies import PROPOSERS
 from netsim.analysis.advice.trial import Trial
-from netsim.analysis.experiment.steady_state import to_steady_state
 from netsim.analysis.loading import load
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -20,6 +19,7 @@ from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import get_simulator
+from tests.analysis.experiments import hold
 
 pytestmark = pytest.mark.slow
 
@@ -67,7 +67,7 @@ def list_places(scenario: Scenario, code: str) -> Iterable[str]:
 def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> None:
     file = SCENARIOS / f"{name}.yaml"
     scenario = load_cached(file)
-    short = to_steady_state(scenario).model_copy(
+    short = hold(scenario).loaded.model_copy(
         update={"duration": PS_PER_S, "warmup": PS_PER_S // 10, "thresholds": ()}
     )
     model = build_model(short)

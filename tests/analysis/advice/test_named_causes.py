@@ -5,10 +5,9 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.advice.objectives import select_load_sensitive_objectives
-from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.loading import loads
 from netsim.results.schema.summary import Summary
+from tests.analysis.experiments import decide
 
 ONE_NODE = """netsim: 1
 runs: 2
@@ -222,12 +221,7 @@ def test_users_with_a_fixed_think_time_start_spread_over_it() -> None:
 
 def test_trial_without_any_request_is_inconclusive() -> None:
     scenario = loads(DATABASE, overrides={"load.users.rate": "1/h"})
-    objectives = select_load_sensitive_objectives(scenario)
-
-    with TrialRunner("fast", 1, 1, lambda: False) as runner:
-        outcome = runner.evaluate(objectives.apply_to(scenario), objectives)
-
-    assert outcome.status == "inconclusive"
+    assert decide(scenario).status == "inconclusive"
 
 
 @pytest.mark.slow

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -9,15 +10,15 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.advice.objectives import select_load_sensitive_objectives
-from netsim.analysis.advice.outcome import TrialOutcome
-from netsim.analysis.advice.root_cause import find_resource_behind_worst_check
-from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.loading import loads
+from netsim.analysis.search.root_cause import find_resource_behind_worst_check
 from netsim.report.messages import render
 from netsim.report.server.cluster_map import build_cluster_map
 from netsim.report.text.plan import render_plan_text
 from netsim.report.text.terminal import render_run
+from tests.analysis.experiments import decide
 
 CASES = Path(__file__).parents[2] / "data" / "slowdowns"
 WEB = """netsim: 1
@@ -39,13 +40,8 @@ def list_slowdowns(scenario: netsim.Scenario) -> dict[str, Any]:
     return {each.code.partition(".")[2]: each.params for each in result.summary.slowdowns}
 
 
-def evaluate(scenario: netsim.Scenario) -> TrialOutcome:
-    with TrialRunner("fast", 1, 1, lambda: False, None) as runner:
-        return runner.evaluate(scenario, select_load_sensitive_objectives(scenario))
-
-
-def find_candidate(outcome: TrialOutcome, code: str, owner: str) -> BottleneckCandidate:
-    candidates = outcome.trial.bottleneck_candidates
+def find_candidate(outcome: Evidence, code: str, owner: str) -> BottleneckCandidate:
+    candidates = get_trial(outcome).bottleneck_candidates
     return next(each for each in candidates if (each.cause_code, each.owner_name) == (code, owner))
 
 
@@ -97,7 +93,7 @@ def test_share_of_the_routing_mesh_in_a_link() -> None:
 @pytest.mark.slow
 def test_limits_that_more_replicas_remove_are_one_bottleneck() -> None:
     scenario = netsim.load(CASES / "market" / "swarm.yaml", {"duration": "2s", "warmup": "1s"})
-    outcome = evaluate(scenario)
+    outcome = decide(scenario)
     parts = [find_candidate(outcome, code, "storefront") for code in ("cpu_limit", "threads")]
 
     one = BottleneckCandidate.join(parts)
@@ -121,10 +117,10 @@ def test_broker_is_not_as_busy_as_its_consumers() -> None:
 @pytest.mark.slow
 def test_latency_is_not_blamed_on_jobs_and_celery_has_processes() -> None:
     overrides = {"load.users.rate": "140/s", "services.worker.work.io_wait": "600ms"}
-    outcome = evaluate(netsim.load(CASES / "saas" / "swarm.yaml", overrides))
-    latency = TrialOutcome.from_checks(outcome.trial, outcome.checks[:1])
+    outcome = decide(netsim.load(CASES / "saas" / "swarm.yaml", overrides))
+    latency = replace(outcome, checks=outcome.checks[:1])
 
-    assert outcome.trial.metrics.bottleneck.resource.startswith("worker.")
+    assert get_trial(outcome).metrics.bottleneck.resource.startswith("worker.")
     assert Path(find_resource_behind_worst_check(latency)).match("web.*/cpu_limit")
     # Replicas come first, because each has its own memory limit.
     *replicas, change = find_candidate(outcome, "workers", "worker").proposed_changes
@@ -147,16 +143,18 @@ def test_plan_names_the_latency_limit_before_that_of_the_jobs() -> None:
 
 def test_core_that_one_thread_keeps_busy_is_not_blamed_on_packets() -> None:
     work = {"services.web.work.threads": 1, "load.users.rate": "49/s"}
-    outcome = evaluate(loads(WEB, overrides=work))
+    outcome = decide(loads(WEB, overrides=work))
 
-    assert outcome.trial.busiest_resource.cause_code == "threads"
-    assert "receive_queue" not in [each.cause_code for each in outcome.trial.bottleneck_candidates]
+    assert get_trial(outcome).busiest_resource.cause_code == "threads"
+    assert "receive_queue" not in [
+        each.cause_code for each in get_trial(outcome).bottleneck_candidates
+    ]
 
 
 def test_busiest_service_of_a_node_includes_the_work_of_routes() -> None:
     api = {"routes": {"/report": {"work": {"cpu": "100ms"}}}}
     web = {"ports": ["80:80"], "work": {"cpu": "5ms"}, "calls": [{"to": "api"}]}
-    outcome = evaluate(loads(WEB, overrides={"services": {"web": web, "api": api}}))
+    outcome = decide(loads(WEB, overrides={"services": {"web": web, "api": api}}))
 
     assert find_candidate(outcome, "cpu", "box").description.params["service"] == "api"
 

@@ -8,15 +8,12 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.advice import advise
-from netsim.analysis.advice.advise import CompletedSimulation, build_capacity_and_advice_summary
-from netsim.analysis.advice.objectives import select_load_sensitive_objectives
-from netsim.analysis.advice.trial_runner import TrialRunner
+from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment import run_length
 from netsim.analysis.loading import loads
-from netsim.network.build import build_model
+from netsim.analysis.search.summary import Summarizer
 from netsim.results.schema.summary import Summary
-from netsim.simulation.runner.run import get_simulator
+from tests.analysis.experiments import decide, set_effort
 
 pytestmark = pytest.mark.slow
 
@@ -67,7 +64,7 @@ def summarize_at(rps: int, text: str = SMALL) -> Summary:
 @pytest.fixture
 def crash_in_shop(monkeypatch: pytest.MonkeyPatch):
     """Return a function that summarizes a node crash in the shop, without the capacity search."""
-    monkeypatch.setattr(advise, "find_capacity", lambda *_: None)
+    monkeypatch.setattr(Summarizer, "add_max_load", lambda *_: None)
     return lambda node: run(SHOP, {"runs": 1, "faults": f"[{{at: 5s, crash: {node}}}]"})
 
 
@@ -159,7 +156,7 @@ class TestRecommendationFigures:
         )
 
     def test_latency_is_left_out_if_repeating_all_runs_is_expensive(self, monkeypatch) -> None:
-        monkeypatch.setattr(advise, "is_cheap_to_repeat", lambda _: False)
+        set_effort(monkeypatch, cheap_events=0)
 
         (recommendation,) = summarize_at(650).recommendations
 
@@ -243,22 +240,6 @@ def test_replicas_are_not_recommended_for_a_global_service() -> None:
         assert set(recommendation.set) <= {"nodes.manager.cores", "nodes.manager.count"}
 
 
-@pytest.mark.parametrize("polls_before_stop", range(4))
-def test_interrupted_search_does_not_report_an_overload(polls_before_stop: int) -> None:
-    scenario = loads(SMALL)
-    model = build_model(scenario)
-    completed = CompletedSimulation(
-        scenario, model, [get_simulator("fast")(scenario, model, 1, 0)], "fast"
-    )
-    polls = iter(range(100))
-
-    summary = build_capacity_and_advice_summary(
-        completed, "quick", lambda: next(polls) >= polls_before_stop
-    )
-
-    assert summary.load_status in ("ok", "near_capacity", "unknown")
-
-
 def test_cpu_limit_is_recommended_for_background_threads() -> None:
     """Twelve threads compete with web on each worker, where requests need one of two CPUs."""
     batch = (
@@ -287,9 +268,7 @@ load:
   users: {from: outside, to: "web:80", rate: 100/s}
 """
     )
-    objectives = select_load_sensitive_objectives(scenario)
-    with TrialRunner("fast", 1, 1, lambda: False) as runner:
-        trial = runner.evaluate(objectives.apply_to(scenario), objectives).trial
+    trial = get_trial(decide(scenario))
 
     (large,) = (
         each

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.advice.objectives import select_load_sensitive_objectives
-from netsim.analysis.advice.trial_runner import TrialRunner
 from netsim.analysis.experiment.run_length import RunLength
+from netsim.analysis.experiment.runner import Runner
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate
+from tests.analysis.experiments import hold
 from tests.helpers import load_scenario_text
 
 #: Every request times out.
@@ -27,10 +27,7 @@ load: {users: {from: outside, to: "web:80", rate: {constant: 2/s}, timeout: 80ms
 @pytest.mark.parametrize("duration_s", [10, 300])
 def test_count_refers_to_the_duration_of_the_scenario(tmp_path: Path, duration_s: int) -> None:
     scenario = load_scenario_text(SCENARIO, tmp_path, {"thresholds": "[users.failed < 100]"})
-    trial = scenario.model_copy(update={"duration": duration_s * PS_PER_S})
-
-    with TrialRunner("fast", 1, 1, lambda: False) as runner:
-        outcome = runner.evaluate(trial, select_load_sensitive_objectives(scenario))
+    outcome = Runner().decide(hold(scenario).with_duration(duration_s * PS_PER_S))
 
     assert outcome.checks[0].value == pytest.approx(2 * 60)
 
@@ -41,4 +38,4 @@ def test_maximum_keeps_the_duration(tmp_path: Path, statistic: str, *, is_kept: 
     scenario = load_scenario_text(SCENARIO, tmp_path, settings)
     length = RunLength.from_record(scenario, simulate(scenario, build_model(scenario), 1, 0))
 
-    assert (length.apply_to(scenario, 1).duration == scenario.duration) == is_kept
+    assert (length.choose(scenario, 1).duration_ps == scenario.duration) == is_kept

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.advice.objectives import ServiceLevelObjectives
-from netsim.analysis.advice.trial import Trial
-from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.experiment.run_length import find_feedback_period_ps, may_fail_in_bursts
+from netsim.analysis.advice.trial import Trial, get_trial
+from netsim.analysis.experiment.run_length import (
+    find_feedback_period_ps,
+    find_longest_feedback_ps,
+    may_fail_in_bursts,
+)
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
+from tests.analysis.experiments import decide
 
 SCENARIO = """netsim: 1
 duration: 1s
@@ -23,9 +26,7 @@ load: {users: {from: outside, to: "web:80", rate: 20/s}}
 
 
 def simulate(overrides: dict[str, str], max_runs: int = 1) -> Trial:
-    with TrialRunner("fast", 1, 1, lambda: False) as runner:
-        scenario = loads(SCENARIO, overrides=overrides)
-        return runner.evaluate(scenario, ServiceLevelObjectives(()), max_runs).trial
+    return get_trial(decide(loads(SCENARIO, overrides=overrides), max_runs))
 
 
 @pytest.mark.parametrize(("timeout", "period_s"), [("1s", 3 * (10 + 1)), ("30s", 0)])
@@ -61,14 +62,14 @@ def test_retries_of_an_asynchronous_call_are_a_feedback_loop() -> None:
 def test_port_search_counts_once_time_wait_holds_half_of_the_ports(rps: int) -> None:
     trial = simulate({"load.users.rate": f"{rps}/s"})
 
-    assert trial.may_throttle_on_port_search == (rps * 60 > 28_232 / 2)
+    assert bool(find_longest_feedback_ps(trial.metrics)) == (rps * 60 > 28_232 / 2)
 
 
 def test_port_search_counts_if_one_task_gets_all_requests() -> None:
     """One multiplexed connection leads to one of three tasks, which opens 300 x 60 ports."""
     pinned = {"services.web.replicas": "3", "load.users.rate": "300/s"}
 
-    assert not simulate(pinned).may_throttle_on_port_search
-    assert simulate(
-        pinned | {"load.users.connection": "{streams: 999}"}
-    ).may_throttle_on_port_search
+    assert not find_longest_feedback_ps(simulate(pinned).metrics)
+    assert find_longest_feedback_ps(
+        simulate(pinned | {"load.users.connection": "{streams: 999}"}).metrics
+    )

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
-from netsim.analysis.advice.advise import CompletedSimulation
-from netsim.analysis.failure_matrix.build import add_failure_matrix
+from netsim.analysis.advice.trial import Trial
+from netsim.analysis.experiment.effort import EFFORTS
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
+from netsim.analysis.search.summary import Summarizer
+from netsim.core.errors import Interrupted
 from netsim.network.build import build_model
 from netsim.results.schema.summary import Summary
 from netsim.simulation.run import simulate
@@ -41,15 +46,21 @@ load:
 PINNED_DB = {"services.db.placement.constraints": "[node.hostname == worker-1]"}
 
 
-def run_without_advice(overrides: dict[str, Any] | None = None) -> CompletedSimulation:
+def run_without_advice(overrides: dict[str, Any] | None = None) -> Trial:
     scenario = loads(SHOP, overrides=overrides or {})
     model = build_model(scenario)
-    return CompletedSimulation(scenario, model, [simulate(scenario, model, 1, 0)], "fast")
+    return Trial(scenario, model, [simulate(scenario, model, 1, 0)])
 
 
 def simulate_matrix(
     overrides: dict[str, Any] | None = None, stop: Callable[[], bool] = lambda: False
 ) -> Summary:
-    return add_failure_matrix(
-        Summary(), run_without_advice(overrides), "quick", stop, lambda _: None
+    runner, base = (
+        Runner(effort=EFFORTS["quick"]),
+        Experiment(loads(SHOP, overrides=overrides or {})),
     )
+    sections = Summarizer(runner, [runner.decide(base)], Summary())
+    runner.stop = stop
+    with suppress(Interrupted):
+        sections.add_failure_matrix()
+    return sections.summary

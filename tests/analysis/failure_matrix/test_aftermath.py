@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.failure_matrix.aftermath import simulate_aftermath
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
@@ -155,8 +155,8 @@ def test_kills_during_the_outage_do_not_count_against_the_time_after_it() -> Non
     before = run_without_advice(changes)
     run = observe(before.model.tasks["db.1"].node.name, changes)
 
-    with TrialRunner("fast", 1, 1, lambda: False) as runner:
-        after = simulate_aftermath(runner, before.scenario, run)
+    (peak,) = Runner().list_peaks(Experiment(before.scenario))
+    (after,) = Runner().decide(peak.after(run)).records
 
     assert list_unhealthy_services([run.record]) == ["web"]
     assert list_unhealthy_services([after]) == []

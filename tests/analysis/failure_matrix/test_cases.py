@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.failure_matrix.cases import Case, list_cases, list_node_failures
+from netsim.analysis.experiment.cases import Case, list_cases, list_node_failures
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.failure_matrix.cases import list_cases
-from netsim.analysis.failure_matrix.luck import count_runs_to_rule_out_luck
+from netsim.analysis.experiment.cases import list_cases
+from netsim.analysis.experiment.luck import count_runs_to_rule_out_luck
 from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
 from netsim.network.build import build_model
+from tests.analysis.experiments import decide
 from tests.analysis.failure_matrix.test_steady_state import POLLED_DB, observe
 from tools.swarm_lab.tables import DATA_DIR
 
@@ -30,8 +30,7 @@ def test_runs_miss_a_failure_in_at_most_5_percent(
 ) -> None:
     scenario = netsim.load(DATA_DIR / "api" / "scenario.yaml", changes)
     model = build_model(scenario)
-    with TrialRunner("fast", 1, 1, lambda: False) as runner:
-        baseline = runner.simulate(scenario, "fast", 0)
+    (baseline,) = decide(scenario).records
     case = next(each for each in list_cases(model, baseline) if each.subject == subject)
 
     runs = count_runs_to_rule_out_luck(model, case)

@@ -9,7 +9,6 @@ from itertools import count
 import pytest
 
 import netsim
-from netsim.analysis.failure_matrix import build
 from netsim.analysis.loading import loads
 from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
 from netsim.results.schema.base import SampledEstimate
@@ -18,6 +17,7 @@ from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_threshold
+from tests.analysis.experiments import set_effort
 from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
 from tests.helpers import REPO_ROOT
 from tools.consistency.failure_matrix import simulate_explicit
@@ -25,7 +25,7 @@ from tools.consistency.failure_matrix import simulate_explicit
 
 @pytest.fixture(autouse=True)
 def skip_further_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(build, "MIN_EVENT_BUDGET_FOR_REPEAT_RUNS", 0)
+    set_effort(monkeypatch, matrix_repeat_events=0)
 
 
 @cache
@@ -108,7 +108,7 @@ def test_threshold_on_an_unknown_case_or_metric_is_rejected(metric: str) -> None
 def test_cases_beyond_the_budget_are_only_screened(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(build, "MIN_EVENT_BUDGET_FOR_FIRST_RUNS", 200_000)
+    set_effort(monkeypatch, matrix_events=200_000)
 
     summary = simulate_matrix()
 
@@ -119,27 +119,6 @@ def test_cases_beyond_the_budget_are_only_screened(
     assert skipped == {"worker-2", "manager-1", "leader", "web", "all"}
     assert summary.failure_matrix_note.code == "matrix.over_budget"
     assert judge("failure_matrix.drain.errors_for < 1h", summary) == "inconclusive"
-
-
-@pytest.mark.slow
-def test_long_update_is_scaled_up_from_its_busiest_tasks(monkeypatch: pytest.MonkeyPatch) -> None:
-    overrides = {
-        "services.web.replicas": "12",
-        "services.web.update_config.delay": "3s",
-        "services.db.replicas": "2",
-        "services.web.image.startup_time": "3s",  # Each new task refuses its first requests.
-        "load.users.rate": "60/s",
-    }
-    whole = get_row(simulate_matrix(overrides), "web")
-    monkeypatch.setattr(build, "MIN_EVENT_BUDGET_FOR_FIRST_RUNS", 0)
-
-    sampled = get_row(simulate_matrix(overrides), "web")
-
-    assert whole.simulated_fraction == 1 > sampled.simulated_fraction
-    assert sampled.observed_s < whole.observed_s
-    # The sample has about 10 failures or more, so its count is off by up to a third.
-    assert whole.failed_requests.value > 20
-    assert sampled.failed_requests.value == pytest.approx(whole.failed_requests.value, rel=0.5)
 
 
 def test_interrupted_matrix_says_so() -> None:
@@ -293,20 +272,17 @@ def test_result_does_not_depend_on_the_number_of_threads() -> None:
     ["", "  lost: {from: outside, to: 'web:80', rate: 5/s, timeout: 1us}"],
     ids=["healthy", "with-a-failing-workload"],
 )
-def test_forked_workers_give_the_same_result_as_threads(
-    monkeypatch: pytest.MonkeyPatch, workload: str
-) -> None:
-    monkeypatch.setattr("netsim.analysis.run.count_useful_worker_processes", lambda *_: 2)
+def test_result_does_not_depend_on_the_number_of_jobs(workload: str) -> None:
     scenario = loads(SHOP + workload)
 
-    threaded, forked = (
-        netsim.run(scenario, advice="quick", execution=netsim.Execution(may_fork=may_fork))
-        for may_fork in (False, True)
+    threaded, serial = (
+        netsim.run(scenario, advice="quick", execution=netsim.Execution(jobs=jobs))
+        for jobs in (3, 1)
     )
 
     assert threaded.summary.failure_matrix
     assert bool(threaded.summary.failing_workloads) == bool(workload)
-    assert forked.summary == threaded.summary
+    assert serial.summary == threaded.summary
 
 
 @pytest.mark.slow

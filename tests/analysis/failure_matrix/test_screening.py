@@ -9,8 +9,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.failure_matrix import build
-from netsim.analysis.failure_matrix.cases import list_cases, list_drains, list_zone_failures
+from netsim.analysis.experiment.cases import list_cases, list_drains, list_zone_failures
 from netsim.analysis.failure_matrix.screening import Prediction, Screener
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
@@ -23,6 +22,7 @@ from netsim.results.schema.failure_matrix import FailureImpact, Screening
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.thresholds import parse_threshold
+from tests.analysis.experiments import set_effort
 from tools.consistency.screening import compare_rows, simulate_every_case
 
 # Zones a and b have two app nodes each, and c has one. web needs 1.8 CPUs.
@@ -75,7 +75,7 @@ def predict(overrides: dict[str, Any] | None = None) -> dict[str, Prediction]:
 @cache
 def run_without_budget() -> netsim.Result:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(build, "MIN_EVENT_BUDGET_FOR_FIRST_RUNS", 0)
+        set_effort(patch, matrix_events=0)
         return netsim.run(loads(ZONES), advice="none", failure_matrix=True)
 
 

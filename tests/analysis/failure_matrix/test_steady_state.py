@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.failure_matrix.cases import list_cases, list_drains
-from netsim.analysis.failure_matrix.observation import FailureCaseRun, FailureCaseSimulator
+from netsim.analysis.experiment.cases import list_cases, list_drains
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.observation import CaseRun
+from netsim.analysis.experiment.runner import Runner
 from netsim.report.presentation import build_run_view
 from tests.analysis.failure_matrix.scenarios import (
     PINNED_DB,
@@ -29,13 +30,12 @@ POLLED_DB = {
 }
 
 
-def observe(target: str, overrides: dict[str, Any]) -> FailureCaseRun:
+def observe(target: str, overrides: dict[str, Any]) -> CaseRun:
     run = run_without_advice(overrides)
     cases = list_cases(run.model, run.records[0]) + list_drains(run.model)
     (case,) = (each for each in cases if each.description.target == target)
-    with TrialRunner("fast", 1, 1, lambda: False) as runner:
-        simulator = FailureCaseSimulator(runner, run.model, run.records[0])
-        return simulator.observe(run.scenario, case, next(case.iter_run_indexes(run.model, 1)))
+    (peak,) = Runner().list_peaks(Experiment(run.scenario))
+    return Runner().decide(peak.during(case)).case_runs[0]
 
 
 @pytest.mark.parametrize("warmup", ["1s", "100s"])

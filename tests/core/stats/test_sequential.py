@@ -15,23 +15,23 @@ from netsim.core.stats.sequential import (
 
 
 def test_relative_half_width_matches_hand_calculation() -> None:
-    assert compute_relative_ci_half_width([9.0, 10.0, 11.0, 10.0, 10.0]) == pytest.approx(
-        2.776445 * 0.1**0.5 / 10
-    )
-    assert compute_relative_ci_half_width([5.0]) is None
-    assert compute_relative_ci_half_width([0.0, 0.0]) is None
-    assert compute_relative_ci_half_width([None, None]) is None
-    assert compute_relative_ci_half_width([-9.0, -11.0]) == compute_relative_ci_half_width(
-        [9.0, 11.0]
-    )
+    assert compute_relative_ci_half_width(
+        estimate_mean([9.0, 10.0, 11.0, 10.0, 10.0])
+    ) == pytest.approx(2.776445 * 0.1**0.5 / 10)
+    assert compute_relative_ci_half_width(estimate_mean([5.0])) is None
+    assert compute_relative_ci_half_width(estimate_mean([0.0, 0.0])) is None
+    assert compute_relative_ci_half_width(estimate_mean([None, None])) is None
+    assert compute_relative_ci_half_width(
+        estimate_mean([-9.0, -11.0])
+    ) == compute_relative_ci_half_width(estimate_mean([9.0, 11.0]))
 
 
 def test_least_precise_metric_is_selected() -> None:
     samples = {"a": [1.0, 1.0, 1.0], "b": [9.0, 10.0, 11.0], "c": [0.0, 0.0, 0.0]}
-    result = find_least_precise_metric(samples)
+    result = find_least_precise_metric({k: estimate_mean(v) for k, v in samples.items()})
     assert result is not None
     assert result[0] == "b"
-    assert find_least_precise_metric({"c": [0.0, 0.0]}) is None
+    assert find_least_precise_metric({"c": estimate_mean([0.0, 0.0])}) is None
     assert find_least_precise_metric({}) is None
 
 
@@ -56,7 +56,7 @@ def test_sequentially_stopped_interval_has_95_percent_coverage(law: str) -> None
             numbers = random.exponential(1.0, (4000, 50)).mean(axis=1)  # CV 14%, skewness 0.28.
         total = INITIAL_REPLICATIONS
         while (
-            half := compute_relative_ci_half_width(numbers[:total].tolist())
+            half := compute_relative_ci_half_width(estimate_mean(numbers[:total].tolist()))
         ) is not None and half > 0.05:
             total = plan_next_replication_count(total, half, 0.05)
         result = estimate_mean(numbers[:total])

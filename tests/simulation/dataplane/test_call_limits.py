@@ -19,7 +19,7 @@ from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RequestLog, RequestOutcome, RunRecord
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
-from netsim.simulation.run import simulate
+from tests.helpers import simulate_data_plane
 from tools.consistency.leaks import find_leaks
 from tools.consistency.scenarios import generate_scenario
 
@@ -41,7 +41,7 @@ def build(call: Keys, rate: Any = "20/s", **keys: Any) -> Scenario:
 
 
 def run(scenario: Scenario) -> RunRecord:
-    return simulate(scenario, build_model(scenario), 1, 0, keep_requests=True, ideal_swarm=True)
+    return simulate_data_plane(scenario, build_model(scenario), 1, 0, keep_requests=True)
 
 
 def run_log(call: Keys, rate: Any = "20/s", **keys: Any) -> RequestLog:

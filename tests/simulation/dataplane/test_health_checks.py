@@ -87,12 +87,6 @@ def test_busy_event_loop_delays_a_check(threads: int, *, is_killed: bool) -> Non
     assert bool(list_unhealthy_times_s(record)) == is_killed
 
 
-def test_a_capacity_trial_counts_unhealthy_tasks_but_keeps_them() -> None:
-    record = create_run(f"{BLOCKED}, healthcheck: {{{CHECK}}}", ideal_swarm=True).run()
-    assert record.endpoints["web"].sum_over_tasks("unhealthy_count") == 1
-    assert not record.timeline
-
-
 def test_no_check_runs_while_dockerd_is_down() -> None:
     rest = "faults: [{at: 10s, kill_daemon: box-1}]"
     record = create_run("healthcheck: {interval: 1s}", rest=rest).run()

@@ -22,7 +22,7 @@ from netsim.simulation.runner.cost_model import (
     RunTimeAndMemoryEstimate,
     estimate_run_time_and_memory,
 )
-from netsim.simulation.runner.run import select_and_compile_engine
+from netsim.simulation.runner.engines import select_and_compile_engine
 from netsim.simulation.runner.workload_size import (
     CountsByWorkUnit,
     estimate_workload_size,
@@ -147,8 +147,8 @@ def test_fault_adds_cost_of_heartbeats() -> None:
     ids=["small-transfer", "large-transfer", "large-transfer-with-fault", "many-requests"],
 )
 def test_auto_selects_flow_only_for_large_supported_transfers(text: str, engine: str) -> None:
-    job, _ = select_and_compile_engine(build_model(loads(text)), "auto", 1, 5, 1, None)
-    assert job.engine == engine
+    chosen, *_ = select_and_compile_engine(build_model(loads(text)), "auto", 5, 1, None)
+    assert chosen == engine
 
 
 def get_memory_error(monkeypatch: pytest.MonkeyPatch, memory: str, text: str, jobs: int = 1) -> str:

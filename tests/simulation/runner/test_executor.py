@@ -17,7 +17,7 @@ import pytest
 import netsim
 from netsim.core.process_pool import create_process_pool
 from netsim.simulation.runner.cluster import WorkerDiedError
-from netsim.simulation.runner.executor import WorkerPool
+from netsim.simulation.runner.executor import Executor
 from tests.helpers import REPO_ROOT, SECOND_PS
 
 SCENARIO = REPO_ROOT / "scenarios" / "single-host-bridge.yaml"
@@ -54,16 +54,15 @@ def test_result_does_not_depend_on_number_of_jobs(engine: str) -> None:
 
 
 def test_pool_reports_killed_worker_and_can_be_used_again() -> None:
-    with WorkerPool(2) as pool:
+    with Executor(2, is_isolated=True) as pool:
         with pytest.raises(WorkerDiedError):
-            list(pool.run_tasks(signal.raise_signal, {0: (signal.SIGKILL,)}, lambda: False))
-        assert dict(pool.run_tasks(abs, {4: (-7,)}, lambda: False)) == {4: 7}
+            pool.call(signal.raise_signal, signal.SIGKILL)
+        assert pool.call(abs, -7) == 7
 
 
 def test_stop_cancels_waiting_tasks() -> None:
-    with WorkerPool(1) as pool:
-        results = list(pool.run_tasks(time.sleep, dict.fromkeys(range(100), (0.01,)), lambda: True))
-    assert len(results) < 10
+    with Executor(2, is_isolated=True) as pool:
+        assert pool.call(abs, -7, stop=lambda: True) is None
 
 
 @pytest.mark.slow
@@ -74,9 +73,9 @@ def test_pool_warns_when_dask_cluster_has_no_workers(caplog: pytest.LogCaptureFi
     ) as cluster:
         address = cluster.scheduler_address
         for _ in range(2):  # Only the first pool finds the cluster empty.
-            with WorkerPool(address) as pool:
-                results = pool.run_tasks(abs, {0: (-7,)}, lambda: False, lambda: cluster.scale(1))
-                assert list(results) == [(0, 7)]
+            with Executor(dask_address=address) as pool:
+                cluster.scale(1)
+                assert pool.call(abs, -7) == 7
     assert [record.args for record in caplog.records if record.name == "netsim"] == [(address,)]
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from itertools import count
 
 import pytest
@@ -11,7 +12,6 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner import run as runner
-from netsim.simulation.runner import stopping
 from tests.helpers import REPO_ROOT, SECOND_PS
 from tests.results.fake_results import SCENARIO_TEXT, make_run_record
 
@@ -61,7 +61,7 @@ def test_explicit_runs_override_scenario_precision() -> None:
 @pytest.mark.usefixtures("simulated_indices")
 def test_time_budget_stops_runs_mid_batch(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = count()
-    monkeypatch.setattr(stopping.time, "perf_counter", lambda: float(next(clock)))
+    monkeypatch.setattr(time, "perf_counter", lambda: float(next(clock)))
     result = netsim.run(
         loads(SCENARIO_TEXT), stopping=netsim.Stopping(precision=0.0001, max_time_s=8.0)
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pytest
@@ -11,29 +12,26 @@ import pytest
 from netsim.core.arrays import Int64Array
 from netsim.core.errors import EngineError
 from netsim.core.jit.compiled import entry_point, releases_gil
-from netsim.simulation.runner.threads import ThreadPool, resolve_parallel_job_count
+from netsim.simulation.runner.engines import resolve_parallel_job_count
+from netsim.simulation.runner.executor import Executor
 
 TIMEOUT_S = 60
 
 
 def test_map_runs_calls_at_the_same_time_and_keeps_their_order() -> None:
     barrier = threading.Barrier(3, timeout=TIMEOUT_S)
-    with ThreadPool(3) as pool:
+    with Executor(3) as pool:
         assert pool.map(lambda item: barrier.wait() * 0 + item, [5, 6, 7]) == [5, 6, 7]
 
 
 def test_one_job_makes_all_calls_in_the_calling_thread() -> None:
-    with ThreadPool(1) as pool:
+    with Executor(1) as pool:
         assert set(pool.map(lambda _: threading.get_ident(), range(3))) == {threading.get_ident()}
 
 
-def test_map_does_not_wait_behind_background_work() -> None:
-    release = threading.Event()
-    with ThreadPool(2) as pool:
-        background = pool.start(lambda: release.wait(TIMEOUT_S))
-        assert pool.map(abs, [-1, -2, -3]) == [1, 2, 3]
-        release.set()
-        assert background.result()
+def test_nested_maps_do_not_wait_for_a_free_thread() -> None:
+    with Executor(2) as pool:
+        assert pool.map(lambda x: sum(pool.map(abs, [x, x, x])), [-1, -2, -3]) == [3, 6, 9]
 
 
 def test_exception_stops_the_other_calls() -> None:
@@ -47,7 +45,7 @@ def test_exception_stops_the_other_calls() -> None:
         stopped.append(pool.is_closed)
 
     barrier, stopped = threading.Barrier(2, timeout=TIMEOUT_S), list[bool]()
-    with pytest.raises(KeyboardInterrupt), ThreadPool(2) as pool:
+    with pytest.raises(KeyboardInterrupt), Executor(2) as pool:
         pool.map(work, range(2))
     assert stopped == [True]
 
@@ -72,8 +70,8 @@ def count_until_flag_is_set(counter: Int64Array, flag: Int64Array, limit: int) -
 
 def test_python_runs_while_compiled_function_has_released_the_gil() -> None:
     counter, flag = np.zeros(3, np.int64), np.zeros(1, np.int64)
-    with ThreadPool(2) as pool:
-        call = pool.start(lambda: count_until_flag_is_set(counter, flag, 10**10))
+    with ThreadPoolExecutor(1) as pool:
+        call = pool.submit(lambda: count_until_flag_is_set(counter, flag, 10**10))
         while not counter[0]:
             time.sleep(0.001)
         flag[0] = 1

@@ -332,3 +332,22 @@ def round_up_to_odd(managers: int) -> int:
     An even number of managers tolerates no more failures than the odd number below it.
     """
     return managers + (managers + 1) % 2
+
+
+def adapt_to_autoscalers(change: ScenarioChange, scenario: Scenario) -> ScenarioChange:
+    """Raise the limits of each autoscaler that would take back the replicas of a change."""
+    for name, spec in scenario.services.items():
+        if spec.autoscale and (
+            new := change.values_by_key_path.get(("services", name, "replicas"))
+        ):
+            keys = (key for key in ("min", "max") if getattr(spec.autoscale, key) < new)
+            paths: list[PathTuple] = [("services", name, "autoscale", key) for key in keys]
+            change = change._replace(
+                values_by_key_path={**change.values_by_key_path, **dict.fromkeys(paths, new)},
+                cli_overrides={
+                    **change.cli_overrides,
+                    **{format_key_path(x): str(new) for x in paths},
+                },
+                notes=(*change.notes, message("change.autoscale_min", service=name, new=new)),
+            )
+    return change

@@ -5,14 +5,13 @@ from __future__ import annotations
 from copy import copy
 from dataclasses import dataclass
 from functools import cached_property
-from statistics import fmean
+from weakref import WeakKeyDictionary
 
 from netsim.analysis.advice.bottlenecks import find_bottleneck_candidates
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.experiment.run_length import find_feedback_period_ps
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.network.demand import compute_demand
-from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
 
 #: The kind of bottleneck for each kind of resource in the demand model, where the names differ.
 _BOTTLENECK_BY_RESOURCE_KIND = {"nic_tx": "link", "switch": "link"}
@@ -64,39 +63,6 @@ class Trial(TrialMeasurements):
         is_overloaded = demand > 1 and candidate.utilization >= BUSY_UTILIZATION
         return max(candidate.utilization, demand) if is_overloaded else candidate.utilization
 
-    @property
-    def may_throttle_on_port_search(self) -> bool:
-        """Whether a service with a CPU limit will use more than half of its ephemeral ports.
-
-        Linux then searches that half for every new connection, which takes far more CPU time.
-        """
-        services = self.scenario.services
-        return any(
-            services[each.owner_name].resources.limits.cpus
-            for each in self.bottleneck_candidates
-            if each.cause_code == "ports" and each.owner_name in services
-            if each.utilization * self._measure_imbalance(each.owner_name) > 0.5
-        )
-
-    def _measure_imbalance(self, service: str) -> float:
-        """Return the requests of a service's busiest task as a multiple of an even share."""
-        runs = (record.endpoints[service] for record in self.records if service in record.endpoints)
-        counts = ([task.requests for task in run.tasks.values()] for run in runs)
-        return max((max(each) / fmean(each) for each in counts if any(each)), default=1.0)
-
-    @property
-    def may_differ_in_other_runs(self) -> bool:
-        """Whether runs that agree closely still say little about the next one.
-
-        A collapse may be rare. Callers that each keep to one task may, by chance, choose the same.
-        """
-        tasks = self.model.services
-        return any(find_feedback_period_ps(self.scenario, each) for each in self.records) or any(
-            (call.dns.cache or call.dns.once or call.connection.is_channel)
-            and len(tasks.get(resolve_target_to_endpoint(self.scenario, call.to), ())) > 1
-            for _, _, call in iter_endpoint_calls(self.scenario)
-        )
-
     def find_bottlenecks_with_fixes_for_overload(
         self, overload: float
     ) -> list[BottleneckCandidate]:
@@ -123,3 +89,17 @@ class Trial(TrialMeasurements):
             if workload.offered_per_s.value and workload.throughput_per_s.value
         ]
         return min(fractions, default=1.0)
+
+
+_trials = WeakKeyDictionary[Evidence, Trial]()
+
+
+def get_trial(evidence: Evidence | None) -> Trial | None:
+    """Return the measurements of some evidence, or None if it has none."""
+    if evidence is None or (metrics := evidence.metrics) is None:
+        return None
+    if evidence not in _trials:
+        trial = Trial(metrics.model.scenario, metrics.model, metrics.records)
+        trial.metrics = metrics
+        _trials[evidence] = trial
+    return _trials[evidence]

@@ -8,8 +8,11 @@ from dataclasses import replace
 
 from netsim.analysis.compare.diff import compare_results
 from netsim.analysis.compare.result import ComparisonData
+from netsim.analysis.experiment.runner import Execution
+from netsim.analysis.experiment.stopping import Stopping
 from netsim.analysis.loading import InputFiles, list_input_files, load
-from netsim.analysis.run import Execution, ProgressCallbacks, Stopping, run
+from netsim.analysis.progress import ProgressCallbacks
+from netsim.analysis.run import run
 from netsim.core.errors import EngineError
 from netsim.results.io import load_result
 from netsim.results.result import ResultData

@@ -1,6 +1,12 @@
-"""The design of experiments: how long to simulate, and which points to try.
+"""The one way in which every command simulates and judges.
 
-`steady_state` removes what changes over time from a scenario, with the replicas from `autoscaling`.
-`run_length` derives a run's warm-up and duration from its time scales. `bisection` searches for the
-load or node count at which a noisy verdict changes.
+An answer is a plain run of a scenario that the user could have written. A shortcut may choose which
+experiment comes next, but changes neither the system nor the checks. Read these modules first:
+
+1. `experiment` decides what is simulated, for how long, and which thresholds apply. Its parts are
+   `run_length`, `short_runs` and `autoscaling`, and for events `cases`, `observation` and
+   `maintenance`.
+2. `runner` simulates the missing runs and calls `judge`. `stopping` and `luck` say how many.
+3. `effort` has the numbers that trade time for precision.
+4. `evidence` holds the checks and measurements, and `replay` writes them as `netsim run` commands.
 """

@@ -3,21 +3,29 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from statistics import fmean
+from typing import NamedTuple
 
-from netsim.analysis.experiment.steady_state import list_non_bulk_transfer_workloads, measure_rps
+from netsim.analysis.experiment.rates import count_requests, measure_rps
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
+from netsim.network.limits.connections import check_ephemeral_port_exhaustion
+from netsim.network.model.entities import Model
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import measure_session_disconnections
 from netsim.results.records.histogram import get_bucket_start
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls
+from netsim.scenario.load_factor import list_request_workloads
+from netsim.scenario.peaks import has_constant_load
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import parse_thresholds
+from netsim.scenario.thresholds import Threshold, has_wildcards, parse_thresholds
 from netsim.scenario.time_scales import estimate_handling_ps
+from netsim.simulation.runner.workload_size import estimate_workload_size
 
 MIN_DURATION_PS, MAX_DURATION_PS = PS_PER_S // 4, 86_400 * PS_PER_S
 #: A run must outlast many requests, or it starts and ends with the same few.
@@ -39,6 +47,21 @@ FEEDBACK_LENGTH_FACTOR = 4
 PORT_SEARCH_PERIOD_PS = 60 * PS_PER_S // FEEDBACK_LENGTH_FACTOR
 #: About 99% of exponential durations end within this many standard deviations above the mean.
 TAIL_STANDARD_DEVIATIONS = 3.6
+
+
+#: A pool is warm after this many uses of each connection: one to open it, and two for slow start.
+WARM_POOL_CYCLES = 3
+#: A run waits at most this long for a workload's pool to fill, and again for it to be used up.
+MAX_POOL_CYCLE_S = 600
+#: With fewer requests, the busiest of many nodes is mostly the unluckiest.
+MIN_REQUESTS_PER_NODE = 1000
+
+
+class RunPeriod(NamedTuple):
+    """The warm-up and the measured time of a run."""
+
+    warmup_ps: int
+    duration_ps: int
 
 
 def estimate_settling_ps(scenario: Scenario) -> int:
@@ -104,19 +127,23 @@ class RunLength:
         min_duration_ps: The time that the scenario's time scales need at any load.
         min_warmup_ps: The same for the warm-up.
         events_per_ps: The cost of simulating the current load.
-        loses_sessions: Whether sessions do not stay connected, so that no run may leave them out.
+        pilot: The run at the current load from which this was derived.
+        pilot_factor: That load, as a multiple of the one that the scenario gives.
+        min_factor: Runs grow no further below this load.
     """
 
     duration_ps: float
     min_duration_ps: float
     min_warmup_ps: float
     events_per_ps: float
-    loses_sessions: bool = False
+    pilot: RunRecord = field(repr=False, compare=False)
+    pilot_factor: float = 1.0
+    min_factor: float = 0.0
 
     @classmethod
     def from_record(cls, scenario: Scenario, record: RunRecord) -> RunLength:
         """Derive the length from a scenario in its steady state and from one of its runs."""
-        names = list_non_bulk_transfer_workloads(scenario)
+        names = list_request_workloads(scenario)
         rates = {name: rps for name in names if (rps := measure_rps(record, name))}
         needed_s = [count_needed_requests(scenario, name) / rps for name, rps in rates.items()]
         needed_ps = PS_PER_S * max([MIN_REQUESTS / (sum(rates.values()) or 1), *needed_s])
@@ -132,12 +159,17 @@ class RunLength:
             measure_session_disconnections(record, x).is_unresolved for x in record.sessions
         )
         min_ps = max(record.duration_ps if loses else useful_ps, settling_ps)
-        return cls(events / events_per_ps, min_ps, settling_ps, events_per_ps, loses)
+        # Sessions need the scenario's own warm-up to connect, and its events to happen.
+        needs_warmup = bool(scenario.sessions) or scenario.undisturbed_ps < 0
+        warmup_ps = max(settling_ps, scenario.warmup_ps * needs_warmup)
+        min_ps = min_ps if has_constant_load(scenario) else scenario.duration
+        return cls(events / events_per_ps, min_ps, warmup_ps, events_per_ps, record)
 
     @property
     def max_load_factor(self) -> float:
         """The highest multiple of the current load that can be simulated in reasonable time."""
-        return max(2.0, MAX_EVENTS / (self.events_per_ps * self.min_duration_ps))
+        shortest_ps = max(self.min_duration_ps, self.min_warmup_ps)
+        return max(2.0, MAX_EVENTS / (self.events_per_ps * shortest_ps))
 
     def is_expensive(self, factor: float = 1.0) -> bool:
         """Return whether even the shortest run at this load takes about a second or more."""
@@ -157,7 +189,7 @@ class RunLength:
         scenario, workloads = metrics.model.scenario, metrics.workloads.values()
         calls = (call for _, _, call in iter_endpoint_calls(scenario))
         is_hidden = scenario.queues or any(call.optional or not call.wait for call in calls)
-        if is_hidden or any(each.sent != each.completed for each in workloads):
+        if is_hidden or scenario.sessions or any(each.sent != each.completed for each in workloads):
             return self
         needed_s = max(
             ratio * (each.latency_s[name].value or math.inf)
@@ -179,23 +211,86 @@ class RunLength:
             min_duration_ps=max(self.min_duration_ps, needed_ps),
         )
 
-    def apply_to(self, scenario: Scenario, factor: float) -> Scenario:
-        """Set the duration and warm-up of a scenario that has `factor` times the current load."""
-        duration_ps = min(max(self.duration_ps / factor, self.min_duration_ps), MAX_DURATION_PS)
-        if any((t.metric, t.detail) == ("latency", "max") for t in parse_thresholds(scenario)):
+    def choose(self, scenario: Scenario, factor: float) -> RunPeriod:
+        """Return the period for a scenario that has `factor` times the requests of the pilot."""
+        if not has_constant_load(scenario):
+            return RunPeriod(scenario.warmup_ps, scenario.duration)
+        events_per_ps, thresholds = self.events_per_ps * factor, parse_thresholds(scenario)
+        written_ps = min(scenario.duration, MAX_EVENTS / events_per_ps)
+        duration_ps = self.duration_ps / max(factor, self.min_factor)
+        if any(map(_is_highest_utilization, thresholds)):
+            per_ps = factor * max(1, count_requests(self.pilot)) / self.pilot.duration_ps
+            needed_ps = MIN_REQUESTS_PER_NODE * len(scenario.node_names()) / per_ps
+            duration_ps = max(duration_ps, min(needed_ps, written_ps))
+        cycle_ps = estimate_longest_pool_cycle_s(scenario, self.pilot, factor) * PS_PER_S
+        if cycle_ps > scenario.warmup_ps:  # A plain run measures handshakes, in this proportion.
+            duration_ps = max(duration_ps, written_ps)
+        if any((each.metric, each.detail) == ("latency", "max") for each in thresholds):
             # A maximum grows with the run, so its limit refers to the scenario's own duration.
-            affordable_ps = EXPENSIVE_EVENTS / (self.events_per_ps * factor)
-            duration_ps = max(self.min_duration_ps, min(scenario.duration, affordable_ps))
-        warmup_ps = max(self.min_warmup_ps, WARMUP_FRACTION * duration_ps)
-        # Sessions use no CPU time, but need the scenario's own warm-up to connect.
-        if self.loses_sessions or any(
-            each.kind == "session" for each in parse_thresholds(scenario)
-        ):
-            warmup_ps = max(warmup_ps, scenario.warmup_ps)
-        else:
-            scenario = scenario.with_workloads(scenario.load)
-        length = {"duration": math.ceil(duration_ps), "warmup": math.ceil(warmup_ps)}
-        return scenario.model_copy(update=length)
+            duration_ps = min(scenario.duration, EXPENSIVE_EVENTS / events_per_ps)
+        duration_ps = min(max(duration_ps, self.min_duration_ps), MAX_DURATION_PS)
+        warmup_ps = max(WARMUP_FRACTION * duration_ps, WARM_POOL_CYCLES * cycle_ps)
+        if WARM_POOL_CYCLES * cycle_ps > scenario.warmup_ps:
+            warmup_ps = scenario.warmup_ps
+        return RunPeriod(math.ceil(max(warmup_ps, self.min_warmup_ps)), math.ceil(duration_ps))
+
+    def cover(self, duration_ps: int) -> RunLength:
+        """Return a copy with at least the requests of this time, as far as that is affordable."""
+        affordable_ps = min(duration_ps, MAX_EVENTS / self.events_per_ps)
+        return replace(self, duration_ps=max(self.duration_ps, affordable_ps))
+
+
+def _is_highest_utilization(threshold: Threshold) -> bool:
+    is_hardware = threshold.kind in ("node", "resource") and has_wildcards(threshold.name)
+    return is_hardware or threshold.kind == "bottleneck"
+
+
+def fit_period(model: Model, events: float, min_duration_ps: float) -> RunPeriod:
+    """Return a scenario's own period, or a shorter one with about this many events."""
+    scenario, total = model.scenario, estimate_workload_size(model)["event"]
+    if total <= events or not has_constant_load(scenario):
+        return RunPeriod(scenario.warmup_ps, scenario.duration)
+    span_ps = (scenario.duration + scenario.warmup_ps) * events / total
+    duration_ps = round(min(scenario.duration, max(min_duration_ps, span_ps)))
+    warmup_ps = min(scenario.warmup_ps, round(WARMUP_FRACTION * duration_ps))
+    return RunPeriod(scenario.warmup_ps if scenario.sessions else warmup_ps, duration_ps)
+
+
+def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
+    """Return the time in which a workload uses each of its connections, or 0 if on demand."""
+    policy = load.connection
+    is_on_demand = load.client or policy.max_idle is not None or policy.order == "lifo"
+    if policy.kind == "new" or policy.is_channel or is_on_demand or not rps:
+        return 0.0
+    return min(policy.size / rps, policy.idle / PS_PER_S if policy.idle else math.inf)
+
+
+def estimate_longest_pool_cycle_s(scenario: Scenario, pilot: RunRecord, factor: float = 1) -> float:
+    """Return the same for all workloads. Users send at `factor` times their rate in `pilot`."""
+    cycles_s = (
+        estimate_pool_cycle_s(x, x.rate.peak_per_s if x.rate else factor * measure_rps(pilot, name))
+        for name, x in scenario.load.items()
+        if name in pilot.workloads and x.bulk is None
+    )
+    return min(max(cycles_s, default=0.0), MAX_POOL_CYCLE_S)
+
+
+def find_longest_feedback_ps(metrics: RunMetrics) -> int:
+    """Return the longest `find_feedback_period_ps` of any run, or the time that ports need to fill.
+
+    Once a service uses more than half of its ephemeral ports, Linux searches that half for every
+    new connection. That takes far more CPU time, which a CPU limit then throttles.
+    """
+    scenario = metrics.model.scenario
+    periods_ps = [find_feedback_period_ps(scenario, each) for each in metrics.records]
+    limited = {name for name, spec in scenario.services.items() if spec.resources.limits.cpus}
+    for limit in check_ephemeral_port_exhaustion(metrics.measured_model) if limited else ():
+        if (name := str(limit.key_path[1])) in limited and limit.max:
+            runs = (each.endpoints[name] for each in metrics.records if name in each.endpoints)
+            counts = ([task.requests for task in run.tasks.values()] for run in runs)
+            imbalance = max((max(each) / fmean(each) for each in counts if any(each)), default=1)
+            periods_ps.append(PORT_SEARCH_PERIOD_PS * (2 * limit.used * imbalance > limit.max))
+    return max(periods_ps)
 
 
 def count_needed_requests(scenario: Scenario, workload: str, runs: int = 1) -> float:

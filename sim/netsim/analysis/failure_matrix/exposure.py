@@ -11,19 +11,15 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from netsim.analysis.experiment.maintenance import TASK_CREATION_S, estimate_start_s
+from netsim.analysis.experiment.observation import PERMANENT_OUTAGE_OBSERVATION_S
+from netsim.analysis.experiment.run_length import estimate_pool_cycle_s
 from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, list_flows
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
-from netsim.scenario.call_graph import list_route_handlers
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 from netsim.scenario.time_scales import estimate_handling_ps
-
-#: An outage that does not end is observed, and counted, for this long.
-PERMANENT_OUTAGE_OBSERVATION_S = 60
-#: The time in which the managers schedule a task and dockerd starts its container.
-TASK_CREATION_S = 1
 
 
 class Exposure(NamedTuple):
@@ -37,33 +33,6 @@ class Exposure(NamedTuple):
         return Exposure(
             self.requests + share * other.requests, max(self.duration_s, other.duration_s)
         )
-
-
-def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
-    """Return the time in which a workload uses each of its connections, or 0 if on demand."""
-    policy = load.connection
-    is_on_demand = load.client or policy.max_idle is not None or policy.order == "lifo"
-    if policy.kind == "new" or policy.is_channel or is_on_demand or not rps:
-        return 0.0
-    return min(policy.size / rps, policy.idle / PS_PER_S if policy.idle else math.inf)
-
-
-def estimate_start_s(spec: ServiceSpec) -> float:
-    """Return the time from the creation of a task on a new node until it gets requests."""
-    check = spec.enabled_healthcheck
-    ready_ps = estimate_startup_ps(spec) + (check.interval if check else 0)
-    pull_s = 8 * spec.image.size / load_swarm_constants().registry_rate_bps
-    return TASK_CREATION_S + pull_s + ready_ps / PS_PER_S
-
-
-def estimate_replacement_s(spec: ServiceSpec) -> float:
-    """Return the time that stopping a task and starting its successor take."""
-    stop_ps = spec.stop_grace_period
-    if spec.image.shutdown_time is not None:
-        work_ps = max(each.cpu.mean + each.io_wait.mean for each in list_route_handlers(spec))
-        drain_ps = min(spec.image.drain_timeout, round(work_ps))
-        stop_ps = min(stop_ps, max(spec.image.shutdown_time, drain_ps))
-    return (load_swarm_constants().binding_drain_ps + stop_ps) / PS_PER_S + estimate_start_s(spec)
 
 
 class Traffic:

@@ -9,9 +9,9 @@ from statistics import fmean
 
 import numpy as np
 
-from netsim.analysis.experiment.steady_state import count_requests
-from netsim.analysis.failure_matrix.cases import Case
-from netsim.analysis.failure_matrix.observation import FailureCaseRun
+from netsim.analysis.experiment.cases import Case
+from netsim.analysis.experiment.observation import CaseRun, count_failed_async_calls
+from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.failure_matrix.screening import Prediction
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES, MIN_RUNS_FOR_T_INTERVAL
@@ -21,7 +21,6 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.outage import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, ServedRequestHistory
 from netsim.results.metrics.recovery import get_fault_and_next_fault_times_ps
-from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import EventCauses
 from netsim.results.schema.failure_matrix import (
@@ -39,7 +38,7 @@ SINGLE_RUN_ERROR_FACTOR = 3.0
 
 
 def build_failure_matrix_row(
-    case: Case, runs: Sequence[FailureCaseRun], required_runs: int = 1
+    case: Case, runs: Sequence[CaseRun], required_runs: int = 1
 ) -> FailureImpact:
     """Summarize the runs of one node failure or update as a row of the failure matrix.
 
@@ -47,10 +46,10 @@ def build_failure_matrix_row(
     """
     records = [run.record for run in runs]
     event = compute_failover_metrics(records)[0]
-    failed, fraction = [run.impact.failed_requests for run in runs], runs[0].simulated_fraction
+    failed = [run.impact.failed_requests for run in runs]
     outcome: MatrixOutcome = event.outcome or "degraded"
     explained = {name: getattr(event, name) for name in EventCauses.model_fields}
-    async_calls = fmean(map(_count_failed_async_calls, records)) / fraction
+    async_calls = fmean(map(count_failed_async_calls, records))
     if outcome == "recovered" and fmean(failed) < 0.5 and max(failed) <= MAX_NEGLIGIBLE_FAILURES:
         explained = dict(EventCauses.without_failures(next(iter(event.other_causes), None), None))
         is_in_doubt = event.jobs or event.sessions or len(runs) < required_runs
@@ -66,14 +65,11 @@ def build_failure_matrix_row(
     return FailureImpact(
         **dict(case.description),
         outcome=outcome,
-        errors_for_s=_estimate([x / fraction for x in outages_s], sum(failed), window_s / fraction),
-        failed_requests=_estimate([x / fraction for x in failed], sum(failed), 1 / fraction),
+        errors_for_s=_estimate(outages_s, sum(failed), window_s),
+        failed_requests=_estimate(failed, sum(failed), 1),
         failed_async_calls=async_calls,
-        simulated_fraction=fraction,
-        workloads_left_out=case.left_out,
         phases=event.phases,
-        longest_phase=(longest := event.longest_phase)
-        and longest.model_copy(update={"duration_s": longest.duration_s / fraction}),
+        longest_phase=event.longest_phase,
         jobs=event.jobs,
         sessions=event.sessions,
         is_ongoing=any(problem and problem.code == "unserved" for problem in problems),
@@ -81,17 +77,6 @@ def build_failure_matrix_row(
         **explained,
         error_rates=_compute_error_rates(runs),
     )
-
-
-def _count_failed_async_calls(record: RunRecord) -> float:
-    """Count the asynchronous calls that failed after the event, beyond the earlier error rate."""
-    at_ps, total = get_fault_and_next_fault_times_ps(record, 0)[0], 0.0
-    for account in (each for place, each in record.accounts.items() if place.kind == "async_call"):
-        before = max(0, int(np.searchsorted(account.times_ps, at_ps)) - 1)
-        ended = account.completed + account.failed
-        usual_rate = account.failed[before] / max(1, ended[before])
-        total += max(0.0, account.failed[-1] - usual_rate * ended[-1])
-    return total
 
 
 def build_screened_row(case: Case, prediction: Prediction) -> FailureImpact:
@@ -181,7 +166,7 @@ def _estimate(samples: Sequence[float], count: float, resolution: float) -> Samp
     return replace(mean, low=low, high=high, reason=None)
 
 
-def _compute_error_rates(runs: Sequence[FailureCaseRun]) -> tuple[float, ...]:
+def _compute_error_rates(runs: Sequence[CaseRun]) -> tuple[float, ...]:
     """Return the error rate over time after a node failure or update, pooled over all runs.
 
     The observed period is divided into `ERROR_RATE_TIMELINE_STEP_COUNT` equal intervals.

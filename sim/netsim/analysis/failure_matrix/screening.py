@@ -4,36 +4,33 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
-import numpy as np
-
-from netsim.analysis.failure_matrix.cases import Case, list_managers
-from netsim.analysis.failure_matrix.exposure import (
-    PERMANENT_OUTAGE_OBSERVATION_S,
-    Exposure,
-    Traffic,
-    estimate_replacement_s,
-    estimate_start_s,
-)
-from netsim.core.arrays import Float64Array
+from netsim.analysis.experiment.cases import Case, explain_lost_quorum, list_managers
+from netsim.analysis.experiment.maintenance import estimate_replacement_s, estimate_start_s
+from netsim.analysis.experiment.observation import PERMANENT_OUTAGE_OBSERVATION_S
+from netsim.analysis.failure_matrix.exposure import Exposure, Traffic
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.demand import Demand
+from netsim.network.build import build_surviving_model
+from netsim.network.demand import Demand, compute_demand
+from netsim.network.demand.shift import CpuShift, PeakDemand
 from netsim.network.drivers.ipam import usable_address_count
+from netsim.network.limits import check_limits
 from netsim.network.limits.updates import (
     check_room_for_start_first_updates,
     explain_unhealthy_startup,
     get_startup_limit_ps,
 )
-from netsim.network.model.cpu_load import CpuLoad, Placement
-from netsim.network.model.entities import Model
+from netsim.network.model.cpu_load import Placement
+from netsim.network.model.entities import Model, PlacedService
 from netsim.network.model.rescheduling import Move, Rescheduler
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.schema.failure_matrix import (
+    MATRIX_OUTCOMES_WORST_FIRST,
     Imbalance,
     MatrixOutcome,
     Screening,
@@ -70,37 +67,90 @@ class Prediction(NamedTuple):
     is_ongoing: bool = False
     imbalance: Imbalance | None = None
 
-
-class _Peak(NamedTuple):
-    utilization: float = 0.0
-    resource: str = ""
+    @property
+    def rank(self) -> tuple[int, bool, float]:
+        """A key that sorts the worst prediction first."""
+        outcome = MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome)
+        return outcome, not self.is_ongoing, -self.screening.requests_at_risk
 
 
 class Screener:
-    """Screens the cases of one swarm. Each costs only as much as the tasks that it moves."""
+    """Screens the cases of one swarm."""
 
     def __init__(self, model: Model, demand: Demand) -> None:
         """Prepare to screen a swarm without faults or operations, under its peak demand."""
-        self._model, self._scenario = model, model.scenario
+        self.model, self._scenario = model, model.scenario
         self.traffic = Traffic(model, demand.rps_by_workload)
         self._scheduler, self._managers = Rescheduler(model), set(list_managers(model))
         self._required = find_required_endpoints(model.scenario)
-        self._cpus = _NodeCpus(model, demand.cpus)
-        self._task_peaks: dict[str, _Peak] = {}
+        self._cpus = CpuShift(model, demand.cpus)
+        self._before = {each.name: each.utilization for each in demand.resources}
+        network = (
+            x
+            for x in demand.resources
+            if x.kind not in ("cpu", "cpu_credits", *TASK_RESOURCE_KINDS)
+        )
+        self._network_peak = next(
+            (PeakDemand(x.utilization, x.name) for x in network), PeakDemand()
+        )
+        self._task_peaks: dict[str, PeakDemand] = {}
         for each in demand.resources:  # The busiest come first.
             task = model.tasks.get(each.name.rpartition("/")[0])
             if task and each.kind in TASK_RESOURCE_KINDS:
-                peak = _Peak(each.utilization, f"{task.endpoint}/{each.kind}")
+                peak = PeakDemand(each.utilization, f"{task.endpoint}/{each.kind}")
                 self._task_peaks.setdefault(task.endpoint, peak)
 
-    def predict(self, case: Case) -> Prediction:
-        """Return the expected outcome of a case."""
+    def predict_all(self, cases: Sequence[Case], max_tasks: int) -> dict[Case, Prediction]:
+        """Predict all cases, as many as possible from the whole swarm that survives them.
+
+        Zones and the drain always are. The crashes that leave the busiest resources follow, until
+        their swarms have had `max_tasks` in total.
+        """
+        found = {
+            case: self.predict(case, is_exact=case.description.kind != "node") for case in cases
+        }
+        crashes = [case for case in cases if case.description.kind == "node"]
+        crashes.sort(key=lambda case: -found[case].screening.utilization)
+        return found | {
+            x: self.predict(x) for x in crashes[: max_tasks // (len(self.model.tasks) or 1)]
+        }
+
+    def predict(self, case: Case, *, is_exact: bool = True) -> Prediction:
+        """Return the expected outcome of a case.
+
+        Unless it `is_exact`, a crash is taken to raise the demand for every link and table as much
+        as that for the tasks of its most affected service. That can only raise a doubt.
+        """
         if case.description.kind == "update":
             return self._predict_update(case.subject)
-        return self._predict_crash(case) if case.nodes else self._predict_drain(case)
+        return (
+            self._predict_crash(case, is_exact=is_exact)
+            if case.nodes
+            else self._predict_drain(case)
+        )
 
-    def _predict_crash(self, case: Case) -> Prediction:
-        model, nodes = self._model, set(case.nodes)
+    def _find_surviving_peak(self, placement: Placement, down: Collection[str] = ()) -> PeakDemand:
+        """Return the busiest of the resources and limits that get more work in another swarm."""
+        specs = self._scenario.services
+        placed = {
+            name: PlacedService(specs[name], tuple(placement.get(name, ()))) for name in specs
+        }
+        survivors = build_surviving_model(self.model, placed, down)
+        peaks = [
+            PeakDemand(each.utilization, each.name)
+            for each in compute_demand(survivors).resources
+            if each.utilization > self._before.get(each.name, 0.0) + 1e-9
+        ]
+        known = {each.id for each in check_limits(self.model) if each.status == "exceeded"}
+        peaks += (
+            PeakDemand(each.used_at_load / each.max, f"{each.where}/{each.id}")
+            for each in check_limits(survivors)
+            if each.status == "exceeded" and each.allows_start and each.max and each.id not in known
+        )
+        return max(peaks, default=PeakDemand())
+
+    def _predict_crash(self, case: Case, *, is_exact: bool) -> Prediction:
+        model, nodes = self.model, set(case.nodes)
         lost = Counter(name for name, task in model.containers.items() if task.node.name in nodes)
         for node in case.nodes:
             lost.update(self._scheduler.services_by_node[node])
@@ -133,6 +183,13 @@ class Screener:
             during = max(during, self._find_task_peak(name, share[name]))
             placed = len(replaced[name].targets) if name in replaced else 0
             after = max(after, self._find_task_peak(name, share[name] * (1 - placed / lost[name])))
+        if is_exact and not (gone or is_cut_off):
+            added = {name: (*model.placement[name], *x.targets) for name, x in replaced.items()}
+            after = self._find_surviving_peak({**model.placement, **added}, nodes)
+        elif not is_exact:
+            most = max((x for x in (0, entry_share, *share.values()) if x < 1))
+            bound = self._network_peak.utilization / (1 - most)
+            during = max(during, self._network_peak._replace(utilization=bound))
         is_fragile = bool(entry_share) and self.traffic.has_fragile_entry
         screening = self._describe(exposure, max(during, after), down, lost, is_fragile=is_fragile)
         if gone or is_cut_off:
@@ -148,16 +205,14 @@ class Screener:
 
     def _replace_tasks(self, case: Case) -> tuple[list[Move], Cause | None]:
         """Return where the tasks of crashed nodes go, and why some are not replaced."""
-        moves, managers = self._scheduler.lose(case.nodes), len(self._managers)
-        left = len(self._managers.difference(case.nodes))
-        if left < managers and 2 * left <= managers:
-            text = message("analysis.quorum_lost", remaining=left, managers=managers)
+        moves = self._scheduler.lose(case.nodes)
+        if text := explain_lost_quorum(self._managers, case.nodes):
             cause = Cause(code=CauseCode.NO_MAJORITY, where="swarm", message=text)
             return [move._replace(targets=()) for move in moves], cause
         causes, free = [], self._free_addresses.copy()
         for index, move in enumerate(moves):
             # The tasks of a node that is down keep their addresses.
-            networks = [x for x in self._model.services[move.service][0].addresses if x in free]
+            networks = [x for x in self.model.services[move.service][0].addresses if x in free]
             scarce = min(networks, key=free.__getitem__, default=None)
             if scarce and free[scarce] < len(move.targets):
                 moves[index] = move._replace(targets=move.targets[: max(0, free[scarce])])
@@ -177,7 +232,7 @@ class Screener:
         return moves, max(causes, key=lambda cause: cause.where in gone, default=None)
 
     def _predict_update(self, name: str) -> Prediction:
-        spec, tasks = self._scenario.services[name], len(self._model.services[name])
+        spec, tasks = self._scenario.services[name], len(self.model.services[name])
         config, step_s = spec.update_config, estimate_replacement_s(spec)
         batch = min(config.parallelism or tasks, tasks)
         share = batch / tasks * (config.order == "stop-first")
@@ -192,14 +247,14 @@ class Screener:
             return Prediction(screening, step_s, "not_recovered", cause)
         if failing := self._explain_failing_start(name):
             return Prediction(screening, step_s, "not_recovered", failing)
-        networks = self._model.services[name][0].addresses.keys() & self._free_addresses.keys()
+        networks = self.model.services[name][0].addresses.keys() & self._free_addresses.keys()
         if any(self._free_addresses[network] < batch for network in networks):
             doubts = tuple(dict.fromkeys((*screening.doubts, "replacement")))
             screening = screening.model_copy(update={"doubts": doubts})
         return Prediction(screening, duration_s)
 
     def _predict_drain(self, case: Case) -> Prediction:
-        model, specs = self._model, self._scenario.services
+        model, specs = self.model, self._scenario.services
         placement = Rescheduler(model).drain_in_turn(case.drained)
         names = case.description.services
         steps_s = {name: estimate_replacement_s(specs[name]) for name in names}
@@ -216,7 +271,8 @@ class Screener:
             for x in case.drained
         )
         imbalance = self.measure_imbalance(placement)
-        peak = _Peak(imbalance.utilization_after, f"{imbalance.busiest_node}/cpu")
+        peak = PeakDemand(imbalance.utilization_after, f"{imbalance.busiest_node}/cpu")
+        peak = max(peak, self._find_surviving_peak(placement))
         screening = self._describe(Exposure(requests, duration_s), peak, down, names)
         if cause := next(filter(None, map(self._explain_failing_start, names)), None):
             return Prediction(screening, duration_s, "not_recovered", cause)
@@ -224,7 +280,7 @@ class Screener:
 
     def measure_imbalance(self, placement: Placement) -> Imbalance:
         """Compare the nodes' tasks and expected CPU usage under a placement with those at first."""
-        first, specs = self._model.placement, self._scenario.services
+        first, specs = self.model.placement, self._scenario.services
         before, after = (
             Counter(
                 node for name, nodes in each.items() if not specs[name].is_global for node in nodes
@@ -232,9 +288,9 @@ class Screener:
             for each in (first, placement)
         )
         utilizations = self._cpus.load.compute_utilizations(placement)
-        busiest = max(self._model.nodes, key=lambda x: (utilizations.get(x, 0.0), after[x]))
+        busiest = max(self.model.nodes, key=lambda x: (utilizations.get(x, 0.0), after[x]))
         return Imbalance(
-            emptied_nodes=tuple(x for x in self._model.nodes if before[x] and not after[x]),
+            emptied_nodes=tuple(x for x in self.model.nodes if before[x] and not after[x]),
             max_tasks_before=max(before.values(), default=0),
             max_tasks_after=max(after.values(), default=0),
             busiest_node=busiest,
@@ -245,7 +301,7 @@ class Screener:
     def _describe(
         self,
         exposure: Exposure,
-        peak: _Peak,
+        peak: PeakDemand,
         down: Sequence[str],
         services: Collection[str],
         *,
@@ -285,10 +341,10 @@ class Screener:
     def _has_peers(self, name: str) -> bool:
         return find_replica_set_of(self._scenario, name) is not None
 
-    def _find_task_peak(self, name: str, missing_share: float) -> _Peak:
+    def _find_task_peak(self, name: str, missing_share: float) -> PeakDemand:
         """Return the busiest resource of a service's tasks while a share of them is missing."""
         if name not in self._task_peaks or not 0 < missing_share < 1:
-            return _Peak()
+            return PeakDemand()
         peak = self._task_peaks[name]
         return peak._replace(utilization=peak.utilization / (1 - missing_share))
 
@@ -304,70 +360,19 @@ class Screener:
     def _free_addresses(self) -> dict[str, int]:
         return {
             name: usable_address_count(each.subnet) - each.requested_address_counts.get("", 0)
-            for name, each in self._model.networks.items()
+            for name, each in self.model.networks.items()
             if each.subnet and each.driver.scope == "swarm"
         }
 
     @cached_property
     def _stuck_updates(self) -> dict[str, Message]:
-        return {x.where: x.detail for x in check_room_for_start_first_updates(self._model)}
+        return {x.where: x.detail for x in check_room_for_start_first_updates(self.model)}
 
 
-def _judge_load(prediction: Prediction, after: _Peak) -> Prediction:
+def _judge_load(prediction: Prediction, after: PeakDemand) -> Prediction:
     """Return the prediction as degraded if the lasting demand exceeds a capacity."""
     if after.utilization < 1:
         return prediction
     text = message("matrix.overloaded", resource=after.resource, utilization=after.utilization)
     cause = Cause(code=CauseCode.OVERLOAD, where=after.resource, message=text)
     return prediction._replace(outcome="degraded", cause=cause)
-
-
-class _NodeCpus:
-    """The expected CPU utilization of the nodes, and how it changes when tasks go missing."""
-
-    def __init__(self, model: Model, cpus: Mapping[str, float]) -> None:
-        self.load, self._names = CpuLoad(model.scenario, model.nodes, cpus), list(model.nodes)
-        self._index = {name: index for index, name in enumerate(model.nodes)}
-        self._hosts = {
-            name: np.array([self._index[task.node.name] for task in tasks])
-            for name, tasks in model.services.items()
-            if tasks and cpus.get(name)
-        }
-        # The routing mesh's work moves to the other entry nodes.
-        self._mesh = self._to_array(cpus)
-        self._before = self._to_array(self.load.compute_utilizations(model.placement))
-        self._per_cpu = self._to_array(
-            {
-                name: CpuLoad(model.scenario, model.nodes, {name: 1}).compute_peak({})
-                for name in model.nodes
-            }
-        )
-
-    def _to_array(self, by_node: Mapping[str, float]) -> Float64Array:
-        return np.array([by_node.get(name, 0.0) for name in self._names])
-
-    def find_peak(
-        self, down: Collection[str], missing: Mapping[str, int], added: Mapping[str, Sequence[str]]
-    ) -> _Peak:
-        """Return the busiest of the nodes that get more work.
-
-        Args:
-            down: The nodes that have crashed.
-            missing: The number of tasks that each service has lost.
-            added: The nodes of their replacements.
-        """
-        count, gone = len(self._names), [self._index[name] for name in down]
-        extra, mesh = np.zeros(count), self._mesh.copy()
-        mesh[gone] = 0
-        if mesh.any():
-            extra += mesh * self._mesh[gone].sum() / mesh.sum()
-        for name in filter(self._hosts.__contains__, missing):
-            hosts, new = self._hosts[name], [self._index[x] for x in added.get(name, ())]
-            if left := len(hosts) - missing[name] + len(new):
-                each = self.load.cpus[name] / left
-                extra += np.bincount(hosts, minlength=count) * (each - each * left / len(hosts))
-                np.add.at(extra, new, each)
-        extra[gone] = 0
-        utilizations = np.where(extra > 1e-9, self._before + extra * self._per_cpu, 0).round(9)
-        name, peak = self._names[utilizations.argmax()], float(utilizations.max())
-        return _Peak(peak, f"{name}/cpu") if peak else _Peak()

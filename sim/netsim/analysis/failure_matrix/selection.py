@@ -6,10 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import zip_longest
 from typing import TypeVar
 
-from netsim.analysis.failure_matrix.cases import Case
+from netsim.analysis.experiment.cases import Case
 from netsim.analysis.failure_matrix.screening import Prediction
 from netsim.network.model.entities import Model
-from netsim.results.schema.failure_matrix import MATRIX_OUTCOMES_WORST_FIRST
 from netsim.results.thresholds.failure_matrix import does_threshold_cover_case
 from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.replica_sets import find_replica_set_of
@@ -26,13 +25,11 @@ def rank_cases(predictions: Mapping[Case, Prediction], wanted: Sequence[Threshol
     alternate with the most doubtful. Cases that one of the `wanted` thresholds covers come first.
     """
 
-    def rank_harm(case: Case) -> tuple[int, bool, float]:
-        each = predictions[case]
-        outcome = MATRIX_OUTCOMES_WORST_FIRST.index(each.outcome)
-        return outcome, not each.is_ongoing, -each.screening.requests_at_risk
-
     def rank_kind(kind: str) -> list[Case]:
-        worst = sorted((x for x in predictions if x.description.kind == kind), key=rank_harm)
+        worst = sorted(
+            (x for x in predictions if x.description.kind == kind),
+            key=lambda case: predictions[case].rank,
+        )
         busy = [x for x in worst if "utilization" in predictions[x].screening.doubts]
         busy.sort(key=lambda case: -predictions[case].screening.utilization)
         doubtful = busy + [x for x in worst if predictions[x].screening.doubts]

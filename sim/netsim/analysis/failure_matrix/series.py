@@ -1,58 +1,152 @@
-"""Collects the runs of one case of the failure matrix."""
+"""One case of the failure matrix: its prediction, its evidence so far, and the row they give."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass, field
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
 
-from netsim.analysis.failure_matrix.aftermath import count_open_async_calls
-from netsim.analysis.failure_matrix.cases import Case
-from netsim.analysis.failure_matrix.observation import FailureCaseRun
-from netsim.analysis.failure_matrix.rows import build_failure_matrix_row, build_screened_row
-from netsim.analysis.failure_matrix.screening import Prediction
-from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.analysis.experiment.cases import (
+    Case,
+    explain_unsupported,
+    list_cases,
+    list_drains,
+    list_zone_failures,
+)
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.luck import count_runs_to_rule_out_luck
+from netsim.analysis.experiment.observation import CaseRun, estimate_setup_events
+from netsim.analysis.experiment.rates import count_requests
+from netsim.analysis.experiment.replay import list_overrides
+from netsim.analysis.experiment.runner import Runner, judge_as
+from netsim.analysis.failure_matrix.rows import (
+    build_failure_matrix_row,
+    build_screened_row,
+    is_missed,
+)
+from netsim.analysis.failure_matrix.screening import Prediction, Screener
+from netsim.core.criteria import MAX_BASELINE_ERROR_RATE
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.demand import compute_demand
+from netsim.results.metrics.phases import find_typical_run
+from netsim.results.schema.failure_matrix import FailureImpact, TypicalRun
 from netsim.results.schema.thresholds import ThresholdResult
 
+#: The impact of an event cannot be measured if, with all nodes up, these default checks fail.
+BASELINE_CHECKS = ("sustained", "connected", "capacity")
 
-@dataclass
+
+@dataclass(eq=False)
 class CaseSeries:
-    """The runs so far of one case, the row that they give, and the run indexes to use next."""
+    """A case at the peak of the load at which it is worst.
+
+    Attributes:
+        case: The case.
+        peak: The experiment to which it is added.
+        calm: The evidence without it.
+        screener: The screener of that peak.
+        prediction: What that expects.
+        work: The cost of one run, in events. At first it is an estimate.
+        during: The runs of the event.
+        after: The runs of the state that it leaves.
+        required_runs: With fewer, the row cannot be `unaffected`.
+    """
 
     case: Case
+    peak: Experiment
+    calm: Evidence
+    screener: Screener
     prediction: Prediction
-    run_indexes: Iterator[int]
-    runs: list[FailureCaseRun] = field(default_factory=list)
-    work: float = 0.0  # Of the last run in events, or the estimate for the first.
-    simulation_count: int = 0  # Includes those without load.
-    attempt_count: int = 0  # Includes the runs that were interrupted or over budget.
-    required_runs: int = 1  # With fewer, the row cannot be `unaffected`.
-    row: FailureImpact = field(init=False)  # It has no `checks`.
-    aftermaths: list[RunRecord] = field(default_factory=list)  # They follow some of the runs.
-    checks: list[ThresholdResult] = field(default_factory=list)  # The verdict on `aftermaths`.
+    work: float = 0.0
+    during: Evidence | None = None
+    after: Evidence | None = None
+    required_runs: int = 1
 
-    def __post_init__(self) -> None:
-        """Start with the row that screening predicts."""
-        self.row = build_screened_row(self.case, self.prediction)
+    @property
+    def runs(self) -> Sequence[CaseRun]:
+        """The runs of the event so far."""
+        return self.during.case_runs if self.during else ()
 
-    def add(self, run: FailureCaseRun, work: float) -> None:
-        """Add a run that cost `work` events, and update the row."""
-        self.runs.append(run)
-        self.case, self.work = run.case, work
-        self._update_row()
+    @property
+    def load_rps(self) -> float:
+        """The requests per second of all workloads."""
+        return max(1, count_requests(self.peak.pilot)) * PS_PER_S / self.peak.pilot.duration_ps
 
-    def choose_run_to_follow(self) -> FailureCaseRun | None:
-        """Return the run whose aftermath is most likely to show harm, of those that have none."""
-        judged = {each.replication for each in self.aftermaths}
-        runs = (each for each in self.runs if each.record.replication not in judged)
-        return max(runs, key=count_open_async_calls, default=None)
-
-    def require_runs(self, count: int) -> None:
-        """Keep the row from being `unaffected` until it has this many runs."""
-        if count > self.required_runs:
-            self.required_runs = count
-            self._update_row()
-
-    def _update_row(self) -> None:
+    @cached_property
+    def row(self) -> FailureImpact:
+        """The row without the state after the event."""
+        if not self.runs:
+            return build_screened_row(self.case, self.prediction)
         row = build_failure_matrix_row(self.case, self.runs, self.required_runs)
-        self.row = row.model_copy(update={"screening": self.prediction.screening})
+        left_out = tuple(x for x in self.peak.left_out if x not in self.calm.experiment.left_out)
+        update: dict[str, object] = {
+            "screening": self.prediction.screening,
+            "workloads_left_out": left_out,
+        }
+        if set(self.case.nodes).issuperset(self.screener.model.nodes):
+            # Clients inside the swarm are gone too, so no request is left to fail.
+            update |= {"outcome": "not_recovered", "is_ongoing": True}
+        return row.model_copy(update=update)
+
+    @property
+    def checks(self) -> list[ThresholdResult]:
+        """The checks after the event, except those that are not met even without it."""
+        unmet = {
+            x.text for x in self.calm.checks if is_missed(x) or (x.value is None and not x.implicit)
+        }
+        return [each for each in self.after.checks if each.text not in unmet] if self.after else []
+
+    def update(self, during: Evidence) -> None:
+        """Take further runs of the event."""
+        model, self.during = self.screener.model, during
+        self.work = during.records[-1].events + estimate_setup_events(model)
+        if during.runs == 1:
+            self.required_runs = count_runs_to_rule_out_luck(model, self.case)
+        vars(self).pop("row", None)
+
+    def add_typical_run(self, row: FailureImpact) -> FailureImpact:
+        """Return a copy of this case's row that says how to repeat it as a plain run."""
+        if not self.during:
+            return row
+        run = self.runs[find_typical_run([each.impact for each in self.runs])]
+        update: dict[str, object] = {
+            "typical_run": TypicalRun(
+                run=run.record.replication + 1,
+                set=list_overrides(self.during.experiment, run),
+                failed_requests=run.impact.failed_requests,
+            )
+        }
+        if row.kind == "drain" and (services := run.record.final_services):
+            placement = {name: each.nodes for name, each in services.items()}
+            update["imbalance"] = self.screener.measure_imbalance(placement)
+        return row.model_copy(update=update)
+
+
+Rows = Sequence[tuple[FailureImpact, CaseSeries]]
+
+
+def screen_cases(runner: Runner, base: Experiment, written: Evidence) -> list[CaseSeries] | Message:
+    """Return all cases of a scenario with their predictions, or why none can be simulated."""
+    if reason := explain_unsupported(replace(base, event="none").loaded):
+        return reason
+    if not written.runs:
+        return message("matrix.already_failing")
+    worst: dict[tuple[str, bool], CaseSeries] = {}
+    for peak in select_held_peaks(runner.list_peaks(base, written)):
+        calm = judge_as(peak, written) if peak.length and base.is_steady else runner.decide(peak)
+        errors = (each.error_rate.value or 0 for each in calm.workloads.values())
+        is_overloaded = any(
+            x.status == "fail" and x.text.endswith(BASELINE_CHECKS) for x in calm.checks
+        )
+        if not calm.metrics or is_overloaded or max(errors, default=0) > MAX_BASELINE_ERROR_RATE:
+            return message("matrix.already_failing")
+        model = calm.metrics.model
+        screener = Screener(model, compute_demand(model))
+        cases = list_cases(model, peak.pilot) + list_zone_failures(model) + list_drains(model)
+        for case, prediction in screener.predict_all(cases, runner.effort.screened_tasks).items():
+            known = worst.get(key := (case.description.kind + case.subject, case.has_leader))
+            if not known or prediction.rank < known.prediction.rank:
+                worst[key] = CaseSeries(case, peak, calm, screener, prediction)
+    return list(worst.values())

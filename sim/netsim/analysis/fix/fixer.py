@@ -2,48 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
-from functools import cached_property
-from typing import Any, NamedTuple
+from functools import cached_property, partial
+from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange, add_change, join_changes
-from netsim.analysis.advice.load_goal import LoadGoal
-from netsim.analysis.advice.objectives import select_load_sensitive_objectives
 from netsim.analysis.advice.patch import Patcher
-from netsim.analysis.advice.search import Changes, ChangeSearch, Goal
-from netsim.analysis.advice.trial import Trial
-from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.failure_matrix.cases import explain_unsupported, list_cases
-from netsim.analysis.fix.goals import (
-    CaseGoal,
-    RedundancyGoal,
-    ScenarioGoal,
-    create_threshold_goal,
-    describe_assessment,
-)
+from netsim.analysis.advice.placement_range import find_unlucky_placement
+from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.failure_matrix.rows import is_missed
+from netsim.analysis.fix.goals import FixGoals, describe_assessment, iter_event_goals
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
-from netsim.analysis.fix.verification import Verification, count_update_runs
-from netsim.core.criteria import MAX_BASELINE_ERROR_RATE
+from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
+from netsim.analysis.search.goals import iter_thresholds
+from netsim.analysis.search.harm import Harm
+from netsim.analysis.search.shortfall import Shortfall
 from netsim.core.messages import Message, message
-from netsim.results.schema.failure_matrix import LEADER_TARGET
-from netsim.scenario.fan_out import list_unreached_services
+from netsim.network.model.deployments import LIKELY_SHARE
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.thresholds import parse_thresholds
 
-MAX_STEPS_PER_GOAL, MAX_TRIES_PER_STEP, MAX_MANUAL_STEPS_PER_GOAL = 12, 10, 3
+#: The distance between the seeds of the search and of each verification. Users try 1, 2 and 3.
+SEED_STEP = 1000
+MAX_MANUAL_STEPS_PER_GOAL = 3
 #: A change for one goal can make one for an earlier goal worthwhile, so the goals are repeated.
 MAX_PASSES = 3
 #: If the verification fails a goal that the search had met, the search goes on with those runs.
 MAX_VERIFICATIONS = 3
-
-
-class FixGoals(NamedTuple):
-    """The goals beyond the thresholds. `netsim.fix` documents them."""
-
-    zero_downtime: bool = False
-    n_plus: int = 0
-    accept: Sequence[str] = ()
 
 
 @dataclass
@@ -70,32 +59,41 @@ class Fixer:
     Attributes:
         patcher: Edits and loads copies of the user's files.
         options: The goals.
-        create_runner: Returns a runner for the search (0) or for a verification (from 1).
+        runner: Decides the experiments.
         on_step: Receives what is being simulated.
         aims: The goals so far, the thresholds first.
         changes: The changes in the patch.
+        seed_offset: That of the latest verification.
     """
 
     patcher: Patcher
     options: FixGoals
-    create_runner: Callable[[int], TrialRunner]
+    runner: Runner
     on_step: Callable[[Message], None]
     aims: list[Aim] = field(default_factory=list)
     changes: Changes = ()
+    seed_offset: int = 0
 
     def __post_init__(self) -> None:
         """Prepare the search."""
-        self._runner = self.create_runner(0)
-        self._search = ChangeSearch(self.patcher.apply, MAX_TRIES_PER_STEP, self._runner.stop)
+        runner, original = self.runner, self.patcher.apply(())
+        self._search = ChangeSearch(self._load, runner.effort.max_tries)
         self._search.on_try = lambda change: self.on_step(
             message("fix.trying", change=change.title)
         )
-        original = self.patcher.apply(())
-        self._thresholds = create_threshold_goal(original, self._runner)
+        self._texts = tuple(each.text for each in parse_thresholds(original) if not each.relative)
+        stopped = None if original.has_task_changes else ()
+        self._thresholds = Goal(
+            partial(iter_thresholds, runner), Shortfall, runner.effort.patch, stopped
+        )
         self._changes_for_thresholds: Changes = ()
+        self._stricter: dict[tuple[GoalName, int], Goal[Any]] = {}
 
-    def find_patch(self) -> Verification:
-        """Search for the changes, and return their last verification."""
+    def _load(self, changes: Changes) -> Experiment:
+        return Experiment(self.patcher.apply(changes), thresholds=self._texts)
+
+    def find_patch(self) -> None:
+        """Search for the changes, until they also hold with a new seed."""
         self._pursue(self._add_aim(GoalName(kind="thresholds"), self._thresholds, is_required=True))
         self.changes = self._search.prune([self._thresholds], self.changes)
         self._changes_for_thresholds = self.changes
@@ -110,17 +108,59 @@ class Fixer:
         self._prune()
         for number in range(1, MAX_VERIFICATIONS + 1):
             self.on_step(message("fix.verifying"))
-            runner = self.create_runner(number)
-            verification = Verification(self._search, self.changes, runner, self._thresholds)
-            for aim in self._iter_refuted_aims(verification):
+            self.seed_offset, verified = number * SEED_STEP, self.changes
+            for aim in self._iter_refuted_aims():
                 if number < MAX_VERIFICATIONS:
                     self._pursue(aim)
                     self._prune()
-                if self.changes != verification.changes:
+                if self.changes != verified:
                     break
-            if self.changes == verification.changes:
+            if self.changes == verified:
                 break
-        return verification
+
+    def verify(self, aim: Aim) -> GoalFigures:
+        """Return the figures of a goal for the patched files, with a seed that no search has seen.
+
+        A search keeps what happened to pass, so its own runs overstate the result.
+        """
+        if aim.goal is None:
+            return aim.before
+        found = self._search.assess(self._make_strict(aim, self.seed_offset), self.changes)
+        if isinstance(found, Harm) and found.is_met:  # Clean runs do not undo an earlier loss.
+            searched = self._search.assess(aim.goal, self.changes)
+            found = searched if searched and not searched.is_met else found
+        return describe_assessment(found)
+
+    @cached_property
+    def written(self) -> Evidence:
+        """The verified runs of the patched files. Read it only after `find_patch`."""
+        found = self._assess_written(
+            self._make_strict(self.aims[0], self.seed_offset), self.changes
+        )
+        # That evidence may lack the changes that cannot affect it.
+        patched = replace(found.experiment, scenario=self.patcher.apply(self.changes))
+        return (
+            self.runner.decide(
+                patched, StoppingRule.exactly(self.runner.effort.min_runs_to_average)
+            )
+            if found.runs
+            else found
+        )
+
+    def check_unlucky_placement(self) -> Message | None:
+        """Return a caveat if the thresholds fail with another placement that Swarm may choose."""
+        metrics = self.written.metrics if self.verify(self.aims[0]).status == "pass" else None
+        if not (metrics and (placement := find_unlucky_placement(metrics.model))):
+            return None
+        tasks: dict[str, tuple[str, ...]] = dict.fromkeys(metrics.model.nodes, ())
+        for name, nodes in placement.items():
+            for slot, node in enumerate(nodes, 1):
+                tasks[node] += (f"{name}.{slot}",)
+        unlucky = self.written.experiment.with_values({("swarm", "tasks"): tasks})
+        worst = find_worst(self.runner.iter_verdict(unlucky, self.runner.effort.change)).worst_check
+        if not (worst and is_missed(worst)):
+            return None
+        return message("fix.unlucky_placement", share=LIKELY_SHARE, threshold=worst.text)
 
     def describe_original(self, aim: Aim) -> GoalFigures:
         """Return the figures of a goal for the unpatched files.
@@ -150,7 +190,8 @@ class Fixer:
                 extended = search.improve(goal, changes, 1, [self._thresholds])
                 if not (added := [each for each in extended if each not in changes]):
                     break
-                goal = self._rule_out_luck(goal, extended) if aim.is_required else goal
+                if aim.name.kind == "update" and aim.is_required:  # It may have passed by chance.
+                    goal = self._make_strict(aim, goal.seed_offset)
                 before, after = (search.assess(goal, each) for each in (changes, extended))
                 step, changes = join_changes(added), extended
                 yield ManualStep(
@@ -159,16 +200,6 @@ class Fixer:
                     before=describe_assessment(before),
                     after=describe_assessment(after),
                 )
-
-    def _rule_out_luck(self, goal: Goal[Any], changes: Changes) -> Goal[Any]:
-        """Return the goal, with more runs if these show that an update met it only by chance."""
-        search = self._search
-        if isinstance(goal, CaseGoal) and (first := search.assess(goal, changes)) and first.is_met:
-            runs = count_update_runs(search.apply(changes), goal.case.subject)
-            longer = replace(goal, runs=runs) if runs > goal.runs else goal
-            if (repeated := search.assess(longer, changes)) and not repeated.is_met:
-                return longer
-        return goal
 
     def describe_change(self, change: ScenarioChange, goal: GoalName | None = None) -> FixChange:
         """Describe a change. By default, its goal is the one for which the search added it."""
@@ -211,7 +242,9 @@ class Fixer:
             return False
         search, earlier = self._search, self.changes
         search.admits = admits
-        self.changes = search.improve(goal, earlier, MAX_STEPS_PER_GOAL, [self._thresholds])
+        self.changes = search.improve(
+            goal, earlier, self.runner.effort.max_steps, [self._thresholds]
+        )
         aim.was_met = bool((result := search.assess(goal, self.changes)) and result.is_met)
         if not aim.was_met and self.changes == earlier and aim.before.status == "fail":
             aim.is_out_of_reach = not search.has_proposals(goal, earlier)
@@ -221,59 +254,41 @@ class Fixer:
         goals = [aim.goal for aim in self._list_reachable_aims() if aim.goal]
         self.changes = self._search.prune(goals, self.changes)
 
-    def _iter_refuted_aims(self, verification: Verification) -> Iterator[Aim]:
+    def _iter_refuted_aims(self) -> Iterator[Aim]:
         """Yield each aim that the search had met by luck, with the runs that fail as its goal."""
         for aim in self._list_reachable_aims():
-            if aim.goal and aim.was_met:
-                repeated, figures = verification.check(aim.goal)
-                if figures.status != "pass":
-                    self._search.replace_goal(aim.goal, repeated)
-                    aim.goal = repeated
-                    aim.before = figures if aim.before.status == "pass" else aim.before
-                    yield aim
+            if aim.goal and aim.was_met and (figures := self.verify(aim)).status != "pass":
+                repeated = self._make_strict(aim, self.seed_offset)
+                if aim.name.kind == "update":
+                    # Any change shuffles the runs, so a few would lose a rare loss by chance.
+                    repeated = replace(
+                        repeated, rule=StoppingRule.exactly(self.runner.effort.patch.runs)
+                    )
+                self._search.replace_goal(aim.goal, repeated)
+                aim.goal = repeated
+                aim.before = figures if aim.before.status == "pass" else aim.before
+                yield aim
+
+    def _make_strict(self, aim: Aim, seed_offset: int) -> Goal[Any]:
+        """Return an aim's goal with as many runs as a promise needs."""
+        assert aim.goal is not None
+        effort = self.runner.effort
+        rules = {
+            "thresholds": effort.patch._replace(min_runs=effort.load.min_runs),
+            "n_plus": effort.peak,
+        }
+        rule = rules.get(aim.name.kind, effort.event if aim.is_required else effort.probe)
+        strict = replace(aim.goal, rule=rule, seed_offset=seed_offset)
+        return self._stricter.setdefault((aim.name, seed_offset), strict)
+
+    def _assess_written(self, goal: Goal[Shortfall], changes: Changes) -> Evidence:
+        found = self._search.assess(goal, changes)
+        assert found is not None
+        return found.evidence[0]
 
     def _list_event_goals(
         self, changes: Changes
     ) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
-        """Yield the name of each goal on crashes and updates, the goal, and if it is required."""
-        options, runner, healthy = self.options, self._runner, self._get_healthy_trial(changes)
-        if options.n_plus:
-            goal = RedundancyGoal(runner, options.n_plus, 1, options.accept) if healthy else None
-            yield GoalName(kind="n_plus", target=str(options.n_plus)), goal, True
-        if healthy is None:
-            yield from [(GoalName(kind="update"), None, True)] * options.zero_downtime
-            return
-        ignored = {*options.accept, *list_unreached_services(healthy.scenario)}
-        kinds = (each.kind for each in parse_thresholds(self.patcher.apply(())))
-        wants_all = not (options.zero_downtime or options.n_plus) or "failure_matrix" in kinds
-        cases = list_cases(healthy.model, healthy.records[0])
-        for case in sorted(cases, key=lambda each: each.description.kind != "update"):
-            row, case_goal = case.description, CaseGoal(runner, healthy, case)
-            if row.kind == "update" and row.target not in ignored:
-                if options.zero_downtime or wants_all:
-                    yield (
-                        GoalName(kind="update", target=row.target),
-                        case_goal,
-                        options.zero_downtime,
-                    )
-            elif row.kind == "node" and wants_all and row.services:
-                # A crash of the leader differs only by an election, which no free change shortens.
-                is_repeated = row.target == LEADER_TARGET and any(
-                    other.subject == case.subject for other in cases if other is not case
-                )
-                if not is_repeated and ignored.isdisjoint(case.services_only_on_this_node):
-                    yield GoalName(kind="node", target=case.subject), case_goal, False
-
-    def _get_healthy_trial(self, changes: Changes) -> Trial | None:
-        """Return a run of the steady state, unless the impact of events cannot be measured."""
-        scenario, goal = self.patcher.apply(changes), self._thresholds
-        if isinstance(goal, ScenarioGoal):
-            goal = LoadGoal(self._runner, select_load_sensitive_objectives(scenario))
-        load = self._search.assess(goal, changes)
-        if load is None or (trial := load.outcome.trial) is None or explain_unsupported(scenario):
-            return None
-        errors = (each.error_rate.value or 0.0 for each in trial.metrics.workloads.values())
-        is_overloaded = any(
-            c.implicit and c.status == "fail" and not c.unit for c in load.outcome.checks
+        return iter_event_goals(
+            self.runner, self.options, self._assess_written(self._thresholds, changes)
         )
-        return None if is_overloaded or max(errors, default=0) > MAX_BASELINE_ERROR_RATE else trial

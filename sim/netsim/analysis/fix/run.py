@@ -5,38 +5,43 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
 from netsim.analysis.advice.patch import Patcher
-from netsim.analysis.advice.trial_runner import TrialRunner
-from netsim.analysis.experiment.steady_state import (
-    get_peak_rates,
-    list_workloads_counted_in_total_rps,
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.runner import Execution, judge_matrix, open_runner
+from netsim.analysis.failure_matrix.build import FailureMatrix
+from netsim.analysis.fix.fixer import Aim, Fixer
+from netsim.analysis.fix.goals import FixGoals
+from netsim.analysis.fix.result import (
+    FixData,
+    FixManifest,
+    GoalFigures,
+    GoalName,
+    GoalResult,
+    ManualStep,
 )
-from netsim.analysis.failure_matrix.redundancy import list_redundancy_caveats
-from netsim.analysis.fix.fixer import Aim, Fixer, FixGoals
-from netsim.analysis.fix.result import FixData, FixManifest, GoalFigures, GoalName, GoalResult
-from netsim.analysis.fix.verification import Verification
 from netsim.analysis.loading import InputFiles, list_input_files, load
+from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.result_base import get_hostnames, require_known_name
-from netsim.analysis.run import Execution, ProgressCallbacks
-from netsim.core.errors import EngineError
+from netsim.analysis.search.goals import list_redundancy_caveats
+from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
 from netsim.core.messages import Message, message
 from netsim.results.schema.manifest import ScenarioIdentity
+from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.verdict import combine_statuses
 from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.load_factor import list_counted_workloads
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.safety import is_data_store, suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import estimate_startup_ps
 from netsim.scenario.thresholds import parse_thresholds
 from netsim.simulation.runner.precompile import precompile_engine
-from netsim.simulation.runner.run import catch_first_ctrl_c
-from netsim.simulation.runner.threads import ThreadPool, resolve_parallel_job_count
-
-#: The distance between the seeds of the search and of each verification. Users try 1, 2 and 3.
-SEED_STEP = 1000
 
 
 def fix(
@@ -55,37 +60,29 @@ def fix(
     patcher = Patcher(scenario, Overrides.coerce(overrides))
     precompile_engine(progress.on_compile, scenario)
     first_seed, started_at_s = scenario.seed if seed is None else seed, time.perf_counter()
-    runners: list[TrialRunner] = []
-    with (
-        catch_first_ctrl_c() as interrupt,
-        ThreadPool(resolve_parallel_job_count(execution.jobs), execution.dask_address) as pool,
-    ):
-
-        def create_runner(number: int) -> TrialRunner:
-            runners.append(
-                TrialRunner("fast", first_seed + number * SEED_STEP, pool, interrupt.is_set)
-            )
-            return runners[-1]
-
-        fixer = Fixer(patcher, goals, create_runner, on_step)
-        verification = fixer.find_patch()
-        changes = tuple(map(fixer.describe_change, fixer.changes))
-        patched, changed_goals = patcher.apply(fixer.changes), [each.goal for each in changes]
-        results = [
-            _describe_goal(aim, fixer.describe_original(aim), verification, patched)
-            for aim in fixer.aims
-            if aim.is_required or aim.name in changed_goals
-        ]
-        matrix, manual_steps = verification.matrix, tuple(fixer.find_manual_steps())
-        notes = (
-            warn_of_unchecked_starts(results, patched),
-            verification.check_unlucky_placement(),
-            matrix.failure_matrix_note,
+    results, manual_steps, notes = list[GoalResult](), list[ManualStep](), list[Message | None]()
+    matrix, is_interrupted = Summary(), True
+    with open_runner(execution, Effort(), first_seed, "fast") as runner, suppress(Interrupted):
+        fixer = Fixer(patcher, goals, runner, on_step)
+        fixer.find_patch()
+        changed = [fixer.describe_change(each).goal for each in fixer.changes]
+        results += (
+            _describe_goal(fixer, x) for x in fixer.aims if x.is_required or x.name in changed
         )
-        is_interrupted = interrupt.is_set()
+        base = fixer.written.experiment
+        matrix = FailureMatrix(runner, base, fixer.written).simulate().add_to(matrix)
+        results[0] = _add_checks(results[0], judge_matrix(base, matrix))
+        notes += warn_of_unchecked_starts(results, base.scenario), fixer.check_unlucky_placement()
+        notes.append(matrix.failure_matrix_note)
+        manual_steps += fixer.find_manual_steps()
+        is_interrupted = False
+    changes, patched = (
+        tuple(map(fixer.describe_change, fixer.changes)),
+        patcher.apply(fixer.changes),
+    )
     patch, rates = patcher.build_patch(fixer.changes), get_peak_rates(scenario)
     status = combine_statuses(each.after.status for each in results if each.is_required)
-    counted = list_workloads_counted_in_total_rps(scenario)
+    counted = list_counted_workloads(scenario)
     old_price, new_price = (each.price and each.price.per_h for each in (scenario, patched))
     data = FixData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
@@ -93,7 +90,7 @@ def fix(
         load_rps=sum(rates.get(name, 0.0) for name in counted) or None,
         goals=tuple(results),
         changes=changes,
-        manual_steps=manual_steps,
+        manual_steps=tuple(manual_steps),
         patch=patch.format_diff(),
         patch_folder=os.path.relpath(patch.folder),
         diff=patch.format_excerpt(),
@@ -105,8 +102,8 @@ def fix(
         hostnames=get_hostnames(patched),
         manifest=FixManifest(
             seed=first_seed,
-            verification_seed=runners[-1].seed,
-            runs=sum(each.runs for each in runners) + matrix.trials,
+            verification_seed=first_seed + fixer.seed_offset,
+            runs=runner.runs,
             wall_s=time.perf_counter() - started_at_s,
             interrupted=is_interrupted,
         ),
@@ -124,13 +121,15 @@ def _validate(scenario: Scenario, files: list[str], goals: FixGoals) -> None:
         raise EngineError(f"--n-plus cannot be negative, got {goals.n_plus}")
 
 
-def _describe_goal(
-    aim: Aim, before: GoalFigures, verification: Verification, patched: Scenario
-) -> GoalResult:
-    after = verification.check(aim.goal, is_required=aim.is_required)[1] if aim.goal else aim.before
-    if aim.name.kind == "thresholds" and (checks := verification.list_matrix_checks()):
-        status = combine_statuses([after.status, *(each.status for each in checks)])
-        after = after.model_copy(update={"status": status, "checks": (*after.checks, *checks)})
+def _add_checks(goal: GoalResult, evidence: Evidence) -> GoalResult:
+    status = combine_statuses([goal.after.status, evidence.status])
+    update = {"status": status, "checks": (*goal.after.checks, *evidence.checks)}
+    return goal.model_copy(update={"after": goal.after.model_copy(update=update)})
+
+
+def _describe_goal(fixer: Fixer, aim: Aim) -> GoalResult:
+    before, after = fixer.describe_original(aim), fixer.verify(aim)
+    patched = fixer.patcher.apply(fixer.changes)
     return GoalResult(
         **dict(aim.name),
         is_required=aim.is_required,

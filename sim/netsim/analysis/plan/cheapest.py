@@ -15,19 +15,20 @@ from functools import partial
 from typing import Any
 
 from netsim.analysis.advice.memory_budget import compute_memory_shortages
-from netsim.analysis.advice.objectives import ServiceLevelObjectives
-from netsim.analysis.experiment.steady_state import get_peak_rates
+from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.result import PlanCandidate, PlanPoint
-from netsim.analysis.plan.variants import reject_invalid_variant, resize_group
+from netsim.analysis.plan.variants import lacks_nodes, resize_group
 from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.network.build import build_model
 from netsim.network.demand import compute_min_cpus
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import meets_constraints
+from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import parse_thresholds
 
 #: With a global service, counts up to this many, or four times the current one, are considered.
 MAX_NODE_COUNT = 200
@@ -36,13 +37,13 @@ MAX_NODE_COUNT = 200
 MAX_COUNT_FACTOR, MIN_NODE_COUNT_SEARCH_LIMIT = 4, 16
 
 
-def compute_cpu_demand(scenario: Scenario, objectives: ServiceLevelObjectives) -> dict[str, float]:
+def compute_cpu_demand(scenario: Scenario) -> dict[str, float]:
     """Return a lower bound on the CPUs that each service keeps busy if the thresholds are met.
 
     It covers only the services' own work for workloads with a fixed rate, without the requests that
     may fail. Networking, background work and optional calls are left to the simulation.
     """
-    allowed_errors = [each.limit for each in objectives.thresholds if each.metric == "errors"]
+    allowed_errors = [each.limit for each in parse_thresholds(scenario) if each.metric == "errors"]
     served = 1 - max(allowed_errors, default=0.0)
     return compute_min_cpus(scenario, {k: served * v for k, v in get_peak_rates(scenario).items()})
 
@@ -90,12 +91,11 @@ class CheapestMachineSearch:
     """Finds the cheapest machine type and count for one node group.
 
     Attributes:
-        scenario: The scenario in its steady state, with the margin added to its load.
+        scenario: The scenario at its peak, with the margin added to its load.
         group: The name of the node group.
         n_plus: The number of nodes that may be down.
         demand: The result of `compute_cpu_demand`.
-        simulate: Simulates a scenario with the given number of nodes in the group.
-        stop: Returns True to end the search early.
+        simulate: Verifies the scenario with a number of machines of a type in the group.
         on_candidate: Receives each candidate that was simulated.
         margin: The fraction by which a node's memory must exceed what its tasks may use.
         best: The cheapest candidate that has passed.
@@ -106,8 +106,7 @@ class CheapestMachineSearch:
     group: str
     n_plus: int
     demand: dict[str, float]
-    simulate: Callable[[Scenario, int], PlanPoint]
-    stop: Callable[[], bool]
+    simulate: Callable[[MachineType, int], PlanPoint]
     on_candidate: Callable[[PlanPoint], None] | None = None
     margin: float = 0.0
     best: PlanCandidate | None = None
@@ -188,8 +187,8 @@ class CheapestMachineSearch:
         try:
             model = build_model(variant, audit=True)
         except ScenarioError as error:
-            outcome = reject_invalid_variant(error)
-            return candidate(status=outcome.status, reason=outcome.reason)
+            reason = describe_invalid_scenario(error)
+            return candidate(status="fail" if lacks_nodes(error) else "inconclusive", reason=reason)
         bound, reason = compute_cpu_limited_load_factor(model, self.demand, self.n_plus)
         if bound >= 1 and (shortage := self._explain_memory_shortage(model)):
             return candidate(status="fail", reason=shortage)
@@ -209,10 +208,10 @@ class CheapestMachineSearch:
 
     def _passes(self, machine: MachineType, count: int) -> bool:
         key = (machine.name, count)
-        if key not in self.simulated and not self.stop():
+        if key not in self.simulated:
             if (checked := self._check_without_simulating(machine, count)).status == "fail":
                 return False  # A further node can change the placement for the worse.
-            point = self.simulate(machine.apply_to(self.scenario, self.group), count)
+            point = self.simulate(machine, count)
             bound = checked.max_headroom
             candidate = self.simulated[key] = PlanCandidate(
                 **dict(point),

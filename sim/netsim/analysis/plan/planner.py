@@ -3,46 +3,46 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
-from netsim.analysis.advice.capacity import (
-    CapacitySearchResult,
-    LoadSearchOptions,
-    find_capacity,
-    limit_users,
-)
-from netsim.analysis.advice.objectives import (
-    ServiceLevelObjectives,
-    parse_scenario_threshold,
-)
-from netsim.analysis.advice.outcome import (
-    TrialOutcome,
-)
-from netsim.analysis.advice.root_cause import find_resource_behind_worst_check
 from netsim.analysis.advice.slowdowns import explain_slowdowns
-from netsim.analysis.advice.trial_runner import (
-    TrialRunner,
-)
-from netsim.analysis.experiment.bisection import (
-    SearchPointVerdict,
-    SearchResult,
-    SearchSpace,
-    find_pass_fail_boundary,
-)
-from netsim.analysis.failure_matrix.redundancy import CrashOutcome, iter_crash_outcomes
+from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
+from netsim.analysis.experiment.runner import Runner, reject
+from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.plan.result import (
     PlanPoint,
     PlanStatus,
     PlanSummary,
 )
-from netsim.analysis.plan.variants import reject_invalid_variant, resize_group
-from netsim.analysis.rejections import describe_first_exceeded_hard_limit
+from netsim.analysis.plan.thresholds import parse_scenario_threshold
+from netsim.analysis.plan.variants import resize_group
 from netsim.analysis.result_base import get_hostnames
+from netsim.analysis.search.bisection import (
+    SearchPointVerdict,
+    SearchResult,
+    SearchSpace,
+    find_pass_fail_boundary,
+    to_point_verdict,
+)
+from netsim.analysis.search.capacity import LoadSearch, MaxLoad
+from netsim.analysis.search.goals import (
+    NPlus,
+    explain_outcome,
+    find_damage,
+    iter_crashes,
+    list_measured_checks,
+    list_nodes_down,
+    verify,
+)
+from netsim.analysis.search.root_cause import find_resource_behind_worst_check
 from netsim.core.cause import Cause
-from netsim.core.errors import EngineError
+from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
-from netsim.scenario.problems import ScenarioError
+from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.scenario.safety import suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import ThresholdSyntaxError
@@ -88,79 +88,95 @@ def get_scalable_load(scenario: Scenario, name: str) -> float:
 class CapacityPlanner:
     """Runs a `netsim plan` search and collects the evaluated loads or node counts."""
 
-    runner: TrialRunner
-    objectives: ServiceLevelObjectives
-    tolerated_node_failures: int
+    runner: Runner
+    goal: NPlus
     options: SearchOptions
-    accepted: Sequence[str] = ()
     status: PlanStatus = "inconclusive"
     limiting_point: PlanPoint | None = None
     evaluated_points: list[PlanPoint] = field(default_factory=list)
     non_monotonic_pairs: list[tuple[float, float]] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
 
-    def find_max_load(self, scenario: Scenario, name: str) -> PlanSummary:
+    @property
+    def rule(self) -> StoppingRule:
+        """The stopping rule for each point."""
+        runs = self.options.max_runs
+        return self.runner.effort.load._replace(runs=runs, may_shorten=True).at_most(runs)
+
+    def find_max_load(self, base: Experiment, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
-        workload = scenario.load[name]
-        current = get_scalable_load(scenario, name)
+        scenario, current = base.system, get_scalable_load(base.system, name)
 
         def scale(factor: float | None) -> float | None:
             return factor and round(factor * current, 9)
 
-        options = LoadSearchOptions(
-            tolerance=self.options.tolerance,
-            max_runs=self.options.max_runs,
-            workload=name,
-            min_duration_ps=scenario.duration,
-        )
-        summary = PlanSummary(unit="/s" if workload.rate else "users", current=current)
-        if not (search := self.search_loads(scenario, options, scale)):
-            return summary
+        summary = PlanSummary(unit="/s" if scenario.load[name].rate else "users", current=current)
+        search, base = None, replace(base, workload=name)
+        with suppress(Interrupted):
+            search = self.search_loads(base, self.rule, self.options.tolerance, scale)
+        if search is None:
+            passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
+            return summary.model_copy(update={"low": max(passed, default=None)})
         low, high = scale(search.bracket.passing_bound), scale(search.bracket.failing_bound)
         self._conclude(search.bracket._replace(passing_bound=low, failing_bound=high))
         if search.bracket.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))
-        high = high and scale(search.max_load_factor.high)
+        judged = {text for each in search.peaks for text in each.list_thresholds()}
+        if others := [text for text in scenario.thresholds if text not in judged]:
+            self.notes.append(message("analysis.without_events", thresholds=others))
+        high = high and scale(search.factor.high)
         # An interpolated load was never simulated and might fail in a longer run.
         return summary.model_copy(update={"value": high and low, "low": low, "high": high})
 
     def search_loads(
         self,
-        scenario: Scenario,
-        options: LoadSearchOptions,
+        base: Experiment,
+        rule: StoppingRule,
+        tolerance: float,
         scale: Callable[[float], float | None] = float,
-    ) -> CapacitySearchResult | None:
+    ) -> MaxLoad | None:
         """Search for the max load with the tolerated crashes, and record each `scale(factor)`."""
-        survived: list[tuple[float, CrashOutcome]] = []
+        survived: list[Experiment] = []
 
-        def review(factor: float, healthy: TrialOutcome) -> TrialOutcome:
-            # A single run only guides the search, and proves nothing about lower loads.
-            runs = options.max_runs if healthy.runs > 1 else 1
-            known = [each for at, each in survived if at >= factor]
-            crashes = [
-                each._replace(outcome=limit_users(each.outcome, self.objectives))
-                for each in self._crash_nodes(healthy, runs, known)
-            ]
-            survived.extend((factor, c) for c in crashes if runs > 1 and c.outcome.status == "pass")
-            return self._record(scale(factor), healthy, [*crashes, *known], get_hostnames(scenario))
+        def crash(peak: Experiment, rule: StoppingRule) -> Iterator[Evidence]:
+            higher = (
+                x for x in survived if x.load_factor >= peak.load_factor and x.peak == peak.peak
+            )
+            skip = {each.case.subject for each in higher if each.case}
+            for each in (
+                iter_crashes(self.runner, self.goal, peak, rule, skip) if self.goal.size else ()
+            ):
+                # A single run only guides the search, and proves nothing about lower loads.
+                survived.extend(
+                    [each.experiment]
+                    * (each.runs > 1 and each.status == "pass" and not find_damage(each))
+                )
+                yield each
 
-        return find_capacity(
-            self.runner, self.objectives, scenario, options=replace(options, review=review)
-        )
+        def record(factor: float, found: Sequence[Evidence]) -> None:
+            self._record(scale(factor), found)
 
-    def find_min_nodes(self, scenario: Scenario, group: str) -> PlanSummary:
+        duration_ps = base.scenario.duration * bool(base.workload)
+        peaks = [
+            replace(x, length=x.length and x.length.cover(duration_ps))
+            for x in self.runner.list_peaks(base)
+        ]
+        search = LoadSearch(self.runner, peaks, rule, tolerance, events=crash, on_load=record)
+        return search.run() if all(each.length for each in peaks) else None
+
+    def find_min_nodes(self, base: Experiment, group: str) -> PlanSummary:
         """Find the smallest number of nodes in a node group that meets all thresholds."""
-        current = scenario.nodes[group].count
+        scenario, current = base.system, base.system.nodes[group].count
 
         def evaluate(at: float) -> SearchPointVerdict:
-            return self.evaluate_node_count(scenario, group, at).to_search_point_verdict()
+            return to_point_verdict(find_worst(self.evaluate_node_count(base, group, at)))
 
         most, services = min(current * MAX_NODE_COUNT_FACTOR, 10_000), scenario.services.values()
-        if (spares := self.tolerated_node_failures) and not any(s.is_global for s in services):
+        if (spares := self.goal.size) and not any(s.is_global for s in services):
             # Crashes in a large swarm take long to simulate, and further nodes would run no task.
             most = min(most, current + sum(s.initial_task_count for s in services) + 2 * spares)
         space = SearchSpace(most, 1, 0.0, steps_per_unit=1)
-        edge = find_pass_fail_boundary(evaluate, space, [current], self.runner.stop)
+        edge = find_pass_fail_boundary(evaluate, space, [current])
         self._conclude(edge)
         # The search assumes that more nodes never hurt, but they can change the placement.
         count, tried = edge.passing_bound, [point.at or 0 for point in self.evaluated_points]
@@ -186,16 +202,28 @@ class CapacityPlanner:
             high=edge.passing_bound,
         )
 
-    def evaluate_node_count(self, scenario: Scenario, group: str, at: float) -> TrialOutcome:
-        """Simulate the scenario with `at` nodes in a group, and record the outcome."""
-        return self._evaluate(at, *resize_group(scenario, group, round(at)))
+    def evaluate_node_count(self, base: Experiment, group: str, at: float) -> list[Evidence]:
+        """Verify the scenario with `at` nodes in a group, and record the outcome."""
+        variant, original_names = resize_group(base.system, group, round(at))
+        if isinstance(variant, Message):
+            return self._record(at, [reject(base, variant)])
+        for text in variant.thresholds:
+            try:
+                parse_scenario_threshold(variant, text)
+            except ThresholdSyntaxError:
+                raise EngineError(
+                    f"threshold '{text}' names a node that the plan removes: use a wildcard, as in "
+                    "worker-*"
+                ) from None
+        found = verify(self.runner, base.with_system(variant), self.rule, self.goal)
+        return self._record(at, found, original_names)
 
-    def check_node_failure_tolerance(self, scenario: Scenario) -> PlanSummary:
+    def check_node_failure_tolerance(self, base: Experiment) -> PlanSummary:
         """Check whether the scenario still meets its thresholds when some of its nodes are down.
 
-        The number of failed nodes is `tolerated_node_failures`. The verdict is stored in `status`.
+        The verdict is stored in `status`.
         """
-        self._evaluate(None, scenario, {})
+        self._record(None, verify(self.runner, base, self.rule, self.goal))
         self.limiting_point = self.evaluated_points[0]
         self.status = self.limiting_point.status
         self._add_notes_about_points(None)
@@ -249,104 +277,56 @@ class CapacityPlanner:
                 self.notes.append(message("analysis.undecided_point", reason=reason))
                 break
 
-    def _evaluate(
-        self, at: float | None, variant: Scenario | Message, original_names: Mapping[str, str]
-    ) -> TrialOutcome:
-        """Simulate a result of `resize_group` and its crashes, and record the worst outcome."""
-        if isinstance(variant, Message):
-            return self._record(at, TrialOutcome("fail", reason=variant), [], {})
-        healthy = self._simulate(variant)
-        crashes = self._crash_nodes(healthy, self.options.max_runs)
-        return self._record(at, healthy, crashes, get_hostnames(variant), original_names)
-
-    def _crash_nodes(
-        self, healthy: TrialOutcome, max_runs: int, known: Sequence[CrashOutcome] = ()
-    ) -> list[CrashOutcome]:
-        """Simulate the crashes that the plan must tolerate, except `known`, until one fails."""
-        size, skip, crashes = self.tolerated_node_failures, {each.nodes for each in known}, []
-        if size and healthy.trial and healthy.status != "fail":
-            for each in iter_crash_outcomes(
-                self.runner,
-                self.objectives,
-                healthy.trial,
-                size,
-                max_runs,
-                skip,
-                accepted=self.accepted,
-            ):
-                crashes.append(each)
-                if each.outcome.status == "fail" or self.runner.stop():
-                    break
-        return crashes
-
     def _record(
-        self,
-        at: float | None,
-        healthy: TrialOutcome,
-        crashes: Sequence[CrashOutcome],
-        hostnames: Mapping[str, str],
-        original_names: Mapping[str, str] = {},
-    ) -> TrialOutcome:
-        """Record the worst outcome at a load or node count, and return it."""
-        nodes_down, outcome, damage = max(
-            [*crashes, CrashOutcome((), healthy)], key=lambda c: c.outcome.severity
-        )
-        names = {**original_names, **hostnames}
+        self, at: float | None, found: Sequence[Evidence], original_names: Mapping[str, str] = {}
+    ) -> list[Evidence]:
+        """Record the worst evidence at a load or node count, and return all of it."""
+        worst, system = find_worst(found[::-1]), found[0].experiment.system
+        names = {**original_names, **get_hostnames(system)}
         notes = [
             message(
                 "analysis.lasting_damage",
-                nodes=[names.get(n, n) for n in each.nodes],
-                cause=each.damage.message,
+                nodes=[names.get(name, name) for name in list_nodes_down(each)],
+                cause=damage.message,
             )
-            for each in crashes
-            if each.damage and each.outcome.status == "pass"
+            for each in found
+            if each.leaning == "pass" and (damage := find_damage(each))
         ]
-        if damage and healthy.trial and outcome.status == "fail":
-            notes += _list_next_steps(healthy.trial.scenario, damage)
-        metrics = outcome.trial.metrics if outcome.trial else None
-        workloads = metrics.workloads.values() if metrics else ()
-        resource = find_resource_behind_worst_check(outcome)
+        if worst.leaning == "fail" and (damage := find_damage(worst)):
+            notes += _list_next_steps(system, damage)
+        trial, resource = get_trial(worst), find_resource_behind_worst_check(worst)
+        reason, checks = explain_outcome(worst), list_measured_checks(worst)
+        is_saturated = worst.is_saturated and worst.status == "inconclusive"
+        is_saturated |= [each.text for each in worst.missed] == [SATURATION_THRESHOLD]
+        if trial and trial.busiest_resource and is_saturated:
+            reason = message("overload.saturated", resource=trial.busiest_resource.description)
         point = PlanPoint(
             at=at,
-            status=outcome.status,
-            nodes_down=tuple(original_names.get(name, name) for name in nodes_down),
-            runs=outcome.runs,
-            reason=outcome.reason,
-            thresholds=tuple(outcome.checks),
-            worst_threshold=outcome.worst_check,
+            status=worst.leaning,
+            nodes_down=tuple(original_names.get(name, name) for name in list_nodes_down(worst)),
+            runs=worst.runs or found[0].runs * bool(checks),
+            reason=reason,
+            thresholds=checks,
+            worst_threshold=worst.worst_check if checks else None,
             bottleneck=resource,
-            utilization=metrics.resources.get_utilization(resource)
-            if metrics and resource
+            utilization=_measure_utilization(trial.metrics, resource)
+            if trial and resource
             else None,
-            slowdowns=explain_slowdowns(outcome.trial) if outcome.trial else (),
-            errors=sum((Counter(workload.errors) for workload in workloads), Counter[str]()),
+            slowdowns=explain_slowdowns(trial) if trial else (),
+            errors=sum((Counter(each.errors) for each in worst.workloads.values()), Counter[str]()),
             hostnames=names,
             notes=tuple(dict.fromkeys(notes)),
         )
         self.evaluated_points = [*(p for p in self.evaluated_points if p.at != at), point]
         if self.options.on_point is not None:
             self.options.on_point(point)
-        return outcome
+        return list(found)
 
-    def _simulate(self, scenario: Scenario) -> TrialOutcome:
-        """Simulate a modified scenario and return whether it meets the plan's thresholds.
 
-        One that cannot be deployed is not simulated.
-        """
-        try:
-            for text in scenario.thresholds:
-                parse_scenario_threshold(scenario, text)
-            reason = describe_first_exceeded_hard_limit(scenario)
-        except ThresholdSyntaxError:
-            raise EngineError(
-                f"threshold '{text}' names a node that the plan removes: use a wildcard, as in "
-                "worker-*"
-            ) from None
-        except ScenarioError as error:
-            return reject_invalid_variant(error)
-        if reason is not None:
-            return TrialOutcome("fail", reason=reason)
-        return self.runner.evaluate(scenario, self.objectives, self.options.max_runs)
+def _measure_utilization(metrics: RunMetrics, resource: str) -> float | None:
+    if resource in metrics.bottleneck.tied:
+        return metrics.bottleneck.utilization.value
+    return metrics.resources.get_utilization(resource)
 
 
 def _list_next_steps(scenario: Scenario, damage: Cause) -> list[Message]:

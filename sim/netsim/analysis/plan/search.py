@@ -6,20 +6,14 @@ import math
 import os
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 
-from netsim.analysis.advice.capacity import LoadSearchOptions
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.load_goal import LoadGoal
-from netsim.analysis.advice.objectives import (
-    parse_objectives,
-)
 from netsim.analysis.advice.patch import describe_edits
-from netsim.analysis.advice.trial_runner import (
-    TrialRunner,
-)
-from netsim.analysis.experiment.steady_state import to_steady_state
-from netsim.analysis.failure_matrix.redundancy import list_redundancy_caveats
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
@@ -35,22 +29,22 @@ from netsim.analysis.plan.result import (
     PlanSummary,
 )
 from netsim.analysis.plan.sizing import size_services
-from netsim.analysis.plan.variants import reject_invalid_variant
+from netsim.analysis.plan.thresholds import expand_thresholds
+from netsim.analysis.plan.variants import lacks_nodes
+from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.result_base import get_hostnames, require_known_name
-from netsim.analysis.run import Execution, ProgressCallbacks
-from netsim.core.errors import EngineError
+from netsim.analysis.search.goals import NPlus, list_redundancy_caveats
+from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
 from netsim.core.prices import parse_price
 from netsim.network.build import build_model
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.instance_types import load_machine_catalog
-from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.engines import resolve_engine
 from netsim.simulation.runner.precompile import precompile_engine
-from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
-from netsim.simulation.runner.threads import ThreadPool, resolve_parallel_job_count
 
 #: The further load and memory that the cheapest machines allow for, as a fraction.
 DEFAULT_MARGIN, MAX_MARGIN = 0.2, 10.0
@@ -78,12 +72,14 @@ def plan(
     require_known_name("node group", group, original.nodes)
     for name in question.accept:
         require_known_name("service", name, original.services)
-    objectives = parse_objectives(original, thresholds, question.max_load)
-    scenario = to_steady_state(objectives.apply_to(original), may_grow=True)
+    base = Experiment(
+        original, thresholds=expand_thresholds(original, thresholds, question.max_load)
+    )
+    scenario = base.system
     try:
         build_model(original, audit=True)
     except ScenarioError as error:  # It is an error, not an answer, unless other nodes can help.
-        if group is None or reject_invalid_variant(error).status != "fail":
+        if group is None or not lacks_nodes(error):
             raise
     if group is None and question.n_plus >= (size := len(scenario.node_names())):
         raise EngineError(
@@ -97,27 +93,23 @@ def plan(
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
-    started_at_s, threads = time.perf_counter(), resolve_parallel_job_count(execution.jobs)
-    with (
-        catch_first_ctrl_c() as interrupt,
-        ThreadPool(threads, execution.dask_address) as pool,
-        TrialRunner(engine, seed, pool, interrupt.is_set) as runner,
-    ):
-        planner = CapacityPlanner(runner, objectives, question.n_plus, search, question.accept)
-        candidates: list[PlanCandidate] = []
-        change = None
+    started_at_s, candidates, change = time.perf_counter(), list[PlanCandidate](), None
+    summary, is_interrupted = PlanSummary(unit="/s" if question.max_load else "nodes"), True
+    with open_runner(execution, Effort(), seed, engine) as runner, suppress(Interrupted):
+        planner = CapacityPlanner(runner, NPlus(question.n_plus, question.accept), search)
         if question.cheapest is not None:
-            candidates, change = _find_cheapest_machines(
-                planner, scenario, question.cheapest, types, question.margin
-            )
             summary = PlanSummary(unit="nodes", current=scenario.nodes[question.cheapest].count)
+            candidates, change = _find_cheapest_machines(
+                planner, base, question.cheapest, types, question.margin
+            )
         elif question.max_load is not None:
-            summary = planner.find_max_load(scenario, question.max_load)
+            summary = planner.find_max_load(base, question.max_load)
         elif question.min_nodes is not None:
-            summary = planner.find_min_nodes(scenario, question.min_nodes)
+            summary = planner.find_min_nodes(base, question.min_nodes)
         else:
-            summary = planner.check_node_failure_tolerance(scenario)
-        is_interrupted = interrupt.is_set()
+            summary = planner.check_node_failure_tolerance(base)
+        is_interrupted = runner.stop()
+
     if planner.status not in ("fail", "impossible"):
         planner.notes += _list_caveats(scenario, question, summary)
     elif planner.limiting_point:
@@ -129,7 +121,7 @@ def plan(
     result = PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
-        thresholds=(*objectives.threshold_texts, *defaults),
+        thresholds=(*scenario.thresholds, *defaults),
         implicit_thresholds=len(defaults),
         status="inconclusive" if is_interrupted else planner.status,
         summary=summary,
@@ -180,38 +172,39 @@ def _validate_plan_goal(question: PlanQuestion, *, has_growth: bool, has_catalog
 
 def _find_cheapest_machines(
     planner: CapacityPlanner,
-    scenario: Scenario,
+    base: Experiment,
     group: str,
     types: Sequence[MachineType],
     margin: float,
 ) -> tuple[list[PlanCandidate], ScenarioChange | None]:
     """Size the services, search for the cheapest machines, and update `planner` with the result."""
-    runner, objectives, n_plus = planner.runner, planner.objectives, planner.tolerated_node_failures
-    quiet = replace(planner.options, on_point=None)
-    own = CapacityPlanner(runner, objectives, n_plus, quiet, planner.accepted)
-    scenario = scale_scenario_load(scenario, 1 + margin) if margin else scenario
-    demand, on_point = compute_cpu_demand(scenario, objectives), planner.options.on_point
-    goal = LoadGoal(runner, objectives, 1, quiet.max_runs, min_duration_ps=scenario.duration)
-    if change := size_services(scenario, group, types, demand, goal):
-        scenario = change.apply_to(scenario)
+    runner, n_plus, effort = planner.runner, planner.goal.size, planner.runner.effort
+    own = CapacityPlanner(runner, planner.goal, replace(planner.options, on_point=None))
+    base, verified = base.at_load(1 + margin), {}
+    peak = select_held_peaks(base.list_peaks())[0]
+    demand = compute_cpu_demand(peak.loaded)
+    if change := size_services(runner, base, group, types, demand):
+        base = base.with_changes([change])
         planner.notes += change.list_notes()
-    trials = []
 
-    def simulate(variant: Scenario, count: int) -> PlanPoint:
-        trials.append(own.evaluate_node_count(variant, group, count).trial)
+    def simulate(machine: MachineType, count: int) -> PlanPoint:
+        variant = base.with_system(machine.apply_to(base.system, group))
+        verified[machine.name, count] = own.evaluate_node_count(variant, group, count)[0].experiment
         return own.evaluated_points[-1]
 
-    search = CheapestMachineSearch(
-        scenario, group, n_plus, demand, simulate, runner.stop, on_point, margin
-    )
-    candidates, order = search.run(types), list(search.simulated.values())
-    # The headroom is only an estimate, and crashes take long to simulate.
-    options = LoadSearchOptions(max_runs=1) if n_plus else LoadSearchOptions()
-    for row, each in enumerate(candidates):
-        trial = trials[order.index(each)] if each.status == "pass" else None
-        if trial and (found := own.search_loads(trial.scenario, options)):
-            headroom = max(1.0, found.sustained_load_factor) * (1 + margin) - 1
-            candidates[row] = each.model_copy(update={"headroom": headroom})
+    scenario, on_point = peak.on(base).loaded, planner.options.on_point
+    search = CheapestMachineSearch(scenario, group, n_plus, demand, simulate, on_point, margin)
+    try:
+        candidates, order = search.run(types), list(search.simulated.values())
+        # The headroom is only an estimate, and crashes take long to simulate.
+        rule = effort.probe if n_plus else effort.load
+        for row, each in enumerate(candidates):
+            passed = verified[each.machine, each.count] if each.status == "pass" else None
+            if passed and (found := own.search_loads(passed.at_load(1), rule, effort.tolerance)):
+                headroom = max(margin, found.sustained - 1)
+                candidates[row] = each.model_copy(update={"headroom": headroom})
+    except Interrupted:
+        return sorted(search.simulated.values(), key=lambda each: each.monthly_cost), change
     undecided = [f"{c.count} x {c.machine}" for c in candidates if c.status == "inconclusive"]
     if undecided:
         planner.notes.append(message("analysis.undecided_machines", candidates=undecided))

@@ -4,38 +4,41 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
+from functools import partial
 
 from netsim.analysis.advice.change import ScenarioChange, join_changes
-from netsim.analysis.advice.load_goal import LoadGoal
-from netsim.analysis.advice.search import Changes, ChangeSearch
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.variants import add_nodes
-from netsim.scenario.schema.root import Scenario
+from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
+from netsim.analysis.search.goals import iter_thresholds
+from netsim.analysis.search.shortfall import Shortfall
 
 #: The services are sized on nodes with this many times the CPUs that their work needs.
 AMPLE_CPU_FACTOR = 3
-MAX_STEPS, MAX_TRIES_PER_STEP = 12, 6
 
 
 def size_services(
-    scenario: Scenario,
+    runner: Runner,
+    base: Experiment,
     group: str,
     types: Sequence[MachineType],
     demand: Mapping[str, float],
-    goal: LoadGoal,
 ) -> ScenarioChange | None:
-    """Return the changes without which the services miss a goal even on ample hardware.
+    """Return the changes without which the services fail even on ample hardware.
 
     Args:
-        scenario: The scenario in its steady state.
+        runner: Decides the experiments.
+        base: The scenario, its load and its thresholds.
         group: The node group whose machines may be replaced.
         types: The machine types. The largest one is used.
         demand: The number of CPUs that each service keeps busy.
-        goal: The thresholds.
 
     Returns:
         The changes, or None if none is needed or none helps.
     """
+    scenario, effort = base.system, runner.effort
     machine = max(types, key=lambda each: (_count_cpus(each), each.spec.memory or math.inf))
     count = math.ceil(AMPLE_CPU_FACTOR * math.fsum(demand.values()) / _count_cpus(machine))
     ample = add_nodes(
@@ -48,9 +51,9 @@ def size_services(
         can_grow = all(each and not each.is_global for each in services)
         return new.cost == "resources" and not new.is_manual and can_grow
 
-    search = ChangeSearch.in_memory(ample, MAX_TRIES_PER_STEP)
-    search.admits, search.stop = admits, goal.runner.stop
-    changes = search.prune([], search.improve(goal, (), MAX_STEPS))
+    goal = Goal(partial(iter_thresholds, runner), Shortfall, effort.patch)
+    search = ChangeSearch(base.with_system(ample).with_changes, effort.max_tries, admits=admits)
+    changes = search.prune([], search.improve(goal, (), effort.max_steps))
     return join_changes(changes) if changes else None
 
 

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
+from typing import Any
+
+from pydantic import BaseModel
 
 from netsim.analysis.advice.change import list_labels_of_grown_group
-from netsim.analysis.advice.outcome import TrialOutcome
-from netsim.analysis.rejections import describe_invalid_scenario
 from netsim.core.messages import Message, message
-from netsim.results.schema.thresholds import Status
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import Selector
 
 
 def resize_group(
@@ -29,10 +30,22 @@ def resize_group(
     return variant, {new: old for old, new in names.items() if new != old}
 
 
-def reject_invalid_variant(error: ScenarioError) -> TrialOutcome:
-    """Fail a variant whose tasks do not fit. Any other error says nothing about the swarm."""
-    status: Status = "fail" if error.problems[0].code == "NO_SUITABLE_NODE" else "inconclusive"
-    return TrialOutcome(status, reason=describe_invalid_scenario(error))
+def lacks_nodes(error: ScenarioError) -> bool:
+    """Return whether a variant's tasks do not fit. Any other error says nothing about the swarm."""
+    return error.problems[0].code == "NO_SUITABLE_NODE"
+
+
+def _rename_nodes_in(value: Any, rename: Callable[[str], str]) -> Any:
+    """Return an event, or any value in one, with other names in its selectors."""
+    if isinstance(value, Selector):
+        nodes = tuple(map(rename, value.nodes))
+        return replace(value, text=",".join(nodes) or rename(value.text), nodes=nodes)
+    if isinstance(value, BaseModel):
+        given = value.model_fields_set
+        return value.model_copy(
+            update={k: _rename_nodes_in(v, rename) for k, v in value if k in given}
+        )
+    return tuple(_rename_nodes_in(x, rename) for x in value) if type(value) is tuple else value
 
 
 def _list_nodes_named_in_scenario(scenario: Scenario) -> set[str]:
@@ -46,12 +59,18 @@ def _list_nodes_named_in_scenario(scenario: Scenario) -> set[str]:
 
 
 def _map_pinned_nodes_to_loss_effects(scenario: Scenario) -> dict[str, Message]:
-    """Map each node that a standalone container or workload is tied to, to what its loss breaks."""
+    """Map each node that a container, workload or event is tied to, to what its loss breaks."""
     effects = {
         node: message("analysis.workload_lost", workload=name)
         for name, workload in scenario.load.items()
         for node in (workload.from_, workload.to.node)
     }
+
+    def pin(node: str) -> str:
+        effects[node] = message("analysis.event_lost", node=node)
+        return node
+
+    _rename_nodes_in((scenario.faults, scenario.operations), pin)
     return effects | {
         container.node: message("analysis.container_lost", container=name)
         for name, container in scenario.containers.items()
@@ -172,6 +191,8 @@ def remove_nodes(scenario: Scenario, removed: Collection[str]) -> Scenario:
     return scenario.model_copy(
         update={
             "nodes": groups,
+            "faults": _rename_nodes_in(scenario.faults, lambda x: new_names.get(x, x)),
+            "operations": _rename_nodes_in(scenario.operations, lambda x: new_names.get(x, x)),
             "hypervisors": hypervisors,
             "load": load,
             "outside": scenario.outside.model_copy(update={"load_balancer": balancer}),

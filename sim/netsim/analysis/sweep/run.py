@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
+import itertools
 import os
-from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
-from dataclasses import replace
-from itertools import islice
+import threading
+from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
+from netsim.analysis.experiment.models import describe_invalid_scenario
+from netsim.analysis.experiment.runner import Execution, open_executor
 from netsim.analysis.loading import load
-from netsim.analysis.rejections import describe_invalid_scenario
-from netsim.analysis.run import Execution, ProgressCallbacks
+from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.sweep.axes import drop_duplicate_points, get_axis_values_at
 from netsim.analysis.sweep.cache import get_cache_file, read_cached_point, write_cached_point
 from netsim.analysis.sweep.result import SweepData, SweepPoint
@@ -20,21 +20,17 @@ from netsim.analysis.sweep.sensitivity import (
     rank_parameters_by_influence,
     sample_unit_cube,
 )
-from netsim.analysis.sweep.spec import PointSettings, SweepSpec, read_sweep_file
+from netsim.analysis.sweep.spec import PointSettings, SweepSpec, apply_point, read_sweep_file
 from netsim.analysis.sweep.worker import simulate_point
 from netsim.core.errors import EngineError
+from netsim.core.interrupt import catch_first_ctrl_c
 from netsim.core.messages import message
 from netsim.scenario.key_paths import select_override_path_problems
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.cluster import WorkerDiedError
-from netsim.simulation.runner.executor import (
-    MAX_WORKER_DEATHS_PER_TASK,
-    WorkerPool,
-)
-from netsim.simulation.runner.run import catch_first_ctrl_c, resolve_engine
-from netsim.simulation.runner.threads import resolve_parallel_job_count
+from netsim.simulation.runner.engines import resolve_engine
 
 
 class _PointSimulationArgs(NamedTuple):
@@ -72,7 +68,7 @@ def sweep(
     tasks, cache_files = {}, {}
     for index, point in enumerate(points):
         try:
-            scenario = load(spec.scenario, base.with_values(spec.expand_variant(point.values)))
+            scenario = load(spec.scenario, apply_point(base, spec.expand_variant(point.values)))
         except ScenarioError as error:
             reason = describe_invalid_scenario(error)
             points[index] = point.model_copy(update={"status": "invalid", "reason": reason})
@@ -91,16 +87,21 @@ def sweep(
         else:
             tasks[index] = _PointSimulationArgs(point, scenario, settings)
 
-    with catch_first_ctrl_c() as interrupt:
-        execution = execution or Execution(jobs=1)
-        execution = replace(execution, jobs=resolve_parallel_job_count(execution.jobs))
-        finished = _simulate_points(tasks, execution, interrupt.is_set)
-        for count, point in enumerate(finished, 1):
-            points[point.point] = point
+    def simulate(index: int) -> None:
+        points[index] = point = _simulate_point_on(executor.call, tasks[index], interrupt.is_set)
+        with lock:
             if cache and point.status == "ok":
-                write_cached_point(cache_files[point.point], point)
-            if progress is not None and progress.on_progress is not None:
-                progress.on_progress(count / len(tasks))
+                write_cached_point(cache_files[index], point)
+            if point.status == "not run":
+                interrupt.set()
+            elif progress and progress.on_progress:
+                progress.on_progress(next(finished) / len(tasks))
+
+    lock, finished = threading.Lock(), itertools.count(1)
+    execution = execution if execution and tasks else Execution(jobs=1)
+    with catch_first_ctrl_c() as interrupt, open_executor(execution, is_isolated=True) as executor:
+        executor.map(simulate, tasks)
+
     result = SweepData(
         scenario=" ".join(path.name for path in spec.scenario),
         design=spec.design if sensitivity is None else sensitivity.method,
@@ -127,35 +128,12 @@ def _check_override_paths(spec: SweepSpec, overrides: Overrides) -> None:
             raise ScenarioError(problems) from None
 
 
-def _simulate_points(
-    tasks: Mapping[int, _PointSimulationArgs], execution: Execution, should_stop: Callable[[], bool]
-) -> Iterator[SweepPoint]:
-    """Simulate sweep points and yield each one as it finishes.
-
-    A point whose worker process crashes repeatedly is yielded with an error status.
-    """
-    if execution.dask_address is None and execution.jobs == 1:
-        for task in tasks.values():
-            point = simulate_point(*task)
-            if point.status != "not run":
-                yield point
-            if point.status == "not run" or should_stop():
-                break
-        return
-    remaining, deaths = dict(tasks), Counter[int]()
-    with WorkerPool(execution.dask_address or execution.jobs) as pool:
-        while remaining and not should_stop():
-            try:
-                for index, point in pool.run_tasks(simulate_point, remaining, should_stop):
-                    del remaining[index]
-                    yield point
-            except WorkerDiedError:
-                if execution.dask_address:  # Dask has already retried the point.
-                    raise
-                # Points start in order, so one of the first ones must have been running.
-                deaths.update(islice(remaining, execution.jobs))
-                failure = {"status": "error", "reason": message("analysis.worker_died")}
-                for index in [
-                    index for index in remaining if deaths[index] >= MAX_WORKER_DEATHS_PER_TASK
-                ]:
-                    yield remaining.pop(index).point.model_copy(update=failure)
+def _simulate_point_on(
+    call: Callable[..., SweepPoint | None], task: _PointSimulationArgs, stop: Callable[[], bool]
+) -> SweepPoint:
+    """Simulate a point. One whose worker dies repeatedly gets an error status."""
+    try:
+        return call(simulate_point, *task, stop=stop) or task.point
+    except WorkerDiedError:
+        failure = {"status": "error", "reason": message("analysis.worker_died")}
+        return task.point.model_copy(update=failure)

@@ -54,4 +54,6 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
 
 def _is_offered_load_setting(path: str) -> bool:
     keys = path.split(".")
-    return keys[0] == "load" and len(keys) > 2 and keys[2] in LOAD_DEFINING_WORKLOAD_KEYS
+    return keys[0] == "load" and (
+        len(keys) == 1 or (len(keys) > 2 and keys[2] in LOAD_DEFINING_WORKLOAD_KEYS)
+    )

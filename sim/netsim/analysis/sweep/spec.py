@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -23,7 +23,7 @@ from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
 from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER
 from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.key_paths import select_override_path_problems
-from netsim.scenario.overrides import to_yaml_text
+from netsim.scenario.overrides import Overrides, parse_load_option, to_yaml_text
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
@@ -308,7 +308,7 @@ class _SweepReader:
         first = {path: axis.get_value(0) for path, axis in axes.items()}
         for name, values in (variants or {"": {}}).items():
             try:
-                load(scenario, values | first)
+                load(scenario, apply_point(Overrides(), values | first))
             except ScenarioError as error:
                 for problem in select_override_path_problems(error):
                     # A sweep can only change existing values, so the hint on --add does not apply.
@@ -316,3 +316,11 @@ class _SweepReader:
                     section = ("variants", name) if problem.path in values else ("vary",)
                     path = (*section, problem.path)
                     self._report_problem(path, problem.code, problem.message, help, of_key=True)
+
+
+def apply_point(base: Overrides, values: Mapping[str, str]) -> Overrides:
+    """Return some overrides with the values of a point. The path `load` also takes `--load`."""
+    if (scaling := parse_load_option(values.get("load", ""))) is None:
+        return base.with_values(values)
+    base = base.with_values({path: value for path, value in values.items() if path != "load"})
+    return replace(base, load=base.load * scaling[0], load_rps=scaling[1] or base.load_rps)

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from netsim.analysis.rejections import describe_first_exceeded_hard_limit
-from netsim.analysis.run import Execution, Stopping, run
+from netsim.analysis.experiment.models import describe_first_exceeded_hard_limit
+from netsim.analysis.experiment.runner import Execution
+from netsim.analysis.experiment.stopping import Stopping
+from netsim.analysis.failure_matrix.build import has_matrix_thresholds
+from netsim.analysis.run import run
 from netsim.analysis.sweep.result import MAX_LOAD_METRIC, PRICE_METRIC, MetricValues, SweepPoint
 from netsim.analysis.sweep.spec import PointSettings
 from netsim.core.cause import CauseCode
@@ -37,9 +40,7 @@ def simulate_point(point: SweepPoint, scenario: Scenario, settings: PointSetting
     After Ctrl-C, the point is returned unchanged.
     """
     seed, runs, engine, measure, until_decided = settings
-    has_matrix = "failure_matrix" in measure or any(
-        text.lstrip().startswith("failure_matrix.") for text in scenario.thresholds
-    )
+    has_matrix = "failure_matrix" in measure or has_matrix_thresholds(scenario)
     try:
         if limit := describe_first_exceeded_hard_limit(scenario):
             return point.model_copy(update={"status": "limit", "reason": limit})
@@ -59,9 +60,7 @@ def simulate_point(point: SweepPoint, scenario: Scenario, settings: PointSetting
     except Exception as error:  # One failing point must not end a sweep that may take hours.
         reason = message("analysis.point_failed", error=f"{type(error).__name__}: {error}"[:300])
         return point.model_copy(update={"status": "error", "reason": reason})
-    if result.interrupted or any(
-        w.code == "run_warning.advice_interrupted" for w in result.warnings
-    ):
+    if result.interrupted:
         return point
     return SweepPoint(
         point=point.point,

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 from typing import Literal, NamedTuple
 
-from netsim.analysis.experiment.run_length import WARMUP_FRACTION
-from netsim.analysis.experiment.steady_state import to_steady_state
-from netsim.analysis.failure_matrix.reproduction import build_event_overrides
+from netsim.analysis.experiment.experiment import Experiment, override_duration, select_held_peaks
+from netsim.analysis.experiment.replay import build_event_overrides
+from netsim.analysis.experiment.run_length import fit_period
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.run import run
 from netsim.analysis.what_if.controls import InvalidChangeError
@@ -16,7 +17,6 @@ from netsim.network.build import build_model
 from netsim.results.result import ResultData
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: A preview simulates about this many events, which takes less than a tenth of a second.
 SIM_EVENTS_PER_PREVIEW = 40_000
@@ -35,12 +35,13 @@ class Action(NamedTuple):
 
 def simulate_preview(scenario: Scenario) -> ResultData:
     """Simulate one short run at the peak load, without faults, thresholds or a capacity search."""
-    steady = to_steady_state(scenario).model_copy(update={"thresholds": (), "precision": None})
-    events = estimate_workload_size(build_model(steady))["event"]
-    span_ps = (scenario.duration + scenario.warmup_ps) * SIM_EVENTS_PER_PREVIEW / max(1.0, events)
-    duration_ps = min(scenario.duration, max(MIN_PREVIEW_DURATION_PS, round(span_ps)))
-    length = {"duration": duration_ps, "warmup": round(WARMUP_FRACTION * duration_ps)}
-    return run(steady.model_copy(update=length), runs=1, advice="none")
+    (peak, *_) = select_held_peaks(Experiment(scenario, thresholds=()).list_peaks())
+    period = fit_period(build_model(peak.loaded), SIM_EVENTS_PER_PREVIEW, MIN_PREVIEW_DURATION_PS)
+    return run(
+        replace(peak, period=period).build().model_copy(update={"thresholds": ()}),
+        runs=1,
+        advice="none",
+    )
 
 
 def add_what_if_fault_or_operation(
@@ -66,12 +67,10 @@ def add_what_if_fault_or_operation(
         raise InvalidChangeError(f'cannot {action.verb} "{action.target}": it does not exist')
     verb = "update" if action.verb == "deploy" else action.verb
     values = build_event_overrides(scenario, verb, action.target, WHAT_IF_FAULT_START_S * PS_PER_S)
-    longest = load(
-        file, overrides.with_values(values | {"duration": f"{MAX_WHAT_IF_FAULT_RUN_S}s"})
-    )
+    longest = load(file, overrides.with_values(values | override_duration(MAX_WHAT_IF_FAULT_RUN_S)))
     idle = longest.model_copy(update={"load": {}, "thresholds": (), "precision": None})
     settled_s = run(idle, runs=1, advice="none").timeline[-1].t_s
     duration_s = min(
         MAX_WHAT_IF_FAULT_RUN_S, 10 * math.ceil((settled_s + OBSERVATION_AFTER_SETTLING_S) / 10)
     )
-    return overrides.with_values(values | {"duration": f"{duration_s}s"})
+    return overrides.with_values(values | override_duration(duration_s))

@@ -32,7 +32,7 @@ from netsim.simulation.dataplane.engine import Notification
 from netsim.simulation.dataplane.handlers.opcodes import NotificationKind
 from netsim.simulation.dataplane.load_control import LoadControl
 from netsim.simulation.run import SimulationRun
-from netsim.simulation.runner.run import resolve_engine, select_and_compile_engine
+from netsim.simulation.runner.engines import resolve_engine, select_and_compile_engine
 
 #: The timeline events with which a rolling update or a rollback ends, and the resulting state.
 _UPDATE_STATE_BY_FINAL_EVENT = {
@@ -113,9 +113,9 @@ class Simulation(FaultAndOperationMethods):
             raise EngineError('the flow engine cannot run processes: use engine="fast"')
         model = build_model(self.scenario)
         check_threshold_resources(model)
-        job, _ = select_and_compile_engine(model, resolve_engine(engine), seed, 1, 1, None)
-        self._run = run = SimulationRun(model, seed, 0, engine=job.engine)
-        self._engine = job.engine
+        engine, *_ = select_and_compile_engine(model, resolve_engine(engine), 1, 1, None)
+        self._run = run = SimulationRun(model, seed, 0, engine=engine)
+        self._engine = engine
         self._result: Result | None = None
         #: The pending swarm events, each with a function that tests a timeline entry.
         self._waiters: list[tuple[Callable[[str, str], object], simpy.Event]] = []

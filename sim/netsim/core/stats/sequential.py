@@ -9,9 +9,9 @@ tests/core/stats/test_sequential.py measures the coverage.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 
-from netsim.core.stats.intervals import estimate_mean
+from netsim.core.stats.intervals import Estimate
 
 #: The number of replications before the first check.
 INITIAL_REPLICATIONS = 5
@@ -19,26 +19,15 @@ INITIAL_REPLICATIONS = 5
 MIN_ADDED_REPLICATIONS = 2
 MAX_REPLICATION_GROWTH_FACTOR = 4
 
-PerRunValuesByMetric = Mapping[str, Sequence[float | None]]
 
-
-def compute_relative_ci_half_width(samples: Sequence[float | None]) -> float | None:
-    """Return the half-width of the samples' 95% confidence interval as a fraction of the mean.
-
-    Return None if there are fewer than two samples or if their mean is 0.
-    """
-    estimate = estimate_mean(samples)
-    if (
-        estimate.value is None
-        or estimate.low is None
-        or estimate.high is None
-        or estimate.value == 0
-    ):
+def compute_relative_ci_half_width(estimate: Estimate) -> float | None:
+    """Return the half-width of an interval as a fraction of its value, or None without either."""
+    if not estimate.value or estimate.low is None or estimate.high is None:
         return None
-    return (estimate.high - estimate.low) / 2 / abs(estimate.value)
+    return max(estimate.high - estimate.value, estimate.value - estimate.low) / abs(estimate.value)
 
 
-def find_least_precise_metric(samples: PerRunValuesByMetric) -> tuple[str, float] | None:
+def find_least_precise_metric(estimates: Mapping[str, Estimate]) -> tuple[str, float] | None:
     """Find the metric whose confidence interval is widest relative to its mean.
 
     Return the metric's name and the half-width of its interval as a fraction of the mean. Return
@@ -46,8 +35,8 @@ def find_least_precise_metric(samples: PerRunValuesByMetric) -> tuple[str, float
     """
     half_widths = {
         path: half_width
-        for path, values in samples.items()
-        if (half_width := compute_relative_ci_half_width(values)) is not None
+        for path, each in estimates.items()
+        if (half_width := compute_relative_ci_half_width(each)) is not None
     }
     return max(half_widths.items(), key=lambda item: item[1]) if half_widths else None
 

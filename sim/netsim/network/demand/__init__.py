@@ -6,7 +6,8 @@ bounds, rankings and starting points. It knows nothing of queueing, so it cannot
 sustained.
 
 Read the modules in this order: `ledger` (demand and capacity), `transit` (the cost of the packet
-paths), `times` (response times), `usage` (what a request occupies) and `compute`.
+paths), `times` (response times), `usage` (what a request occupies) and `compute`. `shift`
+updates its result for a few tasks that move.
 """
 
 from netsim.network.demand.compute import (

@@ -10,7 +10,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.ledger import ResourceDemand
 from netsim.network.demand.times import ResponseTimes
 from netsim.network.demand.usage import Usage
-from netsim.network.model.entities import Model, cached_per_model
+from netsim.network.model.entities import Model, cached_per_model, list_peak_models
 from netsim.network.model.manager_costs import ManagerDemand, compute_manager_demand
 from netsim.scenario.call_graph import (
     iter_clients,
@@ -31,7 +31,7 @@ from netsim.scenario.schema.work import CallSpec
 
 @dataclass(frozen=True)
 class Demand:
-    """What the requests need when every workload is at its peak.
+    """What the requests need at the peak of the load that makes a resource busiest.
 
     Attributes:
         resources: The expected utilizations with evenly balanced replicas, the busiest first. They
@@ -66,6 +66,9 @@ class Demand:
 @cached_per_model
 def compute_demand(model: Model) -> Demand:
     """Calculate the demand on a model's initial tasks. Faults and scaling are not considered."""
+    if len(peaks := list_peak_models(model)) > 1:
+        demands = map(compute_demand, peaks)
+        return max(demands, key=lambda each: [x.utilization for x in each.resources[:1]])
     times = ResponseTimes(model, is_lower_bound=False)
     loads = {name: load for name, load in model.scenario.load.items() if load.bulk is None}
     time_s = {name: times.get_response_time_s(times.flows.get(("load", name))) for name in loads}

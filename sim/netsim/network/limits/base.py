@@ -8,7 +8,7 @@ from typing import Literal, get_args
 from pydantic import BaseModel, ConfigDict, Field
 
 from netsim.core.messages import Message, message
-from netsim.network.model.entities import Model, SwarmNode, cached_per_model
+from netsim.network.model.entities import Model, SwarmNode, cached_per_model, list_peak_models
 from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Default fraction of the maximum above which a limit has the status "near".
@@ -133,11 +133,18 @@ def check_limits(model: Model) -> Sequence[Limit]:
     Returns:
         The limits, sorted by status from worst to best and then in the order of the rules.
     """
+    if len(peaks := list_peak_models(model)) > 1:
+        found = sorted((x for each in peaks for x in check_limits(each)), key=lambda x: x.used)
+        return _sort_by_status({(x.id, x.where, x.path): x for x in found}.values())
     limits = [
         limit.model_copy(update={"line": model.scenario.get_position(limit.key_path)[0] or None})
         for rule in LIMIT_RULES
         for limit in rule(model)
     ]
+    return _sort_by_status(limits)
+
+
+def _sort_by_status(limits: Iterable[Limit]) -> list[Limit]:
     return sorted(limits, key=lambda limit: get_args(LimitStatus).index(limit.status))
 
 

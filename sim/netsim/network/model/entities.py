@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import wraps
 from typing import Any, TypeVar
 
@@ -22,6 +22,7 @@ from netsim.network.drivers.registry import (
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps, load_default_kernel_settings
 from netsim.network.node import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name, parallel_link_names
 from netsim.network.traffic import TrafficKind
+from netsim.scenario.peaks import hold_peak, list_peaks
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.nodes import FabricSpec, OutsideSpec
 from netsim.scenario.schema.root import Scenario
@@ -184,6 +185,7 @@ class Model:
         ingress_network: The name of the routing mesh's network.
         tasks_without_address: Names of the tasks that never start because a subnet is full. They
             appear in no other attribute.
+        down_nodes: The nodes that have crashed, in a model from `build_surviving_model`.
         packet_routes: A cache of the packet routes between nodes. Copies of the model share it.
         switch: The device that implements `fabric`.
         cached_function_results: Storage for `cached_per_model`.
@@ -200,6 +202,7 @@ class Model:
     ports: tuple[PublishedPort, ...]
     ingress_network: str = INGRESS_NETWORK_NAME
     tasks_without_address: tuple[str, ...] = ()
+    down_nodes: frozenset[str] = frozenset()
     packet_routes: dict[object, Any] = field(default_factory=dict, repr=False, compare=False)
     switch: Switch = field(init=False, repr=False, compare=False)
     cached_function_results: dict[str, Any] = field(
@@ -279,6 +282,8 @@ class Model:
         """
         chosen, vrrp = self.outside.load_balancer.nodes, self.outside.load_balancer.vrrp
         names = tuple(self.nodes) if isinstance(chosen, str) else chosen
+        if self.down_nodes:
+            names = tuple(name for name in names if name not in self.down_nodes) or names
         if vrrp is None:
             return names
         return tuple(
@@ -307,3 +312,10 @@ def cached_per_model(compute: Callable[[Model], CachedValue]) -> Callable[[Model
 @cached_per_model
 def _count_initial_endpoints(model: Model) -> dict[str, Counter[str]]:
     return count_tasks_by_network_and_node(model.tasks.values())
+
+
+def list_peak_models(model: Model) -> list[Model]:
+    """Return the model at each peak of its load, or only itself if the peaks coincide."""
+    if len(peaks := list_peaks(model.scenario)) == 1:
+        return [model]
+    return [replace(model, scenario=hold_peak(model.scenario, each)) for each in peaks]

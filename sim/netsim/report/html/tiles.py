@@ -126,6 +126,8 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
     p50_s, p99_s = (workload.latency_s[percentile].value for percentile in ("p50", "p99"))
     if p99_s is not None:
         median = f"p50 is {format_duration(p50_s)}"
+        if peak_s := result.summary.peak_latency_s.get("p99"):
+            median += f"; p99 at the peak is {format_duration(peak_s)}"
         yield build_tile("p99 latency", "latency.p99", format_duration(p99_s), median)
     if workload.failed or result.price is None:
         detail = f"including {name_all_events(result)}" if result.failovers else "with all nodes up"

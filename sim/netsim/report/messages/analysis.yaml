@@ -19,7 +19,11 @@ too_little_memory: >-
 not_simulated: costs more, so it was not simulated
 runs_out: "the load exceeds the {{ resource }} in the long run"
 
+event_lost: a fault or operation names {{ node }}, which would be removed
+
 # Notes on a plan
+without_events: >-
+  The max load applies without faults and operations, and is not limited by {{ thresholds | listed }}.
 one_currency: >-
   Only machine types priced in {{ currency }} were compared. Choose a provider with --catalog
   ({{ providers | join(", ") }}).

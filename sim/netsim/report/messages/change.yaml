@@ -8,6 +8,7 @@ nodes: >-
 managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
 spare_replicas: scale {{ service }} from {{ old }} to {{ new }} replicas, to have some in reserve
+autoscale_min: The autoscaler of {{ service }} must keep at least {{ new }} replicas.
 must_be_stateless: This requires {{ service }} to be stateless.
 workers: >-
   give each {{ service }} replica {{ new }} {{ "worker processes" if process_setting else "workers" }} instead of {{ old }}

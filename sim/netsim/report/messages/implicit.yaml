@@ -16,11 +16,14 @@ reachable: all tasks are reachable
 headroom: enough CPU within the measurement's uncertainty
 # Listed only if the capacity search contradicts the runs.
 peak: the peak load can be sustained
+lossless: the swarm recovers, and no request or call fails
+feasible: the swarm can be deployed and has the resources for its load
 
 # Why they are not met.
+loses_work: '{{ "requests or calls fail" if count else "the swarm does not recover" }}'
 fails_if_lasting: >-
-  these runs did not fail, but the capacity search found that this load fails if it lasts
-  {%- if reason %}: {{ reason }}{% endif %}
+  if the peak{% if rps %} of {{ rps | rps }}{% endif %} lasts,
+  {% if reason %}{{ reason }}{% else %}{{ threshold }} {{ "fails" if is_final else "cannot be decided" }}{% endif %}
 still_failing: >-
   {% if error_rate %}{{ error_rate | percent }} of the requests still fail
   {%- else %}requests are still backed up{% endif %} at the end of the run, after

@@ -21,6 +21,7 @@ no_address: "{{ service }} cannot be replaced, because network {{ network }} has
 never_healthy: "no new task of {{ service }} starts, because {{ reason }}"
 overloaded: "{{ resource }} needs {{ utilization | percent }} of its capacity afterward"
 interrupted: the simulation was interrupted
+warmup_events: the scenario already has faults or operations in its warm-up
 never_settles: the swarm does not settle after the crash
 errors_continue: requests still failed or piled up after {{ observed_s | duration }} ({{ target }})
 may_be_overloaded: >-

@@ -10,5 +10,3 @@ cpu_credits: >-
   {{ node }} uses {{ ratio | number(2) }} times its CPU baseline, so it is throttled or surcharged once its CPU credits run out
 after_minutes: this limit is reached after some minutes, later than these runs end
 no_value: threshold {{ threshold }} has no measured value{% if reason %} ({{ reason }}){% endif %}
-invalid: "the scenario is invalid: {{ problem }}"
-nothing_observed: no request started during the measurement

@@ -3,7 +3,7 @@ coarse_search: To save time, few loads were tested; --advice full narrows the in
 at_peak: Workload "{{ workload }}" varies over time and is counted at its peak of {{ peak_rps | rps }}.
 below_autoscale_max: >-
   These figures apply to {{ replicas | plural("replica") }} of {{ service }}. Its autoscaler does not reach {{ max }},
-  because no node can run more, or because a task is saturated before it reaches the target.
+  because no node can run more, a threshold fails before a task reaches the target, or clients keep their connections to the first tasks.
 before_scaling: These figures apply before {{ service }} is scaled to {{ replicas | plural("replica") }}.
 extrapolated: >-
   The max load is extrapolated: it is {{ "%.1f" | format(ratio) }}x the highest load at which the real

@@ -8,7 +8,6 @@ from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES, MIN_RUNS_FOR_T_INTERVA
 from netsim.core.formatting import (
     format_count,
     format_number,
-    format_percent,
     join_with_conjunction,
 )
 from netsim.core.messages import Message, Param
@@ -253,12 +252,6 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         )
     if any(row.errors_for_s.value for row in distinct):
         notes.append("Error duration is the total time with an error rate above 1%.")
-    notes += (
-        f"The update of {row.target} is scaled up from its busiest tasks, which get "
-        f"{format_percent(row.simulated_fraction, 2)} of its requests."
-        for row in distinct
-        if 0 < row.simulated_fraction < 1
-    )
     if reduced := [row for row in distinct if row.workloads_left_out]:
         notes.append(
             f"To save time, {format_count(len(reduced), 'case')} ran only with the workloads that "
@@ -448,10 +441,6 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
     update["failure_matrix"] = None
     failed = format_count(round(run.failed_requests), "failed request")
     expected = f"a typical run, with {failed}"
-    if row.simulated_fraction < 1:
-        expected = f"the whole update, with an estimated {failed}"
-    elif row.workloads_left_out:
-        expected = f"with all workloads; those that were simulated had {failed}"
     return Reproduction(expected, command.model_copy(update=update).format_for_shell())
 
 

@@ -13,14 +13,17 @@ from typing import Any, Literal, NamedTuple
 from pydantic import BaseModel, ConfigDict
 
 from netsim.analysis.advice.patch import Patcher, convert_overrides_to_changes
+from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.loading import load
 from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanQuestion
 from netsim.analysis.plan.search import plan
-from netsim.analysis.run import Execution, ProgressCallbacks, run
+from netsim.analysis.progress import ProgressCallbacks
+from netsim.analysis.run import run
 from netsim.analysis.what_if.controls import build_overrides, list_adjustable_settings
 from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation, simulate_preview
 from netsim.core.errors import Interrupted, NetsimError
+from netsim.core.interrupt import stop_simulations_on_event
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html.page import load_template
 from netsim.report.html.tiles import StatTile, list_run_tiles
@@ -33,7 +36,6 @@ from netsim.results.versions import get_versions
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import stop_simulations_on_event
 
 #: The full simulation starts once no new question has arrived for this long.
 DEBOUNCE_BEFORE_FULL_RUN_S = 0.25

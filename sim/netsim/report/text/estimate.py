@@ -12,6 +12,8 @@ from netsim.report.text.layout import wrap
 def render_estimate(estimate: FirstEstimate) -> str:
     """Return one paragraph with the expected bottleneck and the bound on the load."""
     name = "/".join(estimate.hostnames.get(x, x) for x in estimate.busiest.name.split("/"))
+    if estimate.group:
+        name = f"the busiest {estimate.group} node/{name.partition('/')[2]}"
     text = (
         f"at {format_rps(estimate.load_rps)}, the busiest resource is the "
         f"{render(resource_label(name))}, about {format_percent(estimate.busiest.utilization, 2)} "

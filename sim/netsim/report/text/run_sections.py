@@ -157,7 +157,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
             else "estimate"
             if view.assumptions
             else "",
-            list(_list_capacity_section_content(view, None if workloads else main)),
+            list(_list_capacity_section_content(view, None if workloads else main, result.summary)),
         ),
         TextSection(
             "Workloads", f"including {name_all_events(result)}" if has_events else "", workloads
@@ -230,14 +230,15 @@ def _truncate_table(
 
 
 def _list_capacity_section_content(
-    view: RunView, workload: WorkloadMetrics | None
+    view: RunView, workload: WorkloadMetrics | None, summary: Summary
 ) -> Iterator[SectionContentBlock]:
     figures = [view.current_load, view.max_load]
     if view.current_load and workload:
+        times_s = summary.peak_latency_s or {p: x.value for p, x in workload.latency_s.items()}
         latencies = (
-            f"{p} {format_duration(workload.latency_s[p].value)}"
+            f"{p} {format_duration(times_s[p])}"
             for p in HEADLINE_LATENCY_PERCENTILES
-            if workload.latency_s[p].value is not None
+            if times_s[p] is not None
         )
         figures[0] = view.current_load._replace(detail="   ".join(latencies))
     width = max((len(each.value) for each in figures if each), default=0)

@@ -16,7 +16,7 @@ from netsim.network.limits.connections import (
 from netsim.network.limits.conntrack import check_conntrack_table_capacity
 from netsim.network.limits.dns import check_resolver_rate_limit
 from netsim.network.limits.max_connections import enforced_connection_limits
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import Model, list_peak_models
 from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.problems import PathTuple
@@ -57,6 +57,9 @@ def find_connection_limit_bottleneck(model: Model, busiest: Bottleneck) -> Bottl
     server's maximum counts only if it is exceeded, because its connection count depends on its
     callers' pool sizes and does not grow with the load.
     """
+    if len(peaks := list_peak_models(model)) > 1:
+        found = filter(None, (find_connection_limit_bottleneck(each, busiest) for each in peaks))
+        return min(found, key=lambda each: each.headroom.value or 0.0, default=None)
     limits = {
         "snat_ports": chain(
             check_snat_port_exhaustion(model), check_masquerade_port_exhaustion(model)

@@ -15,15 +15,9 @@ def compute_cpu_credit_burn_ratios(metrics: RunMetrics) -> Iterator[tuple[SwarmN
     type can sustain. Above 1, the node spends CPU credits faster than it earns them (Amazon EC2
     User Guide, Key concepts for burstable performance instances).
     """
-    get_utilization = metrics.resources.get_utilization
     for name, group in metrics.model.scenario.nodes.items():
         if group.cpu_baseline < 1:
-            ratios = [
-                (
-                    node,
-                    get_utilization(node.cpu_resource_name) / group.cpu_baseline,
-                )
-                for node in metrics.model.nodes.values()
-                if node.group == name
-            ]
-            yield max(ratios, key=lambda pair: pair[1])
+            nodes = metrics.model.nodes.values()
+            cpus = {node.cpu_resource_name: node for node in nodes if node.group == name}
+            busiest = metrics.resources.measure_busiest(cpus)
+            yield cpus[busiest.name], busiest.mean / group.cpu_baseline

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 
 import numpy as np
 import numpy.typing as npt
@@ -52,20 +53,26 @@ def compute_mean_latency_ps(
 
 
 def compute_latency_quantile_ps(record: WorkloadRecord, quantile: float) -> float | None:
-    """Return a latency quantile of the measured period, or None if all requests failed.
+    """Return `compute_pooled_quantile_ps` of one run."""
+    return compute_pooled_quantile_ps([record], quantile)
+
+
+def compute_pooled_quantile_ps(runs: Sequence[WorkloadRecord], quantile: float) -> float | None:
+    """Return a latency quantile of the measured requests of all runs, or None if all failed.
 
     The value is the mean latency within the quantile's bucket, so its error is at most 1.6%. A
     request that never finished ranks above all that did. A quantile among those is a lower bound,
     from the time that they had waited.
     """
-    if not (count := count_timed_requests(record)):
+    if not (count := sum(map(count_timed_requests, runs))):
         return None
-    counts, ages_ps = record.counts_by_bucket, record.unserved_ages_ps
+    counts = np.sum([run.counts_by_bucket for run in runs], axis=0)
     bucket = int(counts.cumsum().searchsorted((rank := get_quantile_index(quantile, count)) + 1))
     if bucket == len(counts) or quantile >= 1:
-        longest_ps = int(record.latency_sum_and_max_by_start_slice[:, 2].max())
+        ages_ps = np.concatenate([run.unserved_ages_ps for run in runs])
+        longest_ps = max(int(run.latency_sum_and_max_by_start_slice[:, 2].max()) for run in runs)
         return max(longest_ps, int(np.sort(ages_ps)[rank - count]) if len(ages_ps) else 0)
-    total_ps = math.fsum(record.components_ps[bucket])
+    total_ps = math.fsum(each for run in runs for each in run.components_ps[bucket])
     return total_ps / int(counts[bucket]) if total_ps > 0 else get_bucket_midpoint(bucket)
 
 

@@ -6,7 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from itertools import chain, takewhile
+from typing import NamedTuple
 
 import numpy as np
 
@@ -27,7 +27,7 @@ from netsim.core.stats.vectorized import estimate_columns_by_batch_means as batc
 from netsim.core.stats.vectorized import make_unknown_estimates as unknown_columns
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.results.metrics.latency import find_quantile_bucket, ps_to_seconds
 from netsim.results.metrics.resource_columns import ValuesByColumn
@@ -51,6 +51,31 @@ HARDWARE_RESOURCE_KINDS = (
 )
 BOTTLENECK_RESOURCE_KINDS = (*HARDWARE_RESOURCE_KINDS, "workers", "pool")
 MIN_WAIT_SAMPLES_FOR_P99 = min_samples_for_quantile(0.99)
+
+
+#: The work of this many jobs varies by about 2%, the gap between saturation and 100%.
+MIN_JOBS_TO_SHOW_SATURATION = 2500
+
+
+class Busiest(NamedTuple):
+    """The busiest of several resources, which can be another one in each run.
+
+    Attributes:
+        name: Of those that were the busiest in some run, the one with the highest mean.
+        samples: The highest utilization in each run, from 0 to 1.
+        utilization: Their mean, with its confidence interval.
+        tied: The resources that took turns at being the busiest, if several did.
+    """
+
+    name: str
+    samples: list[float]
+    utilization: Estimate
+    tied: tuple[str, ...] = ()
+
+    @property
+    def mean(self) -> float:
+        """The mean of `samples`."""
+        return self.utilization.value or 0.0
 
 
 def list_resource_names(model: Model) -> Iterator[str]:
@@ -213,13 +238,29 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             "drops": self._drops[:, index].tolist(),
         }
 
-    def iter_utilization_by_run(
-        self, since_ps: int, until_ps: int
-    ) -> Iterator[tuple[str, list[float]]]:
-        """Yield each resource with its utilization in a part of each run, the busiest first.
+    def measure_busiest(self, names: Iterable[str]) -> Busiest:
+        """Find the busiest of some resources in each run. One that does not exist is idle."""
+        names = list(names)
+        if not (known := [name for name in names if name in self]):
+            return Busiest(names[0] if names else "", [0.0] * len(self._tables), Estimate())
+        by_run = self._utilization_by_run[:, [self._index_by_name[name] for name in known]]
+        winners = sorted({known[column] for column in by_run.argmax(axis=1)})
+        name, samples = self.find_busiest(winners), by_run.max(axis=1).tolist()
+        if len(winners) == 1:
+            return Busiest(name, samples, self.estimate_utilization(name))
+        return Busiest(name, samples, estimate_mean(samples).clip(0, 1), tuple(winners))
 
-        CPU limits and connection pools have no time series, and get the value of the whole run.
+    def find_fullest(
+        self, names: Sequence[str], since_ps: int, until_ps: int
+    ) -> tuple[str, list[float]] | None:
+        """Return the resource closest to saturation, and its utilization in a part of each run.
+
+        Among many resources with few jobs each, one is always busy by chance. A run therefore has
+        a busiest resource of its own only among those with many jobs. CPU limits and connection
+        pools have no time series, and get the value of the whole run.
         """
+        if not names:
+            return None
         first, end = -(-since_ps // self._slice_ps), until_ps // self._slice_ps
         by_run = self._utilization_by_run.copy()
         if first < end and until_ps - since_ps < self._duration_ps:
@@ -227,17 +268,23 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
                 busy = table.busy_by_slice_ps[:, first:end].sum(axis=1) / self._slice_ps
                 part = busy / (end - first) / np.maximum(table.get_counter("servers"), 1)
                 np.copyto(values, part[rows], where=(rows >= 0) & table.has_busy_time_series[rows])
-        for index in np.argsort(-by_run.sum(axis=0), kind="stable"):
-            yield self._names[index], by_run[:, index].tolist()
+        columns = [self._index_by_name[name] for name in names]
+        by_run = by_run[:, columns]
+        jobs = self._waits[:, columns] * ((until_ps - since_ps) / self._duration_ps)
+        is_eligible = jobs >= MIN_JOBS_TO_SHOW_SATURATION
+        is_eligible[:, by_run.sum(axis=0).argmax()] = True
+        by_run *= is_eligible
+        column = max(by_run.argmax(axis=1), key=lambda each: by_run[:, each].sum())
+        return names[column], by_run.max(axis=1).tolist()
 
     def find_busiest(self, names: Iterable[str]) -> str:
         """Return the most utilized of the named resources."""
         return max(names, key=self.get_utilization)
 
-    def list_by_kind(self, kind: str) -> list[str]:
-        """Return the names of all resources of one kind, the busiest first."""
+    def list_by_kind(self, *wanted: str) -> list[str]:
+        """Return the names of all resources of these kinds, the busiest first."""
         kinds = self._merge_kinds_or_nodes_across_runs("kinds")
-        return [self._names[index] for index in self._busiest_first if kinds[index] == kind]
+        return [self._names[index] for index in self._busiest_first if kinds[index] in wanted]
 
     def build_resources_csv_columns(self) -> ValuesByColumn:
         """Return the metrics of all resources as the columns of `resources.csv`."""
@@ -395,6 +442,22 @@ def _compute_batch_utilization(table: ResourceTable, record: RunRecord) -> Float
     return utilization
 
 
+def measure_bottleneck(resources: ResourceStatistics) -> Busiest:
+    """Return the busiest of the resources that can limit the load."""
+    # A saturated CPU or link is the cause, and the full pools in front of it are symptoms.
+    hardware = resources.measure_busiest(resources.list_by_kind(*HARDWARE_RESOURCE_KINDS))
+    if hardware.mean >= SATURATED_UTILIZATION:
+        return hardware
+    return resources.measure_busiest(resources.list_by_kind(*BOTTLENECK_RESOURCE_KINDS))
+
+
+def list_node_resources(node: SwarmNode, metric: str) -> Sequence[str]:
+    """Return the resources behind a node's `cpu`, `nic_tx` or `nic_rx`."""
+    if metric == "cpu":
+        return [node.cpu_resource_name]
+    return node.tx_queue_names_per_link if metric == "nic_tx" else node.switch_port_names_per_link
+
+
 def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     """Return the busiest resource that can limit the load, and its headroom.
 
@@ -402,26 +465,16 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     CPU with SMT (hyper-threading), it takes into account that a core's second thread adds less
     capacity than its first.
     """
-    saturated = takewhile(
-        lambda name: resources.get_utilization(name) >= SATURATED_UTILIZATION, resources
-    )
-    # A saturated CPU or link is the cause, and the full pools in front of it are symptoms.
-    candidates = chain(
-        (name for name in saturated if resources.get_kind(name) in HARDWARE_RESOURCE_KINDS),
-        takewhile(resources.get_utilization, resources),
-    )
-    name = next(
-        (name for name in candidates if resources.get_kind(name) in BOTTLENECK_RESOURCE_KINDS), None
-    )
-    if name is None:
+    busiest = measure_bottleneck(resources)
+    if not busiest.mean:
         return Bottleneck(resource=None, utilization=Estimate(), headroom=Estimate())
     smt_by_cpu = {
         node.cpu_resource_name: (node.cores, node.speed_with_busy_smt_sibling)
         for node in model.nodes.values()
         if node.speed_with_busy_smt_sibling is not None
     }
-    smt = smt_by_cpu.get(name, (1, 1.0))
-    utilization = resources[name].utilization
+    smt = smt_by_cpu.get(busiest.name, (1, 1.0))
+    utilization = busiest.utilization
     headroom = utilization.map_decreasing(
         lambda busy: (
             compute_smt_throughput(1, *smt) / compute_smt_throughput(busy, *smt) - 1
@@ -431,7 +484,9 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     )
     if headroom.high == math.inf:
         headroom = Estimate(headroom.value)
-    return Bottleneck(resource=name, utilization=utilization, headroom=headroom)
+    return Bottleneck(
+        resource=busiest.name, tied=busiest.tied, utilization=utilization, headroom=headroom
+    )
 
 
 def compute_node_metrics(
@@ -442,12 +497,8 @@ def compute_node_metrics(
     return {
         name: NodeMetrics(
             cpu=resources.estimate_utilization(node.cpu_resource_name),
-            nic_tx=resources.estimate_utilization(
-                resources.find_busiest(node.tx_queue_names_per_link)
-            ),
-            nic_rx=resources.estimate_utilization(
-                resources.find_busiest(node.switch_port_names_per_link)
-            ),
+            nic_tx=resources.measure_busiest(node.tx_queue_names_per_link).utilization,
+            nic_rx=resources.measure_busiest(node.switch_port_names_per_link).utilization,
             tasks=task_counts[name],
             conntrack_peak=max(record.conntrack_peak.get(name, 0) for record in records),
         )

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
+from netsim.network.build import build_surviving_model
 from netsim.network.model.entities import Model
 from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.results.metrics.failovers import compute_failover_metrics
@@ -51,6 +52,15 @@ class RunMetrics:
         return add_response_time_to_think_time(self.model, self.workloads)
 
     @cached_property
+    def surviving_model(self) -> Model | None:
+        """The swarm that the first run's events leave. None without events, or if it is unknown."""
+        run = self.records[0]
+        # The demand model knows only the first primary of a replica set.
+        if not run.final_services or self.model.scenario.replica_sets:
+            return None
+        return build_surviving_model(self.measured_model, run.final_services, run.down_nodes)
+
+    @cached_property
     def calm_periods(self) -> list[Period]:
         """The time before the first fault or operation, and the time after the last recovery."""
         return list_calm_periods(self.model.scenario, self.records)
@@ -71,11 +81,36 @@ def compute_run_metrics(
         brief: Whether to skip the confidence intervals of resources and the data for charts.
 
     Returns:
-        The metrics.
+        The metrics. Their model and records leave out the events of the warm-up.
     """
+    if model.scenario.undisturbed_ps < 0:
+        model, records = _drop_warmup_events(model), [*map(_drop_warmup_effects, records)]
     resources = ResourceStatistics(records, brief=brief)
     workloads = {
         name: compute_workload_metrics(name, load, records, brief=brief)
         for name, load in model.scenario.load.items()
     }
     return RunMetrics(model, records, workloads, resources, find_bottleneck(model, resources))
+
+
+def _drop_warmup_events(model: Model) -> Model:
+    later = {
+        key: tuple(each for each in getattr(model.scenario, key) if each.at >= 0)
+        for key in ("faults", "operations")
+    }
+    return replace(model, scenario=model.scenario.model_copy(update=later))
+
+
+def _drop_warmup_effects(record: RunRecord) -> RunRecord:
+    later = [index for index, event in enumerate(record.failovers) if event["at_s"] >= 0]
+    if not any(x["what"] == "unhealthy" and float(str(x["t_s"])) >= 0 for x in record.timeline):
+        for tasks in (each.tasks for each in record.endpoints.values()):  # They count the warm-up.
+            tasks.update({name: task._replace(unhealthy_count=0) for name, task in tasks.items()})
+    return replace(
+        record.with_events(later),
+        job_interruptions=[each for each in record.job_interruptions if each.at_ps >= 0],
+        sessions={
+            name: replace(each, outages_ps=each.outages_ps[each.outages_ps[:, 2] >= 0])
+            for name, each in record.sessions.items()
+        },
+    )

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from itertools import islice
+from itertools import islice, product
 
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
-from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
+from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, list_node_resources
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.base import SamplesByMetric
 
@@ -43,6 +43,9 @@ def collect_per_run_values_by_metric(metrics: RunMetrics, max_resources: int) ->
             by_run = resources.get_per_run_metric_values(name)
             samples[node_paths.get(name, f"resources.{name}.utilization")] = by_run["utilization"]
             samples[f"resources.{name}.wait_s.mean"] = by_run["wait_s.mean"]
+    for node, metric in product(metrics.model.nodes.values(), ("nic_tx", "nic_rx")):
+        if (path := f"nodes.{node.name}.{metric}") in samples:  # A bond has several links.
+            samples[path] = [*resources.measure_busiest(list_node_resources(node, metric)).samples]
     return {
         path: [
             None if value is None else float(f"{value:.{SAMPLE_SIGNIFICANT_DIGITS}g}")

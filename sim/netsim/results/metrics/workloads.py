@@ -6,6 +6,7 @@ come from batch means, and for percentiles from order statistics.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from itertools import pairwise
 
@@ -19,6 +20,7 @@ from netsim.core.stats.intervals import (
     REASON_NO_DATA,
     REASON_SINGLE_RUN,
     Estimate,
+    compute_std_to_ci_half_width_factor,
     estimate_by_batch_means,
     estimate_mean,
 )
@@ -31,6 +33,7 @@ from netsim.results.metrics.attribution import compute_latency_breakdown_s
 from netsim.results.metrics.latency import (
     compute_latency_quantile_ps,
     compute_mean_latency_ps,
+    compute_pooled_quantile_ps,
     count_timed_requests,
     find_quantile_bucket,
     ps_to_seconds,
@@ -254,8 +257,8 @@ def _estimate_percentile(
 ) -> Estimate:
     """Estimate a latency percentile, such as `p99`, with its confidence interval.
 
-    With several runs, the interval comes from the per-run values in `samples`. With a single run,
-    it comes from `batches`, the equal periods into which that run is divided.
+    The value is that of the pooled requests. With several runs, the interval comes from the per-run
+    values in `samples`. With one, it comes from `batches`, the equal periods of that run.
     """
     quantile, values = LATENCY_QUANTILES[name], samples[f"latency_s.{name}"]
     fewest = min(filter(None, map(count_timed_requests, runs)), default=0)
@@ -263,8 +266,11 @@ def _estimate_percentile(
     if fewest < needed:
         reason = message("estimate.few_requests", percentile=name, needed=needed, completed=fewest)
         return Estimate(reason=reason if fewest else REASON_NO_DATA)
-    if len(runs) > 1:
+    if len(runs) > 1 and quantile >= 1:
         return estimate_mean(values).clip(0)
+    if len(runs) > 1:
+        pooled_s = ps_to_seconds(compute_pooled_quantile_ps(runs, quantile)) or 0.0
+        return _estimate_by_sectioning(pooled_s, [each for each in values if each is not None])
     run, value = runs[0], values[0] or 0.0
     if quantile >= 1:
         return Estimate(value, reason=REASON_SINGLE_RUN)
@@ -277,20 +283,37 @@ def _estimate_percentile(
     return Estimate(value, min(low, value), max(high, value))
 
 
+def _estimate_by_sectioning(pooled: float, values: Sequence[float]) -> Estimate:
+    """Return a t interval from the spread of each run's quantile around the pooled one.
+
+    See Nakayama, "Confidence Intervals for Quantiles Using Sectioning When Applying
+    Variance-Reduction Techniques", ACM TOMACS 24(4), 2014.
+    """
+    if len(values) < 2:
+        return Estimate(pooled, reason=REASON_SINGLE_RUN)
+    deviation = math.sqrt(math.fsum((each - pooled) ** 2 for each in values) / (len(values) - 1))
+    half_width = deviation * compute_std_to_ci_half_width_factor(len(values))
+    return Estimate(pooled, pooled - half_width, pooled + half_width).clip(0)
+
+
 def _estimate_latency_breakdown(
     runs: Sequence[WorkloadRecord], percentile: str
 ) -> dict[str, Estimate]:
     """Estimate the seconds that a request at a latency percentile spends in each stage.
 
-    Runs in which no request completed are left out.
+    Runs in which no request completed are left out. The stages add up to the pooled percentile.
     """
     quantile = LATENCY_QUANTILES[percentile]
     splits = [
         split for run in runs if (split := compute_latency_breakdown_s(run, quantile)) is not None
     ]
+    pooled_s = ps_to_seconds(compute_pooled_quantile_ps(runs, quantile)) or 0.0
+    total_s = math.fsum(time_s for split in splits for time_s in split.values())
+    scale = pooled_s * len(splits) / total_s if total_s and runs[1:] else 1.0
     stages = sorted({stage for split in splits for stage in split})
     return {
-        stage: estimate_mean(split.get(stage, 0.0) for split in splits).clip(0) for stage in stages
+        stage: estimate_mean(scale * split.get(stage, 0.0) for split in splits).clip(0)
+        for stage in stages
     }
 
 

@@ -441,7 +441,7 @@ def get_milestone_s(event: RecordedEvent, name: str) -> float | None:
     return cast("float | None", event.get(name))
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, weakref_slot=True)
 class RunRecord:
     """Everything that was recorded in one run (replication).
 
@@ -474,6 +474,7 @@ class RunRecord:
         endpoints: The record of each service and standalone container that had a task, by name.
         accounts: The work that has started, ended or is in progress at each place, over time.
         failures: The failed and stalled requests, by workload, cause and time.
+        down_nodes: The nodes that crashed and did not return.
         final_services: The services after the last fault or operation. Empty if there was none, or
             if the swarm may still change.
     """
@@ -504,6 +505,7 @@ class RunRecord:
     endpoints: dict[str, EndpointRecord] = field(default_factory=dict)
     accounts: dict[Place, Account] = field(default_factory=dict)
     failures: list[FailedRequests] = field(default_factory=list)
+    down_nodes: tuple[str, ...] = ()
     final_services: dict[str, PlacedService] = field(default_factory=dict)
 
     def with_events(self, indexes: Sequence[int]) -> RunRecord:

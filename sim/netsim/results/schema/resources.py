@@ -44,8 +44,10 @@ class Bottleneck(ResultModel):
 
     resource: str | None
     """The name of the resource. Null if all resources were idle."""
+    tied: tuple[str, ...] = ()
+    """If the busiest resource differs from run to run, that of each run, without repeats."""
     utilization: Estimate
-    """The utilization of the resource, from 0 to 1."""
+    """The utilization of each run's busiest resource, from 0 to 1, averaged over the runs."""
     headroom: Estimate
     """The additional load that would saturate it, as a fraction of the current load."""
     line: int = 0

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
+
+import numpy as np
 
 from netsim.core.messages import message
 from netsim.core.metrics import LATENCY_QUANTILES
@@ -19,7 +22,7 @@ from netsim.results.metrics.connection_limits import find_connection_limit_bottl
 from netsim.results.metrics.failovers import collect_longest_recovery_step_times_s
 from netsim.results.metrics.latency import count_timed_requests
 from netsim.results.metrics.queues import compute_queue_metrics
-from netsim.results.metrics.resources import list_resource_names
+from netsim.results.metrics.resources import list_node_resources, list_resource_names
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import compute_session_metrics
 from netsim.results.metrics.workloads import add_interval_from_run_segments
@@ -40,6 +43,7 @@ from netsim.results.thresholds.missed_milestones import evaluate_missed_mileston
 from netsim.results.thresholds.verdict import (
     QUANTILE_ACROSS_RUNS_BY_SUFFIX,
     build_verdict,
+    get_threshold_unit,
     get_workload_metric,
     judge_estimate_against_threshold,
     select_worst_verdict,
@@ -53,7 +57,7 @@ from netsim.scenario.thresholds import (
     parse_thresholds,
 )
 
-_COUNT_METRICS = ("completed", "failed", "drops", "lost", "disconnections")
+COUNT_METRICS = ("completed", "failed", "drops", "lost", "disconnections")
 
 
 def evaluate_thresholds(
@@ -74,23 +78,6 @@ def evaluate_thresholds(
         line, column = scenario.get_position(("thresholds", index))
         verdict = _evaluate_threshold(threshold, metrics, baseline)
         verdicts.append(verdict.model_copy(update={"line": line, "column": column}))
-    return verdicts
-
-
-def reevaluate_matrix_thresholds(
-    scenario: Scenario, verdicts: Sequence[ThresholdResult], summary: Summary
-) -> list[ThresholdResult]:
-    """Return `verdicts` with the thresholds on the failure matrix evaluated again.
-
-    The failure matrix is a set of extra simulations, one for each node failure or service update.
-    They run after the other thresholds have been evaluated, and `summary` has their results.
-    """
-    verdicts = list(verdicts)
-    for index, threshold in enumerate(parse_thresholds(scenario)):
-        if threshold.kind == "failure_matrix":
-            position = {"line": verdicts[index].line, "column": verdicts[index].column}
-            verdict = evaluate_failure_matrix_threshold(threshold, summary)
-            verdicts[index] = verdict.model_copy(update=position)
     return verdicts
 
 
@@ -156,6 +143,8 @@ def _evaluate_threshold(
         "session": metrics.model.scenario.sessions,
     }
     names = threshold.filter_matching_names(candidates.get(threshold.kind, ())) or [threshold.name]
+    if threshold.kind in ("node", "resource") and names[1:] and not threshold.relative:
+        return _judge_worst_of_each_run(threshold, names, metrics)
     if not threshold.relative:
         verdicts = [
             judge_estimate_against_threshold(
@@ -174,6 +163,31 @@ def _evaluate_threshold(
     return evaluate_threshold_against_baseline(threshold, names, baseline, runs)
 
 
+def _judge_worst_of_each_run(
+    threshold: Threshold, names: Sequence[str], metrics: RunMetrics
+) -> ThresholdResult:
+    """Judge a threshold on several nodes or resources. The worst may be another in each run."""
+
+    def sample(name: str) -> Sequence[float | None]:
+        if threshold.kind == "node":
+            parts = list_node_resources(metrics.model.nodes[name], threshold.metric)
+            return metrics.resources.measure_busiest(parts).samples
+        path = "wait_s.mean" if threshold.metric == "wait" else threshold.metric
+        return metrics.resources.get_per_run_metric_values(name)[path]
+
+    values = np.array([*map(sample, names)], float)
+    badness = np.nan_to_num(values if "<" in threshold.op else -values, nan=-np.inf)
+    rows = badness.argmax(axis=0)
+    name = names[max(rows, key=lambda row: badness[row].sum())]
+    estimate = _get_estimate(threshold, name, metrics)
+    if len(set(rows)) > 1:
+        worst = values[rows, np.arange(len(rows))]
+        highest = 1 if get_threshold_unit(threshold) == "share" else math.inf
+        estimate = estimate_mean(worst[~np.isnan(worst)].tolist()).clip(0, highest)
+    estimate = _scale_count(threshold, estimate, metrics)
+    return judge_estimate_against_threshold(threshold, estimate, len(rows), name)
+
+
 def _evaluate_failover_threshold(threshold: Threshold, metrics: RunMetrics) -> ThresholdResult:
     milestone = RESULT_FIELD_BY_FAILOVER_METRIC.get(threshold.metric, f"{threshold.metric}_s")
     if missed := evaluate_missed_milestone(threshold, milestone, metrics.records):
@@ -187,7 +201,7 @@ def _evaluate_failover_threshold(threshold: Threshold, metrics: RunMetrics) -> T
 
 def _scale_count(threshold: Threshold, estimate: Estimate, metrics: RunMetrics) -> Estimate:
     """Convert a count to `metrics.count_period_ps`. Any other metric is returned unchanged."""
-    if not metrics.count_period_ps or threshold.metric not in _COUNT_METRICS:
+    if not metrics.count_period_ps or threshold.metric not in COUNT_METRICS:
         return estimate
     factor = metrics.count_period_ps / metrics.records[0].duration_ps
     return estimate.map_increasing(lambda count: count * factor)

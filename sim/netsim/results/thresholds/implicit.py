@@ -77,7 +77,10 @@ def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[Th
         yield from judge_backlog(place, metrics)
         yield from () if may_fail else judge_calm_errors(place, metrics)
     yield from judge_cpu_credits(metrics)
-    yield from _list_exceeded_limits(metrics.measured_model, findings)
+    exceeded = list(_list_exceeded_limits(metrics.measured_model, findings))
+    if not exceeded and (survivors := metrics.surviving_model) and survivors.down_nodes:
+        exceeded += _list_exceeded_limits(survivors, collect_findings(survivors))
+    yield from exceeded
     for name in sorted(split_endpoints_by_load(scenario)[0]):
         yield from judge_backlog(Place("service", name), metrics)
     yield from judge_capacity(metrics)

@@ -9,14 +9,12 @@ from statistics import fmean
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL, SATURATED_UTILIZATION
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
-from netsim.network.build import replace_services
 from netsim.network.demand import ResourceDemand, find_limiting_resources
 from netsim.network.model.entities import Model
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
@@ -25,7 +23,6 @@ from netsim.results.thresholds.verdict import (
     keep_worst,
 )
 from netsim.scenario.open_load import keep_lasting_load, split_endpoints_by_load
-from netsim.scenario.schema.root import Scenario
 
 
 def judge_capacity(metrics: RunMetrics) -> list[ThresholdResult]:
@@ -44,9 +41,8 @@ def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         operation.at < MIN_CALM_PERIOD_PS for operation in scenario.operations
     )
     limiting = [] if may_grow else _find_limiting(model, scenario.undisturbed_ps, {})
-    # The demand model knows only the first primary of a replica set.
-    if (final := metrics.records[0].final_services) and not scenario.replica_sets:
-        limiting += _find_limiting(replace_services(model, final), scenario.duration, {})
+    if metrics.surviving_model:
+        limiting += _find_limiting(metrics.surviving_model, scenario.duration, {})
     closed_rps = {
         name: metrics.workloads[name].throughput_per_s.low or 0.0
         for name, load in scenario.load.items()
@@ -91,65 +87,33 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     model, resources = metrics.model, metrics.resources
     open_endpoints, elastic = split_endpoints_by_load(model.scenario)
 
-    def has_only_open_load(name: str) -> bool:
-        return resources.get_kind(name) in BOTTLENECK_RESOURCE_KINDS and (
-            not elastic or _belongs_to(model, name, open_endpoints - elastic)
-        )
-
+    names = resources.list_by_kind(*BOTTLENECK_RESOURCE_KINDS)
+    if elastic:
+        names = [name for name in names if _belongs_to(model, name, open_endpoints - elastic)]
     for since_ps, until_ps, _ in metrics.calm_periods if open_endpoints - elastic else ():
         if until_ps < min(MIN_CALM_PERIOD_PS, model.scenario.duration):
             continue
-        for name, samples in resources.iter_utilization_by_run(since_ps, until_ps):
-            if has_only_open_load(name):
-                # The part before or after an event is often too short for a useful interval.
-                is_whole, mean = (
-                    until_ps - since_ps == model.scenario.duration,
-                    min(1.0, fmean(samples)),
-                )
-                high = _estimate_utilization(samples).high if is_whole else mean
-                reason = message(
-                    "implicit.saturated",
-                    resource=name,
-                    utilization=mean,
-                    is_noisy=mean < SATURATED_UTILIZATION,
-                )
-                yield build_condition_verdict(
-                    "capacity",
-                    message("implicit.capacity"),
-                    reason if (high or 0) >= SATURATED_UTILIZATION else None,
-                    "inconclusive",
-                    margin=compute_margin(mean, "<", SATURATED_UTILIZATION),
-                )
-                break
-
-
-def judge_peak_load(
-    scenario: Scenario, summary: Summary, status: str, *, is_constant: bool
-) -> Iterator[ThresholdResult]:
-    """Yield a verdict if the capacity search found that the current load fails.
-
-    The runs may then have passed by being too short or too few. A peak that ends may leave a
-    backlog and slow requests behind without harm, but errors can be a collapse that only some runs
-    show. The max load says nothing about a swarm that operations change.
-
-    If the `status` of the runs is a pass, the evidence conflicts and the verdict is inconclusive.
-    If they are undecided, it fails, provided that the load `is_constant` and a lower one failed.
-    """
-    unmet = summary.capacity.unmet_at_peak if summary.capacity else ()
-    rates = [load.rate for load in scenario.load.values() if load.rate]
-    if any(rate.points[-1][1] < rate.peak_per_s for rate in rates):
-        unmet = tuple(each for each in unmet if each.endswith((".errors", "healthy")))
-    is_judged = scenario.has_implicit_thresholds and not scenario.is_load_assumed
-    if not (is_judged and summary.capacity) or any(
-        x.scale or x.update for x in scenario.operations
-    ):
-        return
-    reason = message("implicit.fails_if_lasting", reason=summary.overload_reason)
-    if unmet and status == "pass":
-        yield build_condition_verdict("peak", message("implicit.peak"), reason, "inconclusive")
-    is_steady = is_constant and len(rates) == len(scenario.load) and not scenario.has_task_changes
-    if status == "inconclusive" and is_steady and (summary.capacity.factor.high or 1) < 1:
-        yield build_condition_verdict("peak", message("implicit.peak"), reason)
+        if busiest := resources.find_fullest(names, since_ps, until_ps):
+            name, samples = busiest
+            # The part before or after an event is often too short for a useful interval.
+            is_whole, mean = (
+                until_ps - since_ps == model.scenario.duration,
+                min(1.0, fmean(samples)),
+            )
+            high = _estimate_utilization(samples).high if is_whole else mean
+            reason = message(
+                "implicit.saturated",
+                resource=name,
+                utilization=mean,
+                is_noisy=mean < SATURATED_UTILIZATION,
+            )
+            yield build_condition_verdict(
+                "capacity",
+                message("implicit.capacity"),
+                reason if (high or 0) >= SATURATED_UTILIZATION else None,
+                "inconclusive",
+                margin=compute_margin(mean, "<", SATURATED_UTILIZATION),
+            )
 
 
 def judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
@@ -160,9 +124,10 @@ def judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     for node, ratio in compute_cpu_credit_burn_ratios(metrics):
         if not ratio:
             continue
-        samples = metrics.resources.get_per_run_metric_values(node.cpu_resource_name)["utilization"]
+        group = (x.cpu_resource_name for x in metrics.model.nodes.values() if x.group == node.group)
+        samples = metrics.resources.measure_busiest(group).samples
         baseline = metrics.model.scenario.nodes[node.group].cpu_baseline
-        estimate = _estimate_utilization([each or 0.0 for each in samples])
+        estimate = _estimate_utilization(samples)
         status = judge_confidence_interval_against_limit(estimate, "<=", baseline)
         reason = (
             message("overload.cpu_credits", node=node.name, ratio=ratio)

@@ -3,16 +3,16 @@
 from collections.abc import Mapping
 from typing import Annotated, Any, ClassVar
 
-from pydantic import Field, PrivateAttr
+from pydantic import Field
 
 from netsim.scenario.problems import join_quoted, suggest_closest_name
 from netsim.scenario.schema.attachments import SingleNetworkAttachment
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.targets import SelectorField
 from netsim.scenario.schema.types import (
-    DurationPs,
     NonEmptyText,
     SchemaModel,
+    SignedDurationPs,
     ValidatedName,
     make_integer_range_parser,
     make_schema_error,
@@ -29,8 +29,10 @@ class ScheduledEvent(SchemaModel):
     the target.
     """
 
-    at: DurationPs = Field(
-        default=0, description="Time of the event, counted from the end of the warm-up."
+    at: SignedDurationPs = Field(
+        default=0,
+        description="Time of the event, counted from the end of the warm-up. An event with a "
+        "negative time happens during the warm-up, and only the state that it leaves is judged.",
     )
 
     verbs: ClassVar[tuple[str, ...]] = ()
@@ -124,17 +126,6 @@ class OperationSpec(ScheduledEvent):
     disconnect: dict[ValidatedName, ValidatedName] | None = Field(
         default=None, description="Network to disconnect from, by container."
     )
-
-    _sampled_tasks: tuple[str, ...] = PrivateAttr(default=())
-
-    @property
-    def sampled_tasks(self) -> tuple[str, ...]:
-        """The only tasks that an update replaces, or empty for all. A scenario cannot set this."""
-        return self._sampled_tasks
-
-    def limit_update_to_tasks(self, names: tuple[str, ...]) -> None:
-        """Make an update replace only these tasks, as a sample of one that takes very long."""
-        self._sampled_tasks = names
 
     def list_network_updates(self) -> list[tuple[str, tuple[str, ...]]]:
         """Return each service whose `networks` this operation updates, with its new networks."""

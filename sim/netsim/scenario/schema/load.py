@@ -51,11 +51,13 @@ class ArrivalRate:
         kind: The distribution of interarrival times: "poisson", "constant" or "lognormal".
         points: The rate over time, interpolated linearly. A constant rate has one point.
         cv: The coefficient of variation of lognormal interarrival times.
+        speed: How many times faster than real time a recorded series is replayed.
     """
 
     kind: str
     points: tuple[LoadProfilePoint, ...]
     cv: float = 1.0
+    speed: float = 1.0
 
     @property
     def peak_per_s(self) -> float:

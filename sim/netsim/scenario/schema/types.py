@@ -269,6 +269,11 @@ def _parse_polling_interval(value: Any) -> int:
     return interval_ps
 
 
+def _parse_signed_duration(value: Any) -> int:
+    is_negative = isinstance(value, str) and value.startswith("-")
+    return -units.parse_duration(value[1:]) if is_negative else units.parse_duration(value)
+
+
 def _make_quantity_parser(parse: Callable[..., Any], pattern: str, **options: bool) -> ValueParser:
     return ValueParser(partial(parse, **options), build_string_json_schema(pattern))
 
@@ -284,6 +289,9 @@ _BASELINE_THRESHOLD_SCHEMA = {
 
 #: Picoseconds.
 DurationPs = Annotated[int, _make_quantity_parser(units.parse_duration, DURATION_PATTERN)]
+SignedDurationPs = Annotated[
+    int, _make_quantity_parser(_parse_signed_duration, "^-?" + DURATION_PATTERN[1:])
+]
 PositiveDurationPs = Annotated[
     int, _make_quantity_parser(units.parse_duration, DURATION_PATTERN, positive=True)
 ]

@@ -34,6 +34,10 @@ def _check_event_time(collector: ProblemCollector, path: PathTuple, event: Sched
         time, end = map(format_exact_duration, (event.at, collector.scenario.duration))
         text = f"the event at {time} would never happen because the run ends at {end}"
         collector.report((*path, "at"), "OUT_OF_RANGE", text, 'lower "at" or raise "duration"')
+    elif event.at < -collector.scenario.warmup_ps:
+        time, start = map(format_exact_duration, (-event.at, collector.scenario.warmup_ps))
+        text = f"the event at -{time} would never happen because the run starts at -{start}"
+        collector.report((*path, "at"), "OUT_OF_RANGE", text, 'raise "at" or "warmup"')
 
 
 def _check_operation(

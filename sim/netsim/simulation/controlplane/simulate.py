@@ -53,10 +53,12 @@ def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
 
     The keys are field names of `RunRecord`.
     """
-    outcomes = evaluate_recovery_outcomes(swarm)
+    outcomes, events = evaluate_recovery_outcomes(swarm), collect_failovers(swarm)
+    crashes = (x for x in events if x["kind"] == "crash" and x.get("node_back_s") is None)
     return {
         "timeline": list(swarm.timeline),
-        "failovers": collect_failovers(swarm),
+        "failovers": events,
+        "down_nodes": tuple(node for each in crashes for node in each["nodes"]),
         "removed_by_node_s": collect_backend_removal_times(swarm),
         "outcomes": outcomes,
         "repairs": collect_repairs(swarm),

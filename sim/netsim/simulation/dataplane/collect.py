@@ -221,7 +221,7 @@ def _record_unfinished_requests(memory: DataPlaneMemory) -> dict[int, Int64Array
         used[free] = False
         free = next_free_ids[free]
     is_open = used & (table["parent_attempt_id"] < 0) & (table["is_measured"] == 1)
-    for request_id in np.flatnonzero(is_open).tolist() if memory.failures.is_enabled else ():
+    for request_id in np.flatnonzero(is_open).tolist():
         memory.call(record_unfinished_request, request_id)
         if memory.run.failed_request_count == memory.max_finished:
             memory.flush_failed_requests()

@@ -1,110 +1,106 @@
-"""Runs tasks in other processes, on this machine or on a Dask cluster.
+"""Runs independent work in parallel: in threads, in local processes or on a Dask cluster.
 
-Sweeps use local processes, so that a point that runs out of memory does not end the others. All
-other local work uses `netsim.simulation.runner.threads`.
+The compiled event loop releases the GIL, so threads simulate in parallel, and share the model, the
+machine code and the records. With processes or a cluster, the threads only wait for the workers.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
+import threading
+from collections.abc import Callable, Iterable
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import ExitStack, suppress
-from functools import partial
-from queue import Empty, SimpleQueue
+from contextlib import suppress
 from typing import Any, Self, TypeVar
 
+from netsim.core.errors import NetsimError
 from netsim.core.process_pool import create_process_pool
-from netsim.simulation.runner.cluster import POLL_INTERVAL_S, Cluster, WorkerDiedError
+from netsim.simulation.runner.cluster import Cluster, WorkerDiedError
 
-#: A task is given up after this many workers died while running it.
-MAX_WORKER_DEATHS_PER_TASK = 3
+#: A call is given up after this many local workers died while running it.
+MAX_WORKER_DEATHS_PER_CALL = 3
 
-TaskResult = TypeVar("TaskResult")
+Item = TypeVar("Item")
+Value = TypeVar("Value")
 
 
-class WorkerPool:
-    """Runs tasks in parallel on local processes or a Dask cluster. Use it as a context manager.
+class Executor:
+    """Makes function calls in parallel. Use it as a context manager.
 
-    The workers are started on first use and are kept until the pool is closed.
+    Args:
+        jobs: The number of calls that can run at the same time.
+        dask_address: A Dask scheduler. The number of jobs then follows from the cluster's size.
+        is_isolated: Whether each of several local jobs gets a process, so that one that runs out of
+            memory does not end the others.
 
     Attributes:
-        workers: The number of local processes, or the address of a Dask scheduler. Dask workers
-            need netsim, and any profile files of the scenario at the same paths.
+        has_workers: Whether `call` sends its arguments to another process.
+        is_closed: Whether the block has been left. Long calls must poll this and end early.
     """
 
-    def __init__(self, workers: int | str) -> None:
-        self.workers = workers
-        self._executor: Executor | None = None
-        self._cluster: Cluster | None = None
-        self._cleanup = ExitStack()
+    def __init__(
+        self, jobs: int = 1, dask_address: str | None = None, *, is_isolated: bool = False
+    ) -> None:
+        self._cluster = Cluster(dask_address) if dask_address else None
+        jobs = self._cluster.width if self._cluster else jobs
+        self._threads = ThreadPoolExecutor(jobs - 1, "netsim") if jobs > 1 else None
+        self._process_by_thread: dict[int, ProcessPoolExecutor] = {}
+        self.has_workers = bool(self._cluster) or (is_isolated and jobs > 1)
+        self.is_closed = False
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.close()
+        self.is_closed = True
+        if self._threads:
+            self._threads.shutdown(cancel_futures=True)
+        for process in self._process_by_thread.values():
+            process.shutdown()
+        if self._cluster:
+            self._cluster.close()
 
-    def close(self) -> None:
-        """Stop the workers. If the pool is used again, it starts new ones."""
-        self._cleanup.close()
-        self._executor = None
+    def map(self, function: Callable[[Item], Value], items: Iterable[Item]) -> list[Value]:
+        """Call a function for each item in parallel threads, and return the results in order.
 
-    def run_tasks(
-        self,
-        function: Callable[..., TaskResult],
-        arguments: Mapping[int, tuple[Any, ...]],
-        stop: Callable[[], bool],
-        on_poll: Callable[[], object] = lambda: None,
-    ) -> Iterator[tuple[int, TaskResult]]:
-        """Call a function once for each task, in parallel.
+        The calling thread counts as one job, and does any work that it would otherwise wait for,
+        so calls can be nested. After an exception, the calls that have started end first.
+        """
+        items = list(items)
+        if not (self._threads and items[1:]):
+            return [function(each) for each in items]
+        futures = {i: self._threads.submit(function, x) for i, x in enumerate(items) if i}
+        try:
+            own = {i: function(x) for i, x in enumerate(items) if not i or futures[i].cancel()}
+            return [own[i] if i in own else futures[i].result() for i in range(len(items))]
+        except BaseException as error:
+            self.is_closed |= not isinstance(error, NetsimError)  # No caller goes on after it.
+            raise
+        finally:
+            wait([each for each in futures.values() if not each.cancel()])
 
-        Args:
-            function: A module-level function that does not return None.
-            arguments: The arguments of each task, by task number. Tasks start in this order.
-            stop: Polled regularly. Once it returns True, waiting tasks are canceled.
-            on_poll: Called after each result, and at least every `POLL_INTERVAL_S`.
+    def call(
+        self, function: Callable[..., Value], *args: Any, stop: Callable[[], bool] = lambda: False
+    ) -> Value | None:
+        """Call a module-level function on a worker, or here if there are none, and wait for it.
 
-        Yields:
-            The number and result of each task, in the order of completion.
+        Returns:
+            The result, or None if `stop` returned True first.
 
         Raises:
-            WorkerDiedError: A worker died.
+            WorkerDiedError: The call has killed several workers.
             EngineError: The Dask cluster cannot be used.
-            MissingExtraError: Dask is not installed.
         """
-        executor = self._executor = self._executor or self._start_workers()
-        finished = SimpleQueue[Future[TaskResult]]()
-        call: Callable[..., Any] = function
+        if stop():
+            return None
         if self._cluster:
-            call = partial(self._cluster.call, function, stop=stop)
-        try:
-            pending = {executor.submit(call, *args): task for task, args in arguments.items()}
-            for future in pending:
-                future.add_done_callback(finished.put)
-            is_stopping = False
-            while pending:
-                with suppress(Empty):
-                    future = finished.get(timeout=POLL_INTERVAL_S)
-                    task = pending.pop(future)
-                    if not future.cancelled() and (result := future.result()) is not None:
-                        yield task, result
-                on_poll()
-                if not is_stopping and stop():
-                    is_stopping = True
-                    for future in pending:
-                        future.cancel()
-        except BrokenProcessPool:
-            self.close()
-            raise WorkerDiedError from None
-
-    def _start_workers(self) -> Executor:
-        if isinstance(self.workers, int):
-            executor: Executor = create_process_pool(self.workers)
-        else:
-            self._cluster = Cluster(self.workers)
-            executor = ThreadPoolExecutor(self._cluster.width, "netsim")
-        self._cleanup.callback(executor.shutdown, cancel_futures=True)
-        if self._cluster:  # This comes first, and ends the threads that wait for the cluster.
-            self._cleanup.callback(self._cluster.close)
-        return executor
+            return self._cluster.call(function, *args, stop=stop)
+        if not self.has_workers:
+            return function(*args)
+        processes, thread = self._process_by_thread, threading.get_ident()
+        for _ in range(MAX_WORKER_DEATHS_PER_CALL):
+            processes[thread] = processes.get(thread) or create_process_pool(1)
+            with suppress(BrokenProcessPool):
+                return processes[thread].submit(function, *args).result()
+            processes.pop(thread).shutdown()
+        raise WorkerDiedError

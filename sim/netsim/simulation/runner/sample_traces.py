@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from netsim.core.interrupt import catch_first_ctrl_c
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.records.attempt_trace import RequestTrace
 from netsim.results.result import ResultData
 from netsim.simulation.dataplane.request_tracer import RequestTracer
 from netsim.simulation.run import SimulationRun
-from netsim.simulation.runner.run import catch_first_ctrl_c
 
 #: The expected number of requests in a sample.
 SAMPLED_REQUEST_COUNT = 500

@@ -23,6 +23,7 @@ from netsim.analysis.advice.change import (
     propose_cpu_limits,
 )
 from netsim.core.criteria import MIN_THROTTLED_FRACTION
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.cpu_limits import find_smallest_node
@@ -41,26 +42,21 @@ CPU_LIMIT_STEP_CORES = 0.01
 
 def find_node_cpu_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield CPU bottleneck candidates: each node group's busiest node, and each hypervisor."""
-    busiest: dict[tuple[bool, str], tuple[float, SwarmNode]] = {}
-    for node in trial.model.nodes.values():
-        busy = trial.metrics.resources.get_utilization(node.cpu_resource_name)
-        # With SMT, the second half of the hardware threads adds less than the first.
-        machine = (node.physical_machine_core_count, node.speed_with_busy_smt_sibling or 1.0)
-        utilization = (
-            compute_smt_throughput(busy, *machine) / compute_smt_throughput(1, *machine)
-            if busy < 1
-            else 1.0
-        )
-        key = (True, node.machine) if node.is_virtual_machine else (False, node.group)
-        if utilization > busiest.get(key, (0.0, node))[0]:
-            busiest[key] = utilization, node
-    for utilization, node in busiest.values():
-        describe = (
-            _build_hypervisor_cpu_bottleneck
-            if node.is_virtual_machine
-            else _build_node_cpu_bottleneck
-        )
-        yield describe(trial, node, utilization)
+    peers = group_by_key(
+        ((True, node.machine) if node.is_virtual_machine else (False, node.group), node)
+        for node in trial.model.nodes.values()
+    )
+    for nodes in peers.values():
+        cpus = {node.cpu_resource_name: node for node in nodes}
+        busiest = trial.metrics.resources.measure_busiest(cpus)
+        node, used = cpus[busiest.name], busiest.mean
+        if 0 < used < 1:  # With SMT, the second half of the threads adds less than the first.
+            machine = (node.physical_machine_core_count, node.speed_with_busy_smt_sibling or 1.0)
+            used = compute_smt_throughput(used, *machine) / compute_smt_throughput(1, *machine)
+        if used and node.is_virtual_machine:
+            yield _build_hypervisor_cpu_bottleneck(trial, node, used)
+        elif used:
+            yield _build_node_cpu_bottleneck(trial, node, used, is_tied=bool(busiest.tied))
 
 
 def find_cpu_credit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -103,7 +99,7 @@ def _build_hypervisor_cpu_bottleneck(
 
 
 def _build_node_cpu_bottleneck(
-    trial: TrialMeasurements, node: SwarmNode, utilization: float
+    trial: TrialMeasurements, node: SwarmNode, utilization: float, *, is_tied: bool
 ) -> BottleneckCandidate:
     spec = trial.scenario.nodes[node.group]
     relief: dict[PathTuple, Any] = {
@@ -117,6 +113,7 @@ def _build_node_cpu_bottleneck(
     description = message(
         "bottleneck.node_cpu",
         node=node.name,
+        group=node.group if is_tied else None,
         service=background_service or top_service,
         is_background=background_service is not None,
     )

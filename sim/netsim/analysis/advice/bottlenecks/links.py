@@ -37,13 +37,16 @@ def _propose_link_rate(path: PathTuple, rate_bps: int, step: Message) -> Scenari
 
 def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield a bottleneck candidate for the busiest node-to-switch link of each node group."""
-    busiest: dict[str, tuple[float, str, SwarmNode]] = {}
-    for node in trial.model.nodes.values():
-        for resource in (*node.tx_queue_names_per_link, *node.switch_port_names_per_link):
-            utilization = trial.metrics.resources.get_utilization(resource)
-            if utilization > busiest.get(node.group, (0.0, resource, node))[0]:
-                busiest[node.group] = utilization, resource, node
-    for group, (utilization, resource, node) in busiest.items():
+    for group, nodes in group_by_key((x.group, x) for x in trial.model.nodes.values()).items():
+        owners = {
+            name: node.name
+            for node in nodes
+            for name in (*node.tx_queue_names_per_link, *node.switch_port_names_per_link)
+        }
+        busiest = trial.metrics.resources.measure_busiest(owners)
+        utilization, resource, node = busiest.mean, busiest.name, nodes[0]
+        if not utilization:
+            continue
         path: PathTuple = ("nodes", group, "nic", "rate")
         old_bps = node.nic.rate
         needed_bps = old_bps * max(trial.compute_scale_up_factor(utilization), 1.5)
@@ -55,7 +58,11 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         if node.nic.pps is not None:
             relief["nodes", group, "nic", "pps"] = None
         description = message(
-            "bottleneck.link", link=resource_label(resource), rate_bps=old_bps, pps=node.nic.pps
+            "bottleneck.link",
+            link=resource_label(resource),
+            rate_bps=old_bps,
+            pps=node.nic.pps,
+            group=group if len({owners[x] for x in busiest.tied}) > 1 else None,
         )
         changes = [*_propose_host_mode(trial), _propose_link_rate(path, new_bps, step)]
         yield BottleneckCandidate("link", group, description, utilization, relief, changes)

@@ -57,7 +57,7 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
 def _measure_busiest_task(trial: TrialMeasurements, endpoint: str, kind: str) -> float:
     """Return the highest utilization of the resource `TASK/KIND` among an endpoint's tasks."""
     resources = (f"{task.name}/{kind}" for task in trial.model.tasks_of(endpoint))
-    return max(map(trial.metrics.resources.get_utilization, resources), default=0.0)
+    return trial.metrics.resources.measure_busiest(resources).mean
 
 
 def propose_more_replicas(

@@ -15,11 +15,11 @@ from netsim.analysis.advice.change import (
     propose_more_nodes,
     round_up_to_odd,
 )
-from netsim.analysis.experiment.steady_state import get_peak_rates
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand import compute_min_cpus
 from netsim.scenario.fan_out import list_used_endpoints
+from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.safety import NODE_BOUND_STORAGE, get_storage
 from netsim.scenario.schema.root import Scenario

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from netsim.core.messages import message
@@ -51,7 +51,7 @@ class OperationRunner(SwarmComponent):
                     self._set_replicas(name, replicas)
             case "update":
                 for name, changes in argument.items():
-                    self._update_service(name, changes, operation.sampled_tasks)
+                    self._update_service(name, changes)
             case "reload":
                 self._start_rollout_failover_record("reload", argument)
                 self.channel.record_container_event(CommandKind.CLOSE_SESSIONS, argument)
@@ -140,11 +140,10 @@ class OperationRunner(SwarmComponent):
         orchestrator = self.swarm.jobs if service.spec.is_job else self.swarm.updater
         self.env.process(orchestrator.scale(name, replicas))
 
-    def _update_service(self, name: str, changes: Mapping[str, Any], only: Sequence[str]) -> None:
+    def _update_service(self, name: str, changes: Mapping[str, Any]) -> None:
         """Start a service update with the given changes, like `docker service update`.
 
         If only `replicas` changes, the service is scaled and its existing tasks are not replaced.
-        `only` limits the update to the named tasks. If it is empty, all tasks are updated.
         """
         record = self._start_rollout_failover_record("update", name)
         service = self.store.services[name]
@@ -155,8 +154,8 @@ class OperationRunner(SwarmComponent):
             service.replicas = spec.replicas if "replicas" in changes else service.replicas
             keeps = changes.keys() <= _KEYS_THAT_KEEP_CONTAINERS
             tasks = service.running_tasks
-            record.ended_tasks = tuple(task for task in tasks if not only or task.name in only)
-            self.env.process(self.swarm.updater.update(name, spec, only, keeps_containers=keeps))
+            record.ended_tasks = tuple(tasks)
+            self.env.process(self.swarm.updater.update(name, spec, keeps_containers=keeps))
 
     def _roll_back_service(self, name: str) -> SimpyProcessGenerator:
         record = self._start_rollout_failover_record("rollback", name)

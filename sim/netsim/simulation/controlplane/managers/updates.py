@@ -59,7 +59,6 @@ class ServiceUpdater(SwarmComponent):
         self,
         name: str,
         spec: ServiceSpec,
-        only: Sequence[str] = (),
         *,
         keeps_containers: bool = False,
     ) -> SimpyProcessGenerator:
@@ -67,8 +66,7 @@ class ServiceUpdater(SwarmComponent):
 
         With `keeps_containers`, it replaces only the tasks that violate new constraints.
 
-        If the service is a job, it is instead run again with the new spec. If `only` names any
-        tasks, the update leaves out the others.
+        If the service is a job, it is instead run again with the new spec.
         """
         yield from self.raft.commit()
         service = self.store.services[name]
@@ -76,7 +74,7 @@ class ServiceUpdater(SwarmComponent):
             self.jobs.rerun_job(service, spec)
         else:
             service.revise(spec, keeps_containers=keeps_containers)
-            yield from self._roll_out(service, is_rollback=False, only=only)
+            yield from self._roll_out(service, is_rollback=False)
 
     def rollback(self, name: str, *, is_automatic: bool = False) -> SimpyProcessGenerator:
         """Restore the previous version of a service. Only a manual rollback can be rolled back."""
@@ -103,9 +101,7 @@ class ServiceUpdater(SwarmComponent):
     def _is_dirty(self, tasks: Sequence[StoredTask]) -> bool:
         return len(tasks) > 1 or any(map(self.store.is_outdated, tasks))
 
-    def _roll_out(
-        self, service: StoredService, *, is_rollback: bool, only: Sequence[str] = ()
-    ) -> SimpyProcessGenerator:
+    def _roll_out(self, service: StoredService, *, is_rollback: bool) -> SimpyProcessGenerator:
         """Replace a service's outdated tasks with tasks of its current spec, a few at a time.
 
         If too many new tasks fail, the configured `failure_action` decides whether to pause,
@@ -118,11 +114,7 @@ class ServiceUpdater(SwarmComponent):
         self.context.notify_store_change()
         config = service.spec.rollback_config if is_rollback else service.spec.update_config
         monitor_ps = config.monitor if config.delay < config.monitor else config.delay + PS_PER_S
-        dirty_slots = [
-            tasks
-            for tasks in slots.values()
-            if self._is_dirty(tasks) and (not only or tasks[0].name in only)
-        ]
+        dirty_slots = [tasks for tasks in slots.values() if self._is_dirty(tasks)]
         total, has_failed = len(dirty_slots), False
         new_tasks: list[StoredTask] = []
 

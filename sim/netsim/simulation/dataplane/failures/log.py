@@ -36,7 +36,6 @@ class FailureLog:
     """The failures of one run. Its size depends on the causes, not on the number of requests."""
 
     def __init__(self, builder: TableBuilder) -> None:
-        self.is_enabled = True
         self.history = TaskHistory(builder.topology)
         self._names, self._stats = RowNames(builder), builder.topology.request_stats
         self._numbers: dict[NamedFailure, int] = {}
@@ -49,8 +48,6 @@ class FailureLog:
 
     def add(self, run: RunState, rows: Int64Array) -> None:
         """Count `FailureRow`s, all of which must have ended since the history last changed."""
-        if not self.is_enabled:
-            return
         rows = rows[(rows[:, _START] >= 0) & (rows[:, _START] < self._stats.duration_ps)]
         start_ps, finish_ps, outcome = rows[:, _START], rows[:, _FINISH], rows[:, _OUTCOME]
         is_long, is_open = (

@@ -1,0 +1,110 @@
+"""How many runs without a failed request show that a case is harmless, and not just lucky."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from netsim.analysis.experiment.cases import Case
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.run_length import TAIL_STANDARD_DEVIATIONS, find_feedback_period_ps
+from netsim.network.flows import list_flows, share_by_node
+from netsim.network.model.entities import Model
+from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import estimate_startup_ps
+from netsim.scenario.schema.targets import list_targets
+from netsim.scenario.time_scales import estimate_handling_ps
+
+#: The probability with which all runs may miss a failure.
+MISS_PROBABILITY = 0.05
+#: The share of a timer's phases in which a failure must occur to be found. A probe has to hit the
+#: short time in which a new task is listed but does not listen.
+TIMER_PHASE_SHARE, EARLY_PROBE_SHARE = 1 / 3, 0.1
+#: Likewise the share of runs in which a request reaches a task that starts or is killed.
+EXPOSED_REQUEST_SHARE = 2 / 3
+#: Likewise the share of runs in which a consumer is killed during a job.
+BUSY_CONSUMER_SHARE = 0.1
+#: Likewise the share of updates that a caller without the VIP notices too late.
+LATE_NOTICE_SHARE = 0.12
+
+
+def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
+    """Return how many runs of a case must fail no request before it counts as harmless."""
+    if case.description.kind == "update":
+        chances = _iter_timer_chances(model.scenario, case.subject)
+    elif case.drained:
+        services = case.description.services
+        chances = (x for name in services for x in _iter_timer_chances(model.scenario, name))
+    else:
+        chances = _iter_connection_chances(model, case)
+    return _count_runs(min(chances, default=1.0))
+
+
+def _count_runs(chance: float) -> int:
+    return math.ceil(math.log(MISS_PROBABILITY, 1 - chance)) if chance < 1 else 1
+
+
+def count_lossless_runs(model: Model, case: Case) -> int:
+    """Return the same for a promise that an update loses nothing, which allows for rarer losses.
+
+    Docker takes a task out of its VIP before stopping it. A caller that bypasses the VIP finds out
+    at its next poll, lookup or health check, which may be too late in only a few of the updates.
+    """
+    scenario, runs = model.scenario, count_runs_to_rule_out_luck(model, case)
+    spec = scenario.services.get(case.subject)
+    bypasses_vip = spec and (
+        spec.endpoint_mode == "dnsrr"
+        or any(port.mode == "host" for port in spec.ports)
+        or any(x.to.is_tasks and x.to.host == case.subject for _, x in iter_callers(scenario))
+    )
+    return max(runs, _count_runs(LATE_NOTICE_SHARE)) if bypasses_vip else runs
+
+
+def may_differ_in_other_runs(evidence: Evidence) -> bool:
+    """Return whether runs that agree closely still say little about the next one.
+
+    A collapse may be rare. Callers that each keep to one task may, by chance, choose the same.
+    """
+    scenario, tasks = evidence.scenario, evidence.metrics.model.services if evidence.metrics else {}
+    return any(find_feedback_period_ps(scenario, each) for each in evidence.records) or any(
+        (call.dns.cache or call.dns.once or call.connection.is_channel)
+        and len(tasks.get(resolve_target_to_endpoint(scenario, call.to), ())) > 1
+        for _, _, call in iter_endpoint_calls(scenario)
+    )
+
+
+def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
+    """Yield a chance of failure for each request, job, poll or probe that can be ill-timed."""
+    spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
+    is_listed_early = estimate_startup_ps(spec) > 0 and not spec.enabled_healthcheck
+    limit_ps = max(spec.image.shutdown_time or 0, spec.image.drain_timeout)
+    needed_ps = estimate_handling_ps(scenario, service, TAIL_STANDARD_DEVIATIONS)
+    cuts_work = not spec.image.shutdown_time or needed_ps > min(limit_ps, spec.stop_grace_period)
+    if (is_listed_early or cuts_work) and service not in list_unreached_services(scenario):
+        yield EXPOSED_REQUEST_SHARE
+    if spec.consume and cuts_work:
+        yield BUSY_CONSUMER_SHARE
+    for _, _, call in iter_endpoint_calls(scenario):
+        callees = (resolve_target_to_endpoint(scenario, each) for each in list_targets(call.to))
+        if (call.active_check or (call.discovery or 0) > notice_ps) and service in callees:
+            yield EARLY_PROBE_SHARE if call.active_check and is_listed_early else TIMER_PHASE_SHARE
+
+
+def _iter_connection_chances(model: Model, case: Case) -> Iterator[float]:
+    """Yield, for each caller that sticks to a few tasks, the chance that a crash hits one."""
+    for flow in list_flows(model):
+        policy, is_workload = flow.client.connection, flow.key_path[0] == "load"
+        is_spread = policy.balance == "round_robin" and not flow.reachability.balancer
+        if (policy.is_channel and not is_spread) or (is_workload and policy.pool):
+            count = policy.size if is_workload else policy.size * len(flow.stops[0])
+        elif flow.address_count == 1 and not flow.reachability.balancer:
+            count = len(flow.stops[0])
+        else:
+            continue
+        for names in flow.stops[1:]:
+            shares = share_by_node(model, names)
+            if share := sum(shares.get(node, 0.0) for node in case.nodes):
+                yield 1 - (1 - share) ** count

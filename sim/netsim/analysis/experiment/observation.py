@@ -1,0 +1,355 @@
+"""Simulates one run of a case for as long as it takes to know its outcome."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+
+import numpy as np
+
+from netsim.analysis.experiment.cases import Case
+from netsim.analysis.experiment.maintenance import (
+    Operator,
+    estimate_replacement_s,
+    list_steps,
+    merge_drains,
+)
+from netsim.analysis.experiment.rates import measure_rps
+from netsim.analysis.experiment.run_length import (
+    TAIL_STANDARD_DEVIATIONS,
+    RunPeriod,
+    estimate_longest_pool_cycle_s,
+    estimate_settling_ps,
+)
+from netsim.core.arrays import Int64Array
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import Model
+from netsim.results.metrics.latency import measure_max_latency_ps
+from netsim.results.metrics.recovery import (
+    RECOVERY_CHECK_WINDOW_MIN_REQUESTS,
+    RECOVERY_CHECK_WINDOW_PS,
+    RECOVERY_STATES_WORST_FIRST,
+    ClientImpact,
+    ServicePeriod,
+    WorkloadRecovery,
+    get_fault_and_next_fault_times_ps,
+    measure_client_impact,
+)
+from netsim.results.records.run_record import RecoveryOutcome, RunRecord
+from netsim.scenario.call_graph import resolve_target_to_endpoint
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.time_scales import estimate_handling_ps
+from netsim.simulation.dataplane.dead_connections import count_dead_connections
+from netsim.simulation.dataplane.session_control import has_recovering_sessions
+from netsim.simulation.run import SimulationRun
+
+#: The control plane is simulated alone for each of these times, until it has nothing left to do.
+CONTROL_PLANE_RUN_DURATIONS_S: tuple[float, ...] = (150, 600, 2400, 9600)
+#: Clients are observed for up to this many times as long after that, because a backlog drains more
+#: slowly than it builds up. The lower limit is above the 127 s for which Linux tries to connect.
+CLIENT_HORIZON_TO_SETTLING_TIME_RATIO = 4
+MIN_CLIENT_RECOVERY_WAIT_S, MAX_CLIENT_RECOVERY_WAIT_S = 160, 400
+#: Users without a timeout are blocked for that long, and the second half of the time is judged.
+MIN_BLOCKED_USER_WAIT_S = 280
+#: A run ends once the swarm has settled and its clients have been served as usual for this long.
+RECOVERY_CONFIRMATION_PERIOD_S = RECOVERY_CHECK_WINDOW_PS // PS_PER_S
+#: If many requests are open, their number must also have been steady for this many such periods.
+LONG_QUIET_PERIODS = 2
+#: A run may end with dead connections if they could add only this share to its failed requests.
+NEGLIGIBLE_DEAD_CONNECTION_SHARE = 0.01
+#: A drained node is activated after this time, or this many usual replacements of a task if that
+#: is longer, even if some of its tasks run nowhere else.
+MIN_DRAIN_PATIENCE_S, DRAIN_PATIENCE_IN_REPLACEMENTS = 60, 3
+#: The warm-up, and the time before the event that shows the usual service, each cover this many
+#: requests, within the limits below. Slow requests and jobs make them longer.
+REQUESTS_BEFORE_FAULT = 300
+MIN_TIME_BEFORE_FAULT_S, MAX_TIME_BEFORE_FAULT_S = 1, 30
+#: What a run costs apart from its events, in events. An event takes about a microsecond.
+RUN_SETUP_COST_IN_EVENTS, NODE_SETUP_COST_IN_EVENTS, TASK_SETUP_COST_IN_EVENTS = 50_000, 2_000, 500
+
+EndOfRunTest = Callable[[SimulationRun], bool]
+
+
+#: An outage that does not end is observed, and counted, for this long.
+PERMANENT_OUTAGE_OBSERVATION_S = 60
+
+
+@dataclass(frozen=True, eq=False)
+class CaseRun:
+    """One run of a crash, update or drain, with its impact on clients.
+
+    Attributes:
+        scenario: The simulated scenario, including the event.
+        record: The measurements. Its `failovers` list has only this event.
+        impact: The failed requests, outages and recovery time that clients saw.
+        case: The case. For a drain, it has the commands that were sent.
+        swarm_recovery_s: How long the swarm takes to recover without load, if it does.
+    """
+
+    scenario: Scenario
+    record: RunRecord
+    impact: ClientImpact
+    case: Case
+    swarm_recovery_s: float | None = None
+
+    @property
+    def observed_s(self) -> float:
+        """How long the run went on after the event."""
+        return self.record.duration_ps / PS_PER_S - self.record.failovers[0]["at_s"]
+
+
+def count_failed_async_calls(record: RunRecord, index: int = 0) -> float:
+    """Count the asynchronous calls that failed after the event, beyond the earlier error rate."""
+    at_ps, total = get_fault_and_next_fault_times_ps(record, index)[0], 0.0
+    for account in (each for place, each in record.accounts.items() if place.kind == "async_call"):
+        before = max(0, int(np.searchsorted(account.times_ps, at_ps)) - 1)
+        ended = account.completed + account.failed
+        usual_rate = account.failed[before] / max(1, ended[before])
+        total += max(0.0, account.failed[-1] - usual_rate * ended[-1])
+    return total
+
+
+def find_worst_run(runs: Sequence[CaseRun]) -> CaseRun:
+    """Return the run after which harm is most likely. Calls that nobody awaits hang unnoticed."""
+
+    def rank(run: CaseRun) -> tuple[bool, int, int]:
+        calls = (x for place, x in run.record.accounts.items() if place.kind == "async_call")
+        state = RECOVERY_STATES_WORST_FIRST.index(run.impact.outcome.state)
+        return bool(run.impact.problem), -state, sum(int(x.in_progress[-1]) for x in calls)
+
+    return max(runs, key=rank)
+
+
+def estimate_setup_events(model: Model) -> float:
+    """Return what a run of a model costs apart from its events, in events."""
+    return (
+        RUN_SETUP_COST_IN_EVENTS
+        + NODE_SETUP_COST_IN_EVENTS * len(model.nodes)
+        + TASK_SETUP_COST_IN_EVENTS * len(model.tasks)
+    )
+
+
+def estimate_run_events(model: Model, pilot: RunRecord, simulated_s: float) -> float:
+    """Estimate the cost of a run of this many seconds at the load of `pilot`, in events."""
+    return estimate_setup_events(model) + pilot.events * simulated_s * PS_PER_S / pilot.simulated_ps
+
+
+@dataclass
+class Observation:
+    """The length of one run of a case, which only the run itself can show.
+
+    Attributes:
+        scenario: The swarm at a constant load, without events.
+        idle: The same without load.
+        case: The crash, update or drain.
+        pilot: A run of that swarm, which shows the usual service.
+        simulate: Returns the scenario with a given period, and the record of its run.
+        is_affordable: Returns whether this many seconds may be simulated with load.
+    """
+
+    scenario: Scenario
+    idle: Scenario
+    case: Case
+    pilot: RunRecord
+    simulate: Callable[[Scenario, RunPeriod, EndOfRunTest | None], tuple[Scenario, RunRecord]]
+    is_affordable: Callable[[float], bool]
+
+    def __post_init__(self) -> None:
+        """Choose the warm-up and the time of the event."""
+        scenario, pilot = self.scenario, self.pilot
+        self._workloads = [name for name in pilot.workloads if name in scenario.load]
+        rps = sum(measure_rps(pilot, name) for name in self._workloads)
+        self._rps = rps or PS_PER_S / pilot.duration_ps
+        self._lead_s = self._choose_time_before_event_s(self._workloads, self._rps)
+        self._at_ps = at_ps = round(self._lead_s * PS_PER_S)
+        self._variant = self.case.add_to(scenario, at_ps)
+        self._cycle_s = estimate_longest_pool_cycle_s(scenario, pilot)
+        # Sessions need the whole warm-up to connect.
+        warmup_ps = scenario.warmup_ps if scenario.sessions else min(scenario.warmup_ps, at_ps)
+        filling_ps = round(self._cycle_s * PS_PER_S) - at_ps
+        self._warmup_ps = max(warmup_ps, estimate_settling_ps(scenario), filling_ps)
+
+    def observe(self, swarm_recovery_s: float | None = None) -> CaseRun | None:
+        """Simulate the case until clients have recovered or clearly cannot.
+
+        `swarm_recovery_s` is that of an earlier run. The result is None if the run is not
+        affordable, or if the swarm never settles.
+        """
+        if self.case.drained:
+            specs = (self.scenario.services[name] for name in self.case.description.services)
+            step_s = max(map(estimate_replacement_s, specs))
+            patience_s = max(MIN_DRAIN_PATIENCE_S, DRAIN_PATIENCE_IN_REPLACEMENTS * step_s)
+            operator = Operator(self.case.drained, patience_s, self._at_ps)
+            return self._watch_clients(len(self.case.drained) * step_s, 1.0, None, operator)
+        if swarm_recovery_s:  # The run shows for itself when the swarm has recovered.
+            return self._watch_clients(swarm_recovery_s, 1.0, swarm_recovery_s)
+        if (swarm := self._watch_swarm()) is None:
+            return None
+        if _is_service_permanently_down(self.case, swarm.impact.outcome):
+            observed_s = PERMANENT_OUTAGE_OBSERVATION_S
+            return self._run(self._variant, observed_s) if self._can_observe(observed_s) else None
+        recovered_s = swarm.impact.recovered_s
+        settled_s = recovered_s or float(str(swarm.record.timeline[-1]["t_s"])) - self._lead_s
+        return self._watch_clients(settled_s, settled_s, recovered_s)
+
+    def _watch_swarm(self) -> CaseRun | None:
+        """Simulate without load, which costs little and shows when the last task is replaced."""
+        lead_s = self._lead_s
+
+        def has_recovered(run: SimulationRun) -> bool:
+            return run.env.now > lead_s + 1 and not run.swarm.failovers.has_unrecovered_failovers()
+
+        for busy_s, horizon_s in pairwise((0, *CONTROL_PLANE_RUN_DURATIONS_S)):
+            if not self._can_observe(busy_s):
+                break
+            run = self._run(self.case.add_to(self.idle, self._at_ps), horizon_s, has_recovered)
+            if run.impact.outcome.state is not None:
+                return run
+        return None
+
+    def _watch_clients(
+        self,
+        settled_s: float,
+        earliest_s: float,
+        recovered_s: float | None,
+        operator: Operator | None = None,
+    ) -> CaseRun | None:
+        horizon_s = _choose_client_horizon_s(self.scenario, settled_s)
+        enough_s = RECOVERY_CHECK_WINDOW_MIN_REQUESTS / self._rps
+        quiet_s = min(max(RECOVERY_CONFIRMATION_PERIOD_S, enough_s), horizon_s)
+        if not (operator or self._can_observe(settled_s + quiet_s)):
+            return None
+        horizon_s += self._cycle_s
+        watch = _RecoveryWatch(
+            {name: WorkloadRecovery(self.pilot, name) for name in self._workloads},
+            self._lead_s + earliest_s,
+            math.ceil(quiet_s),
+            recovered_s is not None,
+            horizon_s,
+        )
+
+        def have_recovered(run: SimulationRun) -> bool:
+            return watch(run, is_changing=operator is not None and not operator(run))
+
+        if operator:  # Only the run itself shows when the last node is active again.
+            settled_s = 2 * len(self.case.drained) * (operator.patience_s + 2)
+        run = self._run(self._variant, settled_s + horizon_s, have_recovered)
+        if operator:  # A longer run repeats its commands.
+            settled_s = run.case.steps[-1][0] // PS_PER_S - 1
+        is_unclear = run.impact.problem or run.impact.outcome.state is None
+        if is_unclear and run.observed_s < settled_s + horizon_s:
+            run = self._run(run.scenario, settled_s + horizon_s)
+        return replace(run, swarm_recovery_s=recovered_s)
+
+    def _can_observe(self, observed_s: float) -> bool:
+        return self.is_affordable(self._warmup_ps / PS_PER_S + self._lead_s + observed_s)
+
+    def _choose_time_before_event_s(self, workloads: Sequence[str], rps: float) -> float:
+        """Return a time whose first half shows the usual service, which the event cannot reach."""
+        scenario, slowest_ps = self.scenario, 0.0
+        for name in workloads:
+            load, record = scenario.load[name], self.pilot.workloads[name]
+            target = resolve_target_to_endpoint(scenario, load.to, load.from_)
+            # The estimate leaves out rare waits in queues, but is too high for a deep call graph.
+            work_ps = estimate_handling_ps(scenario, target, TAIL_STANDARD_DEVIATIONS)
+            seen_ps = measure_max_latency_ps(record, self.pilot.duration_ps)
+            slowest_ps = max(slowest_ps, min(work_ps, seen_ps))
+        enough_s = min(REQUESTS_BEFORE_FAULT / rps, MAX_TIME_BEFORE_FAULT_S)
+        return max(MIN_TIME_BEFORE_FAULT_S, enough_s, 2 * slowest_ps / PS_PER_S)
+
+    def _run(
+        self, variant: Scenario, observed_s: float, watch: EndOfRunTest | None = None
+    ) -> CaseRun:
+        period = RunPeriod(self._warmup_ps, math.ceil(self._lead_s + observed_s) * PS_PER_S)
+        case, (scenario, record) = self.case, self.simulate(variant, period, watch)
+        if case.drained:
+            case, record = replace(case, steps=list_steps(record)), merge_drains(record)
+            scenario = case.add_to(scenario, self._at_ps)
+        # Out-of-memory kills are events of their own, but here they are part of the case.
+        index = [event["fault"] for event in record.failovers].index(case.label)
+        record = record.with_events([index])
+        return CaseRun(scenario, record, measure_client_impact(record, 0), case)
+
+
+def _choose_client_horizon_s(scenario: Scenario, settled_s: float) -> float:
+    """Return how long clients get to recover after a swarm that settles in `settled_s`."""
+    can_block = any(load.users and not load.timeout for load in scenario.load.values())
+    min_s = MIN_BLOCKED_USER_WAIT_S if can_block else MIN_CLIENT_RECOVERY_WAIT_S
+    horizon_s = CLIENT_HORIZON_TO_SETTLING_TIME_RATIO * settled_s
+    return min(max(horizon_s, min_s), MAX_CLIENT_RECOVERY_WAIT_S)
+
+
+def _is_service_permanently_down(case: Case, outcome: RecoveryOutcome) -> bool:
+    """Return whether a node failure has permanently removed all tasks of a service in use."""
+    cause = outcome.cause
+    if cause is None or not outcome.is_permanent or not case.services_only_on_this_node:
+        return False
+    return cause.code == "no_majority" or cause.where in case.services_only_on_this_node
+
+
+@dataclass
+class _RecoveryWatch:
+    """Ends the simulation of a failure early once clients appear to be served normally again.
+
+    It only saves time. If the record of the run shows otherwise, the run is repeated in full. The
+    preliminary run is one of the same failure without any requests.
+
+    Attributes:
+        clients: The judge of each workload, from a run without the failure.
+        settled_s: The time before which the control plane is known not to finish reacting.
+        quiet_s: How long throughput and error rate must have been normal before the run ends.
+        awaits_swarm: Whether to wait until the swarm has recovered too. This is true if it
+            recovered in the preliminary run.
+        horizon_s: How long clients are observed at most after the last command of a drain.
+    """
+
+    clients: dict[str, WorkloadRecovery]
+    settled_s: float
+    quiet_s: int
+    awaits_swarm: bool
+    horizon_s: float
+    _deadline_s: float = math.inf
+    _samples: list[tuple[Int64Array, int]] = field(default_factory=list)
+
+    def __call__(self, run: SimulationRun, *, is_changing: bool) -> bool:
+        """Sample the request counters, once per simulated second, and return whether to stop.
+
+        `is_changing` says that an operator still has commands to send.
+        """
+        plane = run.data_plane
+        assert plane is not None
+        self._samples.append((plane.count_finished_requests(), plane.count_open_requests()))
+        if is_changing:
+            self.settled_s, self._deadline_s = run.env.now, run.env.now + self.horizon_s
+        if run.env.now >= self._deadline_s:
+            return True
+        if self.awaits_swarm and run.swarm.failovers.has_unrecovered_failovers():
+            self.settled_s = max(self.settled_s, run.env.now)
+        if run.scenario.sessions and has_recovering_sessions(plane.memory):
+            self.settled_s = max(self.settled_s, run.env.now)
+        if run.env.now < max(self.settled_s + self.quiet_s / 2, self.quiet_s + 1):
+            return False
+        # A start-first update is complete before its last old task has been killed.
+        if run.swarm.agents.has_stopping_tasks():
+            self.settled_s = run.env.now
+            return False
+        # A dead connection fails a request only when its turn comes, which can be much later.
+        failed_so_far = int(self._samples[-1][0][:, 1].sum())
+        if count_dead_connections(plane.memory) > NEGLIGIBLE_DEAD_CONNECTION_SHARE * failed_so_far:
+            self.settled_s = run.env.now
+            return False
+        (old, _), (new, new_open) = self._samples[-1 - self.quiet_s], self._samples[-1]
+        counts = dict(zip(plane.topology.request_stats.names, (new - old).tolist(), strict=True))
+        # Requests that hang forever are no reason to go on, but a backlog that changes is.
+        earlier = [count for _, count in self._samples[-LONG_QUIET_PERIODS * self.quiet_s :]]
+        waiting = min(new_open, max(earlier) - min(earlier))
+        total = max(1.0, sum(each.usual.demand for each in self.clients.values()))
+        for name, clients in self.clients.items():
+            (finished, failed), share = counts[name], clients.usual.demand / total
+            period = ServicePeriod(self.quiet_s * PS_PER_S, finished, failed, waiting * share)
+            # This test is repeated every second, so it makes no allowance for noise.
+            if clients.compare(period, z_score=0):
+                return False
+        return True

@@ -1,0 +1,524 @@
+"""Decides experiments. Only this module simulates or calls `judge`."""
+
+from __future__ import annotations
+
+import hashlib
+import math
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import islice, takewhile
+from statistics import fmean
+from typing import Any, TypeVar
+from weakref import WeakValueDictionary
+
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.experiment import Event, Experiment, set_period
+from netsim.analysis.experiment.luck import count_lossless_runs
+from netsim.analysis.experiment.models import ModelCache, describe_invalid_scenario
+from netsim.analysis.experiment.observation import (
+    CaseRun,
+    EndOfRunTest,
+    Observation,
+    count_failed_async_calls,
+    estimate_run_events,
+    estimate_setup_events,
+)
+from netsim.analysis.experiment.rates import compute_load_rps
+from netsim.analysis.experiment.run_length import (
+    EXPENSIVE_EVENTS,
+    WARMUP_FRACTION,
+    RunLength,
+    RunPeriod,
+    estimate_settling_ps,
+    find_longest_feedback_ps,
+    fit_period,
+)
+from netsim.analysis.experiment.short_runs import (
+    SHORT_RUN_COUNT,
+    has_reached_steady_state,
+    iter_short_periods,
+)
+from netsim.analysis.experiment.stopping import Stopping, StoppingRule, read_stopping_rule
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
+from netsim.core.errors import Interrupted, NetsimError
+from netsim.core.interrupt import catch_first_ctrl_c
+from netsim.core.messages import Message, message
+from netsim.core.stats.sequential import INITIAL_REPLICATIONS
+from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.network.limits import check_limits
+from netsim.network.model.entities import Model
+from netsim.results.metrics.run_metrics import compute_run_metrics
+from netsim.results.metrics.samples import collect_per_run_values_by_metric
+from netsim.results.records.run_record import RunRecord
+from netsim.results.result import MAX_RESOURCES_IN_JSON
+from netsim.results.schema.summary import Summary
+from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
+from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
+from netsim.results.thresholds.judge import judge, select_reported
+from netsim.results.thresholds.verdict import build_condition_verdict, combine_statuses
+from netsim.scenario.load_factor import list_request_workloads
+from netsim.scenario.peaks import list_peaks
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import parse_thresholds
+from netsim.simulation.runner.engines import check_engine, resolve_parallel_job_count
+from netsim.simulation.runner.executor import Executor
+from netsim.simulation.runner.run import SimulationJob, simulate_replication
+from netsim.simulation.runner.workload_size import estimate_workload_size
+
+#: The latest runs are kept even if no evidence refers to them, up to this many tasks in total.
+MAX_KEPT_TASKS, MIN_TASKS_PER_RUN = 20_000, 200
+
+_Kept = TypeVar("_Kept", RunRecord, CaseRun)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Execution:
+    """Where the runs are simulated. This never affects the results.
+
+    Attributes:
+        jobs: The number of simulations that run at the same time on this machine. With 0, it is
+            `$NETSIM_JOBS`, or else the number of cores, as far as memory allows. A sweep uses
+            processes, and everything else uses threads.
+        dask_address: The address of a Dask scheduler whose workers are used instead.
+    """
+
+    jobs: int = 0
+    dask_address: str | None = None
+
+
+def open_executor(execution: Execution, *, is_isolated: bool = False) -> Executor:
+    """Return the executor for these options. Use it as a context manager."""
+    jobs = resolve_parallel_job_count(execution.jobs)
+    return Executor(jobs, execution.dask_address, is_isolated=is_isolated)
+
+
+@contextmanager
+def open_runner(execution: Execution, effort: Effort, seed: int, engine: str) -> Iterator[Runner]:
+    """Yield a runner that the first Ctrl-C interrupts."""
+    with catch_first_ctrl_c() as interrupt, open_executor(execution) as executor:
+        yield Runner(executor, effort, seed, engine, interrupt.is_set)
+
+
+class _NoRunError(NetsimError):
+    """A run was not simulated, for lack of time or budget."""
+
+
+@dataclass
+class Runner:
+    """Simulates the runs that an experiment still lacks, until its stopping rule is satisfied.
+
+    Any thread can call its methods, which raise `Interrupted` once `stop` returns True. Read the
+    counts only while nothing is simulated, so that no decision depends on the number of threads.
+
+    Attributes:
+        executor: Where the runs are simulated.
+        effort: The budgets and the usual stopping rules.
+        seed: The seed that all experiments share, so that they differ only by their changes.
+        engine: The simulation engine.
+        stop: Returns True to interrupt.
+        on_progress: Receives each further fraction of a run that is done, one call at a time.
+        setup_fraction: The part of a run that is done when its clock starts.
+        runs: The distinct runs so far.
+        events: Their events.
+        work: Their events, and the cost of setting them up in events.
+    """
+
+    executor: Executor = field(default_factory=Executor)
+    effort: Effort = field(default_factory=Effort)
+    seed: int = 1
+    engine: str = "fast"
+    stop: Callable[[], bool] = lambda: False
+    on_progress: Callable[[float], None] = lambda runs: None
+    setup_fraction: float = 0.0
+    runs: int = 0
+    events: int = 0
+    work: float = 0.0
+
+    def __post_init__(self) -> None:
+        """Start without models and runs."""
+        self.models, self._lock = ModelCache(), threading.Lock()
+        self._kept = WeakValueDictionary[Hashable, Any]()
+        self._latest, self._counted = deque[object](), set[Hashable]()
+        self._unfinished: tuple[Experiment, Model, dict[int, RunRecord]] | None = None
+
+    def allow(self, events: float) -> Callable[[], bool]:
+        """Return a function that tells whether this many further events, or the total, are spent."""
+        limit = min(self.events + events, self.effort.total_events)
+        return lambda: self.events > limit
+
+    def choose_rule(self, base: Experiment, runs: int | None, options: Stopping) -> StoppingRule:
+        """Return the rule for a scenario's own runs. Without a given number, it suits their size."""
+        scenario, effort, model = base.scenario, self.effort, self.models.get(base.build())
+        may_add = effort.level != "none" or options.until_decided
+        rule = read_stopping_rule(scenario, runs, options)._replace(may_extend=may_add)
+        is_given = runs or "runs" in scenario.model_fields_set or base.baseline
+        is_fixed = (is_given or not options.allow_early_stop) and not options.until_decided
+        if is_fixed or rule.precision or self.engine == "flow":
+            return rule
+        events = estimate_workload_size(model)["event"] or 1
+        if options.until_decided or events * rule.runs < effort.large_scenario_events:
+            most = effort.max_runs_factor * max(rule.runs, INITIAL_REPLICATIONS) * may_add
+            return rule._replace(max_runs=min(most, int(effort.large_scenario_events / events)))
+        # The timing of events varies from run to run, and sessions need the whole warm-up.
+        if scenario.has_task_changes or scenario.sessions:
+            return rule
+        precision = effort.early_precision
+        return rule._replace(
+            min_runs=MIN_RUNS_FOR_T_INTERVAL, early_precision=precision, may_shorten=True
+        )
+
+    def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
+        """Add runs while an interval contains its limit, and time while a process is unfinished.
+
+        Without a rule, there is one run. A variant that is invalid gives evidence without runs.
+        """
+        rule = rule or self.effort.probe
+        try:
+            model = self.models.get(experiment.build())
+        except ScenarioError as error:
+            invalid = reject(experiment, describe_invalid_scenario(error), status="inconclusive")
+            return check_deployment(experiment) or invalid
+        if isinstance(experiment.event, Event) and not experiment.event.after:
+            return self._observe(experiment, experiment.event, model, rule)
+        for short, short_rule in self.list_short_forms(experiment, rule):
+            evidence = self._sample(short, self.models.get(short.build()), short_rule)
+            if _is_settled(evidence) and short_rule.is_decided_early(evidence):
+                return evidence
+        evidence = self._sample(experiment, model, rule)
+        return self._extend(evidence, rule) if rule.may_extend else evidence
+
+    def list_short_forms(
+        self, experiment: Experiment, rule: StoppingRule
+    ) -> list[tuple[Experiment, StoppingRule]]:
+        """Return the shorter runs that `decide` tries first, each with its rule."""
+        if not rule.may_shorten or experiment.event != "as written":
+            return []
+        scenario, effort = experiment.build(), self.effort
+        events = estimate_workload_size(self.models.get(scenario))["event"]
+        if events * scenario.runs < effort.large_scenario_events or scenario.has_task_changes:
+            return []
+        first, most = SHORT_RUN_COUNT, effort.max_runs_factor * SHORT_RUN_COUNT
+        short = StoppingRule(first, most, batch_runs=first, early_precision=effort.early_precision)
+        periods = () if scenario.sessions else iter_short_periods(scenario, events)
+        return [(replace(experiment, period=x), short.at_most(runs)) for x, runs in periods]
+
+    def list_peaks(self, base: Experiment, written: Evidence | None = None) -> list[Experiment]:
+        """Return `base.list_peaks()`, each sized by a pilot run. `written` can save that run.
+
+        A peak that cannot be deployed has no `length`.
+        """
+        peaks = []
+        for peak in base.list_peaks():
+            pilot = written if written and base.is_steady else self._run_pilot(peak)
+            if pilot.metrics:
+                period = RunPeriod(pilot.scenario.warmup_ps, pilot.scenario.duration)
+                length = RunLength.from_record(set_period(peak.loaded, period), pilot.records[0])
+                peak = replace(peak, length=replace(length, pilot_factor=peak.load_factor))
+            peaks.append(peak)
+        return peaks
+
+    def iter_verdict(self, base: Experiment, rule: StoppingRule) -> Iterator[Evidence]:
+        """Yield the evidence by which every command judges a scenario: its runs, then its peaks.
+
+        A constant load needs no further runs, unless it could collapse or stays undecided.
+        """
+        yield (written := self.decide(base, rule))
+        system, metrics = base.system, written.metrics
+        is_judged = system.has_implicit_thresholds and not system.is_load_assumed
+        if not (metrics and is_judged and list_request_workloads(system)):
+            return
+        is_doubtful = (
+            rule.may_extend
+            and written.status != "fail"
+            and (written.status == "inconclusive" or find_longest_feedback_ps(metrics))
+        )
+        # A peak without events says nothing about a swarm that operations prepare for it.
+        is_prepared = any(each.scale or each.update for each in system.operations)
+        is_prepared &= all(each.at_ps < system.duration for each in list_peaks(system))
+        if is_prepared or (base.is_constant and not is_doubtful):
+            return
+        for peak in (each for each in self.list_peaks(base, written) if each.peak):
+            evidence = self.decide(peak, self.effort.peak)
+            if evidence.status == "fail" or not base.is_constant:
+                yield evidence
+
+    def recall(self) -> Evidence:
+        """Return the evidence of the finished runs of the scenario, after an interruption.
+
+        Raises:
+            Interrupted: No run has finished.
+        """
+        if not (self._unfinished and self._unfinished[2]):
+            raise Interrupted
+        experiment, model, records = self._unfinished
+        return judge_runs(experiment, model, [records[index] for index in sorted(records)])
+
+    def _run_pilot(self, peak: Experiment) -> Evidence:
+        with suppress(ScenarioError):  # The evidence reports it.
+            min_ps = max(PS_PER_S, estimate_settling_ps(peak.loaded) / WARMUP_FRACTION)
+            period = fit_period(self.models.get(peak.loaded), EXPENSIVE_EVENTS, min_ps)
+            peak = replace(peak, period=period)
+        return self.decide(peak)
+
+    def _extend(self, evidence: Evidence, rule: StoppingRule) -> Evidence:
+        experiment, metrics = evidence.experiment, evidence.metrics
+        status = evidence.leaning if experiment.length else evidence.status
+        if not (
+            metrics and status != "fail" and (longer := experiment.extend(metrics, evidence.checks))
+        ):
+            return evidence
+        if experiment.length:
+            return self.decide(longer, rule._replace(may_extend=False))
+        if not self.effort.is_cheap_to_repeat(evidence.records):
+            return evidence
+        # The scenario's own thresholds and figures refer to the duration that it asks for.
+        later = self.decide(longer, StoppingRule.exactly(evidence.runs))
+        checks = [each for each in evidence.checks if not each.implicit]
+        checks += (each for each in later.checks if each.implicit)
+        both = replace(evidence, checks=checks, longer=later)
+        return evidence if both.status == "inconclusive" else both
+
+    def _sample(self, experiment: Experiment, model: Model, rule: StoppingRule) -> Evidence:
+        job, key = self._create_job(experiment, model), _fingerprint(model.scenario)
+        records, batches, total = dict[int, RunRecord](), list[int](), rule.min_runs
+        deadline_s = time.perf_counter() + (rule.max_time_s or math.inf)
+        is_short = bool(experiment.period and rule.early_precision)
+        if experiment.event == "as written" and (is_short or not experiment.period):
+            self._unfinished = experiment, model, records
+
+        def is_late() -> bool:
+            return bool(batches) and time.perf_counter() >= deadline_s
+
+        def add_run(number: int) -> None:
+            index = experiment.first_run + number
+            simulate = partial(self._simulate, job, key, index, is_late)
+            with suppress(_NoRunError):
+                records[number] = self._keep((key, job.seed, index), model, simulate)
+
+        while True:
+            self.executor.map(add_run, range(len(records), total))
+            # Keeping the runs after a gap would favor the quick ones.
+            done = [records[x] for x in takewhile(records.__contains__, range(total))]
+            batches.append(len(done))
+            evidence = replace(judge_runs(experiment, model, done), batches=tuple(batches))
+            total = rule.count_runs(evidence)
+            if total <= len(done) or is_late() or (is_short and not _is_settled(evidence)):
+                return evidence
+
+    def _observe(
+        self, experiment: Experiment, event: Event, model: Model, rule: StoppingRule
+    ) -> Evidence:
+        """Return the evidence of the runs during an event, which each end when it is over."""
+        job = self._create_job(experiment, model)._replace(engine="fast")
+        key, case, pilot = _fingerprint(model.scenario), event.case, experiment.pilot
+        if experiment.length and experiment.load_factor != experiment.length.pilot_factor:
+            pilot = self.decide(replace(experiment, event="none")).records[0]
+        if rule.rules_out_luck and event.is_lossless:
+            rule = rule._replace(runs=max(rule.runs, count_lossless_runs(model, case)))
+        runs: list[CaseRun] = []
+
+        def observe(index: int) -> CaseRun:
+            observation = Observation(
+                model.scenario,
+                experiment.idle,
+                case,
+                pilot,
+                partial(self._simulate_variant, job, index),
+                lambda time_s: estimate_run_events(model, pilot, time_s) <= rule.max_events,
+            )
+            if run := observation.observe(runs[0].swarm_recovery_s if runs else None):
+                return run
+            raise _NoRunError
+
+        def get_run(index: int) -> CaseRun:
+            run_key = key, job.seed, index, case.label, case.has_leader, pilot.events
+            return self._keep(run_key, model, partial(observe, index))
+
+        indexes, total = case.iter_run_indexes(model, job.seed), 1
+        evidence = reject(experiment, message("matrix.never_settles"), status="inconclusive")
+        with suppress(_NoRunError):
+            while total > len(runs):
+                runs += self.executor.map(get_run, islice(indexes, total - len(runs)))
+                checks = list(_judge_event(event, model, runs))
+                evidence = Evidence(experiment, checks, case_runs=tuple(runs))
+                total = max(rule.min_runs, rule.count_runs(evidence))
+        return evidence
+
+    def _create_job(self, experiment: Experiment, model: Model) -> SimulationJob:
+        is_trial = experiment.event != "as written" or bool(experiment.changes)
+        # The compiled engine gives the same numbers as the reference engine, 100 times as fast.
+        engine = self.engine.replace("reference", "fast") if is_trial else self.engine
+        seed = self.seed + experiment.seed_offset
+        return SimulationJob(model, check_engine(engine, model.scenario), seed, is_trial)
+
+    def _simulate_variant(
+        self,
+        job: SimulationJob,
+        index: int,
+        variant: Scenario,
+        period: RunPeriod,
+        watch: EndOfRunTest | None,
+    ) -> tuple[Scenario, RunRecord]:
+        # Events, run lengths and fewer workloads change nothing that the model holds.
+        scenario = set_period(variant, period)
+        job = job._replace(model=replace(job.model, scenario=scenario), is_finished=watch)
+        return scenario, self._simulate(job, (_fingerprint(scenario), not watch), index)
+
+    def _simulate(
+        self,
+        job: SimulationJob,
+        key: Hashable,
+        index: int,
+        is_late: Callable[[], bool] = lambda: False,
+    ) -> RunRecord:
+        reported = 0.0
+
+        def report(fraction: float) -> None:
+            nonlocal reported
+            fraction += self.setup_fraction * (1 - fraction)
+            with self._lock:
+                self.on_progress(fraction - reported)
+                reported = fraction
+
+        record = simulate_replication(
+            job, index, self.executor, lambda: self.stop() or is_late(), report
+        )
+        if record is None:
+            raise _NoRunError if is_late() and not self.stop() else Interrupted
+        report(1.0)
+        with self._lock:
+            if (key, job.seed, index) not in self._counted:  # It may have been forgotten since.
+                self._counted.add((key, job.seed, index))
+                self.runs += 1
+                self.events += record.events
+                self.work += record.events + estimate_setup_events(job.model) / 2
+        return record
+
+    def _keep(self, key: Hashable, model: Model, create: Callable[[], _Kept]) -> _Kept:
+        """Return a finished run, or create it."""
+        run: _Kept = self._kept.get(key) or create()
+        with self._lock:
+            self._kept[key] = run
+            self._latest.append(run)
+            while len(self._latest) * max(MIN_TASKS_PER_RUN, len(model.tasks)) > MAX_KEPT_TASKS:
+                self._latest.popleft()
+        return run
+
+
+def _fingerprint(scenario: Scenario) -> bytes:
+    inputs = vars(scenario) | {"thresholds": None}, scenario.sessions
+    return hashlib.sha256(repr(inputs).encode()).digest()
+
+
+def _is_settled(short: Evidence) -> bool:
+    return short.metrics is not None and has_reached_steady_state(short.metrics, short.checks)
+
+
+def judge_runs(experiment: Experiment, model: Model, records: Sequence[RunRecord]) -> Evidence:
+    """Return the evidence of some finished runs of an experiment."""
+    is_written, samples = experiment.event == "as written", None
+    # Brief metrics lack the charts, and the intervals that only thresholds on resources need.
+    kinds = {each.kind for each in parse_thresholds(model.scenario)}
+    is_brief = not is_written and kinds.isdisjoint(("node", "resource", "bottleneck"))
+    metrics = compute_run_metrics(model, records, brief=is_brief)
+    if not is_written:
+        metrics = replace(metrics, count_period_ps=experiment.scenario.duration)
+    if baseline := experiment.baseline:
+        own = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
+        is_paired = baseline.manifest.seed == records[0].seed
+        samples = BaselineAndCurrentSamples(baseline.samples, own, is_paired=is_paired)
+    return Evidence(experiment, [*filter(experiment.counts, judge(metrics, samples))], metrics)
+
+
+def judge_as(experiment: Experiment, known: Evidence) -> Evidence:
+    """Return the evidence of an experiment that differs from a known one only in its thresholds."""
+    assert known.metrics is not None
+    period = RunPeriod(known.scenario.warmup_ps, known.scenario.duration)
+    experiment = replace(experiment, period=period)
+    model = replace(known.metrics.model, scenario=experiment.build())
+    model.cached_function_results.update(known.metrics.model.cached_function_results)
+    metrics = replace(known.metrics, model=model)
+    return Evidence(experiment, [*filter(experiment.counts, judge(metrics))], metrics)
+
+
+def judge_matrix(base: Experiment, matrix: Summary) -> Evidence:
+    """Return the evidence on a scenario's thresholds that refer to the failure matrix."""
+    checks = []
+    for index, threshold in enumerate(parse_thresholds(base.system)):
+        if threshold.kind == "failure_matrix":
+            line, column = base.system.get_position(("thresholds", index))
+            check = evaluate_failure_matrix_threshold(threshold, matrix)
+            checks.append(check.model_copy(update={"line": line, "column": column}))
+    return Evidence(base, checks)
+
+
+def list_reported_checks(verdict: Sequence[Evidence], matrix: Summary) -> list[ThresholdResult]:
+    """Return the checks that a result lists, given the evidence of `Runner.iter_verdict`."""
+    written, *peaks = verdict
+    texts = [each.text for each in parse_thresholds(written.experiment.system)]
+    checks = [*written.checks, *judge_matrix(written.experiment, matrix).checks]
+    checks.sort(key=lambda each: len(texts) if each.implicit else texts.index(each.text))
+    reported, peak = select_reported(checks), find_worst(peaks) if peaks else written
+    if peak.worst_check and combine_statuses([written.status, peak.status]) != written.status:
+        reason = message(
+            "implicit.fails_if_lasting",
+            rps=compute_load_rps(peak.scenario, peak.records) if peak.runs else None,
+            reason=peak.reason,
+            threshold=peak.worst_check.text,
+            is_final=peak.status == "fail",
+        )
+        condition = message("implicit.peak")
+        reported.append(
+            build_condition_verdict("peak", condition, reason, peak.status, margin=peak.margin)
+        )
+    return reported
+
+
+def _judge_event(event: Event, model: Model, runs: Sequence[CaseRun]) -> Iterator[ThresholdResult]:
+    """Yield the checks on recovery that the first bad run fails, and that on losses."""
+    for run in (each for each in runs if each.impact.problem):
+        checks = judge(
+            compute_run_metrics(replace(model, scenario=run.scenario), [run.record], brief=True)
+        )
+        if failed := [x for x in checks if x.status == "fail" and x.metric.endswith(".recovers")]:
+            yield from failed
+            break
+    if event.is_lossless:
+        lost = fmean(x.impact.failed_requests + count_failed_async_calls(x.record) for x in runs)
+        is_clean = not lost and all(each.impact.outcome.state == "recovered" for each in runs)
+        reason = None if is_clean else message("implicit.loses_work", count=lost)
+        yield build_condition_verdict("lossless", message("implicit.lossless"), reason)
+
+
+def reject(
+    experiment: Experiment,
+    reason: Message,
+    obstacles: Sequence[tuple[str, str]] = (),
+    status: Status = "fail",
+) -> Evidence:
+    """Return the evidence of an experiment that need not or cannot be simulated."""
+    check = build_condition_verdict("feasible", message("implicit.feasible"), reason, status)
+    return Evidence(experiment, [check], obstacles=obstacles)
+
+
+def check_deployment(experiment: Experiment) -> Evidence | None:
+    """Return failing evidence if tasks fit on no node, or a hard limit is exceeded."""
+    try:
+        model = build_model(experiment.loaded, audit=True)
+    except ScenarioError as error:
+        unplaced = (each.path for each in error.problems if each.code == "NO_SUITABLE_NODE")
+        causes = [("no_suitable_node", path.split(".")[1]) for path in unplaced]
+        return reject(experiment, describe_invalid_scenario(error), causes) if causes else None
+    limits = () if model.scenario.ignores_limits else check_limits(model)
+    exceeded = [each for each in limits if each.blocks_simulation]
+    causes = [("no_address" if x.id == "addresses" else x.id, x.where) for x in exceeded]
+    return reject(experiment, exceeded[0].detail, causes) if exceeded else None

@@ -1,0 +1,231 @@
+"""The one rule that decides how many runs an experiment gets."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.luck import may_differ_in_other_runs
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
+from netsim.core.errors import EngineError
+from netsim.core.stats.intervals import CONFIDENCE_LEVEL, t_quantile
+from netsim.core.stats.sequential import (
+    INITIAL_REPLICATIONS,
+    find_least_precise_metric,
+    plan_next_replication_count,
+)
+from netsim.core.time_units import PS_PER_S
+from netsim.results.schema.manifest import PrecisionReport
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.scenario.schema.root import Scenario
+
+# An experiment is first judged after this many runs, and then whenever their number has tripled.
+MIN_RUNS_FOR_VERDICT = 4
+# Before its last run, an experiment ends only on this much evidence. That keeps the overall level
+# near 95% despite the repeated tests (Haybittle, British Journal of Radiology 44, 1971).
+INTERIM_CONFIDENCE_LEVEL = 0.99
+#: One run that is this far from the limits needs no repetition.
+CLEAR_MARGIN = 0.25
+#: An undecided verdict gets this multiple of the runs that it seems to need, as the value may move.
+SPARE_RUNS_FACTOR = 2
+#: The metrics of each workload to which a target precision applies.
+REQUEST_PRECISION_METRICS = ("throughput_per_s", "latency_s.mean", "latency_s.p99")
+BULK_PRECISION_METRICS = ("goodput_bps",)
+DEFAULT_MAX_RUNS = 100
+HARD_MAX_RUNS = 10_000
+
+
+@dataclass(frozen=True, kw_only=True)
+class Stopping:
+    """A rule that adds runs until the results are precise enough.
+
+    A field that is None defaults to the scenario's setting.
+
+    Attributes:
+        precision: The target half-width of the 95% confidence intervals of each workload's
+            throughput, mean latency and p99 latency, as a fraction of the value.
+        max_runs: The maximum number of runs.
+        max_time_s: The wall-clock time after which no more runs are started.
+        allow_early_stop: Whether a scenario may get fewer, shorter or more runs to decide its
+            thresholds. This never happens if the number of runs, a precision or a baseline is set.
+        until_decided: Whether the number of runs is only a minimum. An inconclusive verdict then
+            gets more or longer runs, as far as these are cheap, at any advice level.
+    """
+
+    precision: float | None = None
+    max_runs: int | None = None
+    max_time_s: float | None = None
+    allow_early_stop: bool = True
+    until_decided: bool = False
+
+
+class StoppingRule(NamedTuple):
+    """A sequential test. Its batches depend only on the results, and not on the number of jobs.
+
+    Attributes:
+        min_runs: The first batch.
+        runs: The planned number. Only clear evidence ends the experiment sooner.
+        max_runs: The limit on further runs, for an inconclusive verdict or for `precision`.
+        batch_runs: The size of the batches up to `runs`. With 0, the runs triple each time.
+        precision: The target for the relative half-width of each workload's main metrics.
+        max_time_s: The wall-clock time after which only the first batch goes on.
+        early_precision: The same half-width of the busiest workload, without which the experiment
+            does not end before `runs`.
+        may_shorten: Whether shorter runs may decide a large scenario.
+        may_extend: Whether longer runs follow if these were too short to tell.
+        trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
+        rules_out_luck: Whether an event that must lose nothing gets as many runs as that needs.
+        max_events: The work that one run of a crash or update may be expected to take.
+    """
+
+    min_runs: int
+    runs: int
+    max_runs: int = 0
+    batch_runs: int = 0
+    precision: float | None = None
+    max_time_s: float | None = None
+    early_precision: float | None = None
+    may_shorten: bool = False
+    may_extend: bool = False
+    trusts_one_pass: bool = False
+    rules_out_luck: bool = False
+    max_events: float = math.inf
+
+    @classmethod
+    def exactly(cls, runs: int) -> StoppingRule:
+        """Return the rule for a fixed number of runs."""
+        return cls(runs, runs)
+
+    def at_most(self, runs: int) -> StoppingRule:
+        """Return a copy that never gives more than this many runs."""
+        return self._replace(
+            min_runs=min(self.min_runs, runs), runs=min(self.runs, runs), max_runs=0
+        )
+
+    def count_runs(self, evidence: Evidence) -> int:
+        """Return the total to simulate next. The experiment ends if it has that many already."""
+        done = evidence.runs
+        if self.precision:
+            worst = measure_precision(evidence)
+            if worst is None or worst[1] <= self.precision:
+                return done
+            return min(self.max_runs, plan_next_replication_count(done, worst[1], self.precision))
+        if done < self.runs:
+            step = self.batch_runs or max(2 * done, MIN_RUNS_FOR_VERDICT - done)
+            return done if self._is_clear(evidence) else min(self.runs, done + step)
+        usual = max(self.runs, INITIAL_REPLICATIONS)
+        if evidence.status != "inconclusive" or done > usual:
+            return done
+        if done < usual:  # Fewer runs predict too poorly how many are needed.
+            return min(self.max_runs, usual)
+        open_checks = (each for each in evidence.checks if each.status == "inconclusive")
+        needed = done + max(each.more_runs or HARD_MAX_RUNS for each in open_checks)
+        return min(self.max_runs, SPARE_RUNS_FACTOR * needed) if needed <= self.max_runs else done
+
+    def is_decided_early(self, evidence: Evidence) -> bool:
+        """Return whether every check is decided, with figures that meet `early_precision`."""
+        worst = measure_precision(evidence, only_busiest=True)
+        is_precise = worst is not None and worst[1] <= (self.early_precision or 0)
+        return is_precise and all(each.status != "inconclusive" for each in evidence.checks)
+
+    def describe_precision(self, evidence: Evidence) -> PrecisionReport | None:
+        """Return how narrow the intervals became, or None if no precision ended the experiment."""
+        worst = measure_precision(evidence, only_busiest=not self.precision)
+        reasons = {
+            "decided": not self.precision,
+            "no_data": worst is None,
+            "precision": worst and worst[1] <= (self.precision or 0),
+            "max_runs": evidence.runs >= self.max_runs,
+            "max_time": True,
+        }
+        is_cut_short = evidence.experiment.period or evidence.runs < self.runs
+        if not (self.precision or (self.early_precision and is_cut_short)):
+            return None
+        return PrecisionReport.model_validate(
+            {
+                "target": self.precision or self.early_precision,
+                "achieved": worst and worst[1],
+                "metric": worst and worst[0],
+                "stopped_by": next(name for name, applies in reasons.items() if applies),
+                "runs_at_checks": evidence.batches,
+            }
+        )
+
+    def _is_clear(self, evidence: Evidence) -> bool:
+        """Return whether going on up to `runs` is unlikely to change the status."""
+        status, done = evidence.status, evidence.runs
+        if evidence.case_runs:  # Only further runs can show a harm that is rare.
+            return status == "fail"
+        if self.early_precision and not self.is_decided_early(evidence):
+            return False
+        if done == 1:
+            margin = evidence.margin
+            return margin < -CLEAR_MARGIN or (self.trusts_one_pass and margin > CLEAR_MARGIN)
+        if evidence.is_saturated:
+            return True
+        if done < MIN_RUNS_FOR_T_INTERVAL and status != "fail":
+            return False
+        if status == "pass" and done <= MIN_RUNS_FOR_VERDICT and may_differ_in_other_runs(evidence):
+            return False
+        final = (self._is_final(each, done) for each in evidence.checks if each.status == status)
+        return any(final) if status == "fail" else all(final)
+
+    def _is_final(self, check: ThresholdResult, done: int) -> bool:
+        if check.status == "inconclusive":
+            is_futile = 2 * done >= self.runs and (check.more_runs or 0) > max(
+                self.runs, self.max_runs
+            )
+            return check.margin is None or is_futile
+        if check.value is None or check.low is None or check.high is None:
+            return True
+        wide, narrow = (
+            t_quantile((1 + level) / 2, done - 1)
+            for level in (INTERIM_CONFIDENCE_LEVEL, CONFIDENCE_LEVEL)
+        )
+        half_width = max(check.high - check.value, check.value - check.low)
+        return abs(check.value - check.limit) >= half_width * wide / narrow
+
+
+def measure_precision(
+    evidence: Evidence, *, only_busiest: bool = False
+) -> tuple[str, float] | None:
+    """Return the path and relative half-width of the least precise main metric, if there is one."""
+    workloads, loads = evidence.workloads, evidence.scenario.load
+    busiest = max(workloads, key=lambda name: workloads[name].sent, default="")
+    return find_least_precise_metric(
+        {
+            f"workloads.{name}.{metric}": each.get_estimates()[metric]
+            for name, each in workloads.items()
+            if not only_busiest or loads[name].bulk or name == busiest
+            for metric in (
+                BULK_PRECISION_METRICS if loads[name].bulk else REQUEST_PRECISION_METRICS
+            )
+            if None not in each.samples[metric]
+        }
+    )
+
+
+def read_stopping_rule(scenario: Scenario, runs: int | None, options: Stopping) -> StoppingRule:
+    """Return the runs or the precision that the options ask for, or else the scenario.
+
+    `runs` is exact, unless the options have a precision too.
+
+    Raises:
+        EngineError: The number of runs or the precision is out of range.
+    """
+    precision, max_time_s = options.precision, options.max_time_s
+    if runs is None:
+        runs, precision = scenario.runs, scenario.precision if precision is None else precision
+    if not 1 <= runs <= HARD_MAX_RUNS:
+        raise EngineError(f"the number of runs must be from 1 to {HARD_MAX_RUNS}, not {runs}")
+    if precision is None:
+        return StoppingRule.exactly(runs)
+    if not 0 < precision < 1:
+        raise EngineError(f"the precision must be a fraction between 0 and 1, not {precision}")
+    if max_time_s is None and scenario.max_time is not None:
+        max_time_s = scenario.max_time / PS_PER_S
+    most = min(options.max_runs or scenario.max_runs or DEFAULT_MAX_RUNS, HARD_MAX_RUNS)
+    first = min(max(runs, INITIAL_REPLICATIONS), most)
+    return StoppingRule(first, first, most, precision=precision, max_time_s=max_time_s)

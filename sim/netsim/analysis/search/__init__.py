@@ -1,0 +1,9 @@
+"""The searches and their goals. They choose experiments, and never simulate or judge.
+
+- `goals` lists the experiments that an answer must pass.
+- `bisection` finds where a noisy verdict changes. `capacity` uses it for the max load, `root_cause`
+  finds the bottleneck at that load, and `assumption_ranges` varies the inputs that were assumed.
+- `changes` searches for changes that meet a goal. It reads evidence as a `shortfall` against the
+  checks, or as the `harm` of an event.
+- `summary` calls these for `netsim run`, with `recommendations`, `retry_storm` and `matrix_fixes`.
+"""

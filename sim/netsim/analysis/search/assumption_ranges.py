@@ -1,0 +1,272 @@
+"""Measures how much the maximum load depends on the inputs that a stack file does not give.
+
+The demand model predicts the maximum load at each end of an input's range, assuming that it changes
+in inverse proportion to the utilization of the busiest resource. One trial with the inputs that
+matter most at their worst values, and one at their best, then confirm or correct it. Only if they
+contradict the prediction does each of those inputs get trials of its own.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from dataclasses import replace
+from functools import partial
+from typing import Literal
+
+from netsim.analysis.advice.explain import predict_capacity
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.search.capacity import MAX_LOAD_FACTOR, MaxLoad
+from netsim.importers.stack.assumption_comments import replace_assumed_values
+from netsim.importers.stack.draft import EXTERNAL_CLIENT_POOL_SIZE
+from netsim.network.build import build_model
+from netsim.network.demand import compute_demand
+from netsim.network.limits.connections import check_ephemeral_port_exhaustion
+from netsim.results.schema.summary import AssumedInput, CapacityRange
+from netsim.scenario.assumptions import Assumption
+from netsim.scenario.call_graph import iter_endpoint_calls, transform_calls, transform_endpoints
+from netsim.scenario.peaks import get_peak_rates
+from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import CallSpec
+
+# An input matters if the maximum load at its worst value is below this part of that at its best.
+CAPACITY_FRACTION_TO_FLAG_ASSUMPTION = 0.8
+MAX_INFLUENTIAL_ASSUMPTIONS = 3
+# A prediction is tested at this fraction of its load. If that fails, the load is halved.
+TESTED_FRACTION_OF_PREDICTED_LOAD = 0.7
+MAX_TRIALS_PER_CAPACITY_ESTIMATE = 3
+# A trial confirms a prediction if they differ by at most this fraction. The ends of a range
+# typically differ by a factor of ten or more.
+MAX_CONFIRMED_PREDICTION_ERROR = 0.2
+MAX_CLIENT_CONNECTION_IDLE_S = 60
+# A passing trial is trusted to predict a maximum load of up to this many times the load it had.
+MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
+
+_INPUT_KIND_BY_SCENARIO_SECTION: dict[object, Literal["cpu_time", "cores", "load"]] = {
+    "nodes": "cores",
+    "load": "load",
+}
+#: The maximum load in req/s at the low and at the high value of each influential input.
+MaxRpsRangeByAssumption = dict[Assumption, tuple[float, float]]
+
+
+def estimate_capacity_range(
+    runner: Runner, search: MaxLoad, load_rps: float
+) -> tuple[CapacityRange | None, MaxRpsRangeByAssumption]:
+    """Estimate how much the maximum load depends on the inputs that netsim had to assume.
+
+    Assumed inputs, such as a CPU time per request, are varied across their plausible ranges. So
+    is the share of connections that a caller such as nginx closes first, which is a race.
+
+    Args:
+        runner: Decides the experiments.
+        search: The search for the maximum load with the assumed values.
+        load_rps: The current load in req/s.
+
+    Returns:
+        The overall range of the maximum load, or None if no input has a range. Then, for the most
+        influential inputs, the maximum load at the input's low and high value. All loads are in
+        req/s, and the strongest input comes first.
+    """
+    peak = search.limiting_peak
+    scenario, refine = peak.system, partial(_simulate_to_refine_max_load, runner, peak)
+    variable = [each for each in peak.scenario.assumptions if each.low != each.high]
+    capacity = search.factor.value
+    if not capacity or not (variable or _may_run_out_of_ports(scenario, capacity)):
+        return None, {}
+    before = _predict_max_utilization(scenario)
+
+    def vary(assumptions: Iterable[Assumption], end: int) -> Scenario:
+        """Return the scenario with these inputs at their worst (`end` 0) or best (1) values."""
+        values = {each: _get_worst_and_best_values(each)[end] for each in assumptions}
+        variant = replace_assumed_values(scenario, values) or scenario
+        return _add_pools_to_avoid_port_exhaustion(variant) if end and variable else variant
+
+    def predict(variant: Scenario) -> float:
+        after = _predict_max_utilization(variant)
+        return capacity * before / after if before and after else capacity
+
+    def screen(assumption: Assumption) -> float:
+        """Return the approximate maximum load at an input's worst value."""
+        variant = vary([assumption], 0)
+        if variant is scenario or _is_covered_by_utilization_law(assumption):
+            return predict(variant)
+        return refine(variant, capacity)
+
+    worst = dict(zip(variable, runner.executor.map(screen, variable), strict=True))
+    ratios = {each: worst[each] / max(capacity, predict(vary([each], 1))) for each in variable}
+    influential = sorted(
+        (each for each in variable if ratios[each] < CAPACITY_FRACTION_TO_FLAG_ASSUMPTION),
+        key=ratios.__getitem__,
+    )[:MAX_INFLUENTIAL_ASSUMPTIONS]
+
+    def estimate_end(end: int) -> list[float]:
+        """Return the maximum loads with all influential inputs at one `end`, and with each."""
+        # Minor inputs leave some uncertainty too.
+        variant = _decide_closing_races(vary(influential or variable, end), share=1 - end)
+        together = refine(variant, predict(variant))
+        is_confirmed = abs(together / predict(variant) - 1) <= MAX_CONFIRMED_PREDICTION_ERROR
+
+        def estimate_alone(assumption: Assumption) -> float:
+            alone = vary([assumption], end)
+            if is_confirmed and _is_covered_by_utilization_law(assumption):
+                return (min if end else max)(predict(alone), together)
+            return refine(alone, predict(alone))
+
+        each = runner.executor.map(estimate_alone, influential) if influential[1:] else [together]
+        return [load_rps * factor for factor in (together, *each)]
+
+    # The best case has the highest load and takes longest, so it starts first.
+    highs, lows = runner.executor.map(estimate_end, (1, 0))
+    rps, effects = capacity * load_rps, {}
+    for each, at_worst, at_best in zip(influential, lows[1:], highs[1:], strict=False):
+        effect = min(rps, at_worst), max(rps, at_best)
+        is_rising = _get_worst_and_best_values(each)[0] == each.low
+        effects[each] = effect if is_rising else (effect[1], effect[0])
+    ranked = sorted(effects.items(), key=lambda item: min(item[1]) / max(item[1]))
+    # The report shows the range in place of the confidence interval, so it must not be narrower.
+    interval = search.compute_rps(load_rps)
+    ends = interval.low or rps, interval.high or rps, *lows, *highs
+    return CapacityRange(low=min(ends), high=max(ends)), dict(ranked)
+
+
+def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) -> list[AssumedInput]:
+    """List the inputs that netsim had to assume, each with its effect on the maximum load.
+
+    The inputs whose effect was measured, which are the keys of `effects`, come first.
+    """
+    return [
+        AssumedInput(
+            path=format_key_path(each.path),
+            kind="cpu_time"
+            if "cpu" in each.path
+            else _INPUT_KIND_BY_SCENARIO_SECTION.get(each.path[0], "other"),
+            name=str(each.path[1]),
+            value=each.value,
+            low=each.low,
+            high=each.high,
+            at_low_per_s=effects[each][0] if each in effects else None,
+            at_high_per_s=effects[each][1] if each in effects else None,
+        )
+        for each in dict.fromkeys((*effects, *scenario.assumptions, *_list_startups(scenario)))
+    ]
+
+
+def _list_startups(scenario: Scenario) -> list[Assumption]:
+    """Return the startups that a preset assumes because the program's real one is not known."""
+    return [
+        Assumption(
+            (*scenario.get_endpoint_path(preset.endpoint), *each.key.split(".")),
+            each.value,
+            each.value,
+            each.value,
+            each.source,
+        )
+        for preset in scenario.applied_presets
+        for each in preset.values
+        if each.is_assumed and not scenario.endpoints[preset.endpoint].image.startup_time
+    ]
+
+
+def _is_covered_by_utilization_law(assumption: Assumption) -> bool:
+    return bool({"cpu", "cores"} & {*assumption.path})
+
+
+def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
+    """Return the pessimistic and the optimistic end of an assumed input's plausible range."""
+    ends = assumption.low, assumption.high
+    return (
+        ends[::-1]
+        if assumption.path[0] == "services" and "max_idle" not in assumption.path
+        else ends
+    )
+
+
+def _predict_max_utilization(scenario: Scenario) -> float:
+    resources = compute_demand(build_model(scenario, audit=True)).resources
+    return resources[0].utilization if resources else 0.0
+
+
+def _decide_closing_races(scenario: Scenario, share: float) -> Scenario:
+    """Return a copy in which callers that race to close a connection win `share` of the races."""
+
+    def decide(_: PathTuple, call: CallSpec) -> CallSpec:
+        is_race = 0 < call.time_wait_share < 1
+        return call.model_copy(update={"closes_first": share}) if is_race else call
+
+    return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, decide))
+
+
+def _may_run_out_of_ports(scenario: Scenario, factor: float) -> bool:
+    """Return whether ports limit `factor` times the load if a caller wins all races to close."""
+    if not any(0 < call.time_wait_share < 1 for _, _, call in iter_endpoint_calls(scenario)):
+        return False
+    limits = check_ephemeral_port_exhaustion(
+        build_model(_decide_closing_races(scenario, 1), audit=True)
+    )
+    return any(
+        limit.key_path[0] != "load" and limit.max and limit.used * factor > limit.max
+        for limit in limits
+    )
+
+
+def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:
+    """Return a copy of the scenario in which calls cannot run out of ephemeral ports.
+
+    Every call that opens a new connection per request gets a connection pool instead.
+
+    This is the best case. A real caller runs out of ports only if it closes its connections before
+    the callee does. For example, nginx did so for over 95% of its calls to Node.js, but for less
+    than 25% of those to gunicorn.
+    """
+    pool = ConnectionPolicy.model_construct(pool=EXTERNAL_CLIENT_POOL_SIZE)
+
+    def keep(_: PathTuple, call: CallSpec) -> CallSpec:
+        is_kept = call.connection.max_kept_connections
+        return call if is_kept else call.model_copy(update={"connection": pool})
+
+    return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, keep))
+
+
+def _shrink_idle_client_pools(scenario: Scenario, factor: float) -> Scenario:
+    """Return a copy of the scenario with client connection pools small enough to stay in use.
+
+    The pools are sized for `factor` times the scenario's load. Clients use their connections in
+    turn. At a very low load, each connection of a large pool would stay idle until its IPVS entry
+    expires, and the resulting resets would look like overload.
+    """
+    load = dict(scenario.load)
+    for name, rps in get_peak_rates(scenario).items():
+        policy = load[name].connection
+        pool = min(policy.size, math.ceil(rps * factor * MAX_CLIENT_CONNECTION_IDLE_S))
+        load[name] = load[name].model_copy(
+            update={"connection": policy.replace(pool=policy.pool and (pool or 1))}
+        )
+    return scenario.model_copy(update={"load": load})
+
+
+def _simulate_to_refine_max_load(
+    runner: Runner, peak: Experiment, scenario: Scenario, predicted: float
+) -> float:
+    """Check a predicted maximum load by simulation, and return the corrected maximum.
+
+    `predicted` and the result are multiples of the current load. The first simulation runs at 70%
+    of the prediction, and the load is halved after each failure. If all three attempts fail, the
+    result is the last load tried, although the true maximum is lower still.
+    """
+    assert peak.length is not None
+    max_factor = min(MAX_LOAD_FACTOR, peak.length.max_load_factor)
+    peak = replace(peak, length=replace(peak.length, min_factor=0))
+    factor, failing = min(TESTED_FRACTION_OF_PREDICTED_LOAD * predicted, max_factor), math.inf
+    for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
+        variant = peak.with_system(_shrink_idle_client_pools(scenario, factor))
+        if not (evidence := runner.decide(variant.at_load(factor))).runs:
+            break
+        if evidence.leaning != "fail":
+            measured = predict_capacity(evidence) or predicted
+            return min(measured, MAX_LOAD_EXTRAPOLATION_FACTOR * max(factor, predicted), failing)
+        factor, failing = factor / 2, factor
+    return min(predicted, failing)

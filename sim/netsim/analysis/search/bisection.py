@@ -1,0 +1,203 @@
+"""Searches for the boundary between passing and failing points when each evaluation is noisy.
+
+The caller tests a point until its confidence interval lies on one side of the limit, or gives up
+and calls it inconclusive. The search brackets the boundary with one passing and one failing point.
+Inconclusive points between them keep the bracket as wide as the uncertainty. The bracket is thus a
+confidence interval by test inversion (Lehmann and Romano, Testing Statistical Hypotheses, 3.5).
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Mapping
+from itertools import pairwise
+from typing import Literal, NamedTuple
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.results.schema.thresholds import Status
+
+MAX_SEARCH_POINTS = 40
+#: The largest ratio between successive points while the boundary is not bracketed.
+MAX_STEP_FACTOR = 4.0
+#: A gap is not worth another point if it is less than this part of the bracket.
+MIN_GAP_SHARE = 0.25
+
+SearchEndReason = Literal["found", "wide", "all_pass", "all_fail"]
+
+
+class SearchPointVerdict(NamedTuple):
+    """The status of one point, and the `ThresholdResult.margin` of each of its checks by name."""
+
+    status: Status
+    margins: Mapping[str, float] = {}
+
+
+class SearchSpace(NamedTuple):
+    """The loads or node counts that a search may try.
+
+    Attributes:
+        easiest: The end of the range that is most likely to pass: the least load, or most nodes.
+        hardest: The other end.
+        tolerance: The relative width of the bracket at which the search stops.
+        steps_per_unit: If set, points are multiples of its reciprocal. It is 1 for node counts.
+        refines_passing_end: Whether the passing bound is the answer, and so deserves more points.
+    """
+
+    easiest: float
+    hardest: float
+    tolerance: float
+    steps_per_unit: int | None = None
+    refines_passing_end: bool = False
+
+    def clamp(self, x: float) -> float:
+        """Return the point of the space that is nearest to `x`."""
+        x = sorted((self.easiest, x, self.hardest))[1]
+        steps = self.steps_per_unit
+        return max(1, round(x * steps)) / steps if steps else x
+
+    def is_close(self, a: float, b: float, tolerances: float = 1.0) -> bool:
+        """Return whether two points are adjacent, or within this multiple of the tolerance."""
+        is_adjacent = self.clamp((a + b) / 2) in (a, b)
+        return is_adjacent or max(a / b, b / a) <= 1 + tolerances * self.tolerance + 1e-9
+
+
+class SearchResult(NamedTuple):
+    """The closest passing and failing points of a search.
+
+    Attributes:
+        end_reason: "found" if both are known and within twice the tolerance of each other.
+        passing_bound: The passing point next to the boundary, if there is one.
+        failing_bound: The failing point next to the boundary, if there is one.
+        crossing: Where the first check reaches its limit, by interpolation. None if unknown.
+        limiting_check: The name of that check.
+    """
+
+    end_reason: SearchEndReason
+    passing_bound: float | None
+    failing_bound: float | None
+    crossing: float | None
+    limiting_check: str | None = None
+
+
+def find_pass_fail_boundary(
+    evaluate: Callable[[float], SearchPointVerdict],
+    space: SearchSpace,
+    start: Iterable[float],
+) -> SearchResult:
+    """Find where `evaluate` turns from pass to fail.
+
+    Args:
+        evaluate: Tests one point. It is called at most once for each.
+        space: The points to search.
+        start: The first points to test. Those outside the bracket found so far are skipped.
+    """
+    search = _Search(space)
+    for x in map(space.clamp, start):
+        if x not in search.verdicts and search.is_in_bracket(x):
+            search.verdicts[x] = evaluate(x)
+    while len(search.verdicts) < MAX_SEARCH_POINTS and (x := search.choose_point()):
+        search.verdicts[x] = evaluate(x)
+    return search.summarize()
+
+
+class _Search:
+    """The points tested so far, and the choice of the next one."""
+
+    def __init__(self, space: SearchSpace) -> None:
+        self.space, self.sign = space, 1 if space.easiest <= space.hardest else -1
+        self.verdicts: dict[float, SearchPointVerdict] = {}
+        self._step_by_end: dict[float, float] = {}
+
+    def list_points(self, *statuses: Status) -> list[float]:
+        """Return the points with one of these statuses, the easiest first."""
+        points = (x for x, each in self.verdicts.items() if each.status in statuses)
+        return sorted(points, reverse=self.sign < 0)
+
+    def is_easier(self, a: float | None, b: float | None) -> bool:
+        return a is None or b is None or self.sign * a < self.sign * b
+
+    def get_bracket(self) -> tuple[float | None, float | None]:
+        failing = next(iter(self.list_points("fail")), None)
+        passing = (x for x in self.list_points("pass")[::-1] if self.is_easier(x, failing))
+        return next(passing, None), failing
+
+    def is_in_bracket(self, x: float) -> bool:
+        passing, failing = self.get_bracket()
+        return not (passing and self.is_easier(x, passing)) and not (
+            failing and self.is_easier(failing, x)
+        )
+
+    def list_bracket_points(self) -> list[float]:
+        return list(filter(self.is_in_bracket, self.list_points("pass", "inconclusive", "fail")))
+
+    def choose_point(self) -> float:
+        """Return the next point to test, or 0 if the search is complete."""
+        (passing, failing), points = self.get_bracket(), self.list_bracket_points()
+        if passing and failing and len(points) == 2 and self.space.is_close(passing, failing):
+            return 0
+        return self._approach(points[int(bool(passing and points[1:]))], passing, -1) or (
+            self._approach(points[-1 - bool(failing and points[1:])], failing, 1)
+        )
+
+    def _approach(self, inner: float, bound: float | None, direction: int) -> float:
+        """Return a point beyond `inner` that could become a new end of the bracket, or 0.
+
+        The step doubles each time, until it would pass the middle of the gap to the known `bound`.
+        `direction` is -1 for the passing end and 1 for the failing end.
+        """
+        space = self.space
+        end = bound or space.clamp(space.hardest if direction > 0 else space.easiest)
+        is_decided = self.verdicts[inner].status != "inconclusive"
+        min_gap = 0.3 if space.refines_passing_end and direction < 0 else 0.6  # In tolerances.
+        if end == inner or (bound and space.is_close(inner, bound, 1 if is_decided else min_gap)):
+            return 0
+        points = self.list_bracket_points()
+        if (
+            bound
+            and abs(math.log(bound / inner) / math.log(points[-1] / points[0])) < MIN_GAP_SHARE
+        ):
+            return 0
+        if bound and is_decided and (crossing := self._interpolate(inner, bound)):
+            # Regula falsi can creep along one side, so each point removes at least a quarter.
+            fraction = sorted((0.25, math.log(crossing[0] / inner, bound / inner), 0.75))[1]
+            x = space.clamp(inner * (bound / inner) ** fraction)
+        else:
+            step = self._step_by_end.get(direction, math.log1p(space.tolerance) / 2 or math.log(2))
+            self._step_by_end[direction] = min(2 * step, math.log(MAX_STEP_FACTOR))
+            gap = math.log(end / inner) / (2 if bound else 1)
+            x = space.clamp(inner * math.exp(math.copysign(min(step, abs(gap)), gap)))
+            x = end if math.isclose(x, end) else x
+        if x in self.verdicts:  # Rounding undid the step.
+            x = space.clamp(inner + math.copysign(1 / (space.steps_per_unit or 1), end - inner))
+        return 0 if x in self.verdicts else x
+
+    def _interpolate(self, a: float, b: float) -> tuple[float, str] | None:
+        """Return where the first check crosses its limit between two points, and its name."""
+        a, b = sorted((a, b), reverse=self.sign < 0)
+        before, after = self.verdicts[a].margins, self.verdicts[b].margins
+        # A check without a margin is met or not, so it crosses in the middle.
+        checks = [(before.get(name, -margin), margin, name) for name, margin in after.items()]
+        crossed = [(old / (old - new), name) for old, new, name in checks if old >= 0 > new]
+        first = min(crossed, default=None)
+        return (a * (b / a) ** first[0], first[1]) if first else None
+
+    def summarize(self) -> SearchResult:
+        (passing, failing), points = self.get_bracket(), self.list_bracket_points()
+        ending: SearchEndReason = "wide"
+        if passing and failing and self.space.is_close(passing, failing, 2):
+            ending = "found"
+        elif len(points) == 1 and (passing or failing):
+            ending = "all_pass" if passing else "all_fail"
+        crossings = (self._interpolate(a, b) for a, b in pairwise(points))
+        return SearchResult(
+            ending,
+            passing,
+            failing,
+            *(next(filter(None, crossings), None) or (None, None)),
+        )
+
+
+def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:
+    """Return the status and the margins that guide a search."""
+    margins = {each.text: each.margin for each in evidence.checks if each.margin is not None}
+    return SearchPointVerdict(evidence.leaning, margins)

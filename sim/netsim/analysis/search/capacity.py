@@ -1,0 +1,379 @@
+"""Searches for the max load: the highest load that passes all checks at each of its peaks.
+
+The method is retrospective approximation (Chen and Schmeiser, IIE Transactions 33, 2001). Single
+runs with common random numbers locate the boundary. A second search starts there with more runs
+for each load. Only its verdicts, and the bound of the demand model, set the confidence interval.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
+from netsim.analysis.advice.explain import predict_capacity
+from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
+from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.rates import compute_load_rps
+from netsim.analysis.experiment.run_length import (
+    RunLength,
+    find_feedback_period_ps,
+    may_fail_in_bursts,
+)
+from netsim.analysis.experiment.runner import Runner, judge_as, reject
+from netsim.analysis.experiment.stopping import MIN_RUNS_FOR_VERDICT, StoppingRule
+from netsim.analysis.search.bisection import (
+    SearchPointVerdict,
+    SearchResult,
+    SearchSpace,
+    find_pass_fail_boundary,
+    to_point_verdict,
+)
+from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.core.messages import Message, message
+from netsim.core.stats.intervals import Estimate
+from netsim.network.build import build_model
+from netsim.network.demand import compute_demand
+from netsim.network.demand.compute import find_limiting_resources
+from netsim.results.measured_load import (
+    MEASURED_RATE_TOLERANCE_FACTOR,
+    compute_peak_to_measured_rate_ratios,
+)
+from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
+from netsim.scenario.peaks import get_peak_rates
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
+
+# The search covers loads up to this multiple of the current load, and down to this fraction of its
+# first guess. Queues are empty there, so what still fails does not depend on the load.
+MAX_LOAD_FACTOR, MIN_FRACTION_OF_GUESS = 1024.0, 1 / 32
+# Runs grow by at most this factor to have the same number of requests at a lower load.
+MAX_RUN_STRETCH = 4
+# Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
+# falls exponentially with the spare capacity, so the interval is extended downward by this factor.
+COLLAPSE_SAFETY_FACTOR = 0.9
+# A coarse search starts with the loads that give the busiest resource these expected utilizations.
+# A few short runs rarely decide a load between them, so their ratio is also its tolerance.
+COARSE_SEARCH_UTILIZATIONS = (0.82, 1.1)
+ERROR_CHECKS = (".errors", ".failed", "healthy")
+
+
+@dataclass
+class MaxLoad:
+    """The result of a search for the max load. Loads are multiples of the current load.
+
+    Attributes:
+        factor: The max load with its 95% confidence interval. The value is 0 if every load failed.
+            It is None if no load failed; `low` is then the highest load tried. It is also None if
+            the loads below `high` stayed undecided.
+        bracket: The loads between which the verdict changes.
+        peaks: The experiments that each load had to pass.
+        evidence: The worst evidence at each load that was tested.
+        exhausted: The bottleneck, if it takes minutes to run out, so that a formula found it.
+        is_coarse: Whether the search tested fewer loads, because each run took several seconds.
+    """
+
+    factor: Estimate
+    bracket: SearchResult
+    peaks: Sequence[Experiment]
+    evidence: dict[float, Evidence]
+    exhausted: BottleneckCandidate | None = None
+    is_coarse: bool = False
+
+    @property
+    def sustained(self) -> float:
+        """The estimated max load or, if no load failed, the highest that passed."""
+        return self.factor.value or self.factor.low or 0.0
+
+    @property
+    def highest_pass(self) -> Evidence | None:
+        """The evidence of the highest load that is known to pass."""
+        return self.evidence.get(self.bracket.passing_bound or 0)
+
+    @property
+    def lowest_failure(self) -> Evidence | None:
+        """The evidence of the lowest load, from the max load up, that was simulated and failed."""
+        above = [x for x in self.list_failing_loads() if x >= (self.factor.value or 0)]
+        return self.evidence[above[0]] if above else None
+
+    @property
+    def limiting_peak(self) -> Experiment:
+        """The one of `peaks` that fails first."""
+        worst = (self.lowest_failure or self.highest_pass or self.evidence[1.0]).experiment
+        return next((each for each in self.peaks if each.peak == worst.peak), self.peaks[0])
+
+    def list_failing_loads(self) -> list[float]:
+        """Return the loads that were simulated and failed, the lowest first."""
+        return sorted(
+            x for x, each in self.evidence.items() if each.runs and each.leaning == "fail"
+        )
+
+    def compute_rps(self, load_rps: float) -> Estimate:
+        """Return the max load in req/s, given the current load in req/s."""
+        passed, bound_rps = self.highest_pass, math.inf
+        if passed and passed.metrics and any(x.users for x in passed.scenario.load.values()):
+            # Closed-loop users slow down under load, so the rate is not proportional to them.
+            load_rps = (
+                compute_load_rps(passed.scenario, passed.records) / passed.experiment.load_factor
+            )
+            demand, names = (
+                compute_demand(passed.metrics.model),
+                list_counted_workloads(passed.scenario),
+            )
+            bound_rps = demand.max_load_factor * sum(demand.rps_by_workload[name] for name in names)
+        return self.factor.map_increasing(lambda x: min(x * load_rps, bound_rps))
+
+
+@dataclass
+class LoadSearch:
+    """A search for the max load.
+
+    Attributes:
+        runner: Decides the experiments.
+        peaks: The result of `Runner.list_peaks`. All of them must have a length.
+        rule: The stopping rule for the loads that set the interval.
+        tolerance: The relative width of the interval that is narrow enough.
+        may_be_coarse: Whether a wider interval is enough if each run takes several seconds.
+        events: Yields the further evidence that a peak must pass, such as that after crashes.
+        on_load: Receives each load, with all of its evidence.
+    """
+
+    runner: Runner
+    peaks: Sequence[Experiment]
+    rule: StoppingRule
+    tolerance: float
+    may_be_coarse: bool = False
+    events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] = lambda peak, rule: ()
+    on_load: Callable[[float, Sequence[Evidence]], None] = lambda factor, evidence: None
+    _evidence: dict[float, Evidence] = field(default_factory=dict)
+
+    def run(self, known: Sequence[Evidence] = ()) -> MaxLoad:
+        """Search. `known` has evidence at the current load, such as that of the verdict."""
+        self.peaks = [replace(each, scope="load") for each in self.peaks]
+        current = [self._measure_current_load(each, known) for each in self.peaks]
+        self._record(1.0, current, self.runner.effort.probe)
+        self._bound, self._exhausted = min(map(self._compute_bound, current), key=lambda x: x[0])
+        # Nothing queues far below the capacity, and each simulated second has a cost of its own.
+        self._min_factor = min(1.0, self._bound) / MAX_RUN_STRETCH
+        guess = min(self._bound, *(predict_capacity(each) or math.inf for each in current))
+        guess = guess if guess < math.inf else 1.0
+        is_coarse = self.may_be_coarse and any(x.is_very_expensive(guess) for x in self._lengths)
+        for index, (length, each) in enumerate(zip(self._lengths, current, strict=True)):
+            length = length.fit_warmup(each.metrics) if is_coarse and each.metrics else length
+            length = replace(length, min_factor=self._min_factor)
+            self.peaks[index] = replace(self.peaks[index], length=length)
+        search = self._search_coarsely if is_coarse else self._search_twice
+        bracket, guess = search(self._build_space(guess), guess)
+        estimate = self._estimate(bracket, guess)
+        is_at_bound = (estimate.value or 0) * (1 + self.tolerance) >= self._bound
+        exhausted = self._exhausted if is_at_bound else None
+        return MaxLoad(estimate, bracket, self.peaks, self._evidence, exhausted, is_coarse)
+
+    @property
+    def _lengths(self) -> list[RunLength]:
+        return [each.length for each in self.peaks if each.length]
+
+    def _measure_current_load(self, peak: Experiment, known: Sequence[Evidence]) -> Evidence:
+        for each in reversed(known):
+            is_same = each.experiment.peak == peak.peak and each.experiment.event == "none"
+            if each.metrics and (peak.is_steady or (is_same and not peak.left_out)):
+                return judge_as(peak, each)
+        return self.runner.decide(peak, self.rule.at_most(1))
+
+    def _search_twice(self, space: SearchSpace, guess: float) -> tuple[SearchResult, float]:
+        """Return the bracket from repeated runs, and the guess from the single runs before."""
+        half, rule = math.sqrt(1 + space.tolerance), self.rule
+        rough = self._bisect(space, [1.0, guess / half], rule.at_most(1))
+        ends = [x for x in (rough.passing_bound, rough.failing_bound) if x] or [guess]
+        guess = rough.crossing or math.sqrt(ends[0] * ends[-1])
+        start = [guess / half, guess * half] if ends[1:] else ends
+        if not self.peaks[0].workload and any(x.is_expensive(guess) for x in self._lengths):
+            rule = rule.at_most(self.runner.effort.expensive_runs)
+        known = [1.0] if self._is_reliable(1.0) else []
+        bracket = self._bisect(space, [*known, *start], rule)
+        if not known and self._evidence[1.0].leaning == "pass" and (bracket.passing_bound or 0) < 1:
+            # Only short runs say that the current load passes, and the summary depends on that.
+            ends = [x for x in (bracket.passing_bound, bracket.failing_bound) if x]
+            bracket = self._bisect(space, [1.0, *ends], rule)
+        return bracket, guess
+
+    def _search_coarsely(self, space: SearchSpace, guess: float) -> tuple[SearchResult, float]:
+        """Return a wider bracket, and the demand model's guess that replaces the single runs.
+
+        The busiest of thousands of resources in one short run is partly just the unluckiest.
+        """
+        current, batch = self._evidence[1.0], self.runner.effort.coarse_batch_runs
+        resources = compute_demand(current.metrics.model).resources if current.metrics else ()
+        if resources and current.leaning == "pass":
+            guess = min(self._bound, 1 / resources[0].utilization)
+        low, high = (guess * utilization for utilization in COARSE_SEARCH_UTILIZATIONS)
+        known = [1.0] if self._is_reliable(1.0) else []
+        rule = self.rule._replace(min_runs=batch, batch_runs=batch)
+        bracket = self._bisect(space._replace(tolerance=high / low - 1), [*known, low, high], rule)
+        guess *= SATURATED_UTILIZATION
+        # A utilization levels off at 100%, so interpolating it over a wide bracket overshoots.
+        if bracket.crossing and (bracket.passing_bound or 0) < guess < bracket.crossing:
+            bracket = bracket._replace(crossing=guess)
+        return bracket, guess
+
+    def _compute_bound(self, current: Evidence) -> tuple[float, BottleneckCandidate | None]:
+        """Return the load that must fail, and its resource if that takes minutes to run out."""
+        peak, trial = current.experiment, get_trial(current)
+        if not (trial and peak.peak) or peak.may_queue_peak or peak.loaded.operations:
+            return math.inf, None
+        model, candidates = trial.model, trial.bottleneck_candidates
+        if any(spec.autoscale for spec in peak.system.services.values()):
+            try:  # The bound is that of the most replicas, which also have other tables.
+                grown = peak.at_load(MAX_LOAD_FACTOR).loaded.services
+                model = build_model(trial.scenario.model_copy(update={"services": grown}))
+            except ScenarioError:
+                return math.inf, None
+            candidates = candidates if grown == trial.scenario.services else []
+        scaled = [
+            x for x, load in trial.scenario.load.items() if load.rate and peak.workload in (x, None)
+        ]
+        rates = get_peak_rates(trial.scenario)
+        limiting = find_limiting_resources(
+            model,
+            {x: rates[x] if x in scaled else 0.0 for x in list_request_workloads(trial.scenario)},
+        )
+        bound = 1 / limiting[0].utilization if limiting else math.inf
+        for each in candidates if peak.scaled_share == 1 else ():
+            usage = each.utilization * each.is_utilization_analytical_estimate
+            if usage * min(bound, MAX_LOAD_FACTOR) >= SATURATED_UTILIZATION:
+                return min(bound, 1 / usage), each
+        return bound, None
+
+    def _build_space(self, guess: float) -> SearchSpace:
+        first = self.peaks[0]
+        affordable = (
+            1 + (x.length.max_load_factor - 1) / x.scaled_share for x in self.peaks if x.length
+        )
+        scaled = [first.workload] if first.workload else first.list_workloads()
+        return SearchSpace(
+            min(1.0, guess) * MIN_FRACTION_OF_GUESS,
+            min(MAX_LOAD_FACTOR, self._bound, *affordable),
+            self.tolerance,
+            None if scaled[1:] else first.system.workloads[scaled[0]].users,
+            refines_passing_end=first.workload is not None,
+        )
+
+    def _bisect(self, space: SearchSpace, start: list[float], rule: StoppingRule) -> SearchResult:
+        return find_pass_fail_boundary(partial(self._test, rule), space, start)
+
+    def _is_reliable(self, factor: float) -> bool:
+        """Return whether a load has had enough runs, of enough length, to bound the interval."""
+        found = self._evidence[factor]
+        if not found.metrics or found.runs < min(MIN_RUNS_FOR_VERDICT, self.rule.runs):
+            return False
+        usual = found.experiment.at_load(factor)
+        needed = usual.extend(found.metrics, found.checks) or usual
+        return found.leaning == "fail" or 2 * found.scenario.duration > needed.build().duration
+
+    def _test(self, rule: StoppingRule, factor: float) -> SearchPointVerdict:
+        peaks = [each.at_load(factor) for each in self.peaks]
+        if factor >= self._bound:
+            if factor not in self._evidence:
+                self._record(factor, [reject(peaks[0], self._explain_bound())], rule)
+            return SearchPointVerdict("fail")
+        if factor not in self._evidence or (rule.runs > 1 and not self._is_reliable(factor)):
+            self._record(factor, (self.runner.decide(each, rule) for each in peaks), rule)
+        verdict = to_point_verdict(found := self._evidence[factor])
+        return verdict._replace(status="fail") if found.is_saturated else verdict
+
+    def _record(self, factor: float, calm: Iterable[Evidence], rule: StoppingRule) -> None:
+        found = take_until_failure(calm)
+        if found[-1].leaning != "fail" and all(each.runs for each in found):
+            peaks = (each.at_load(factor) for each in select_held_peaks(self.peaks))
+            found += take_until_failure(x for each in peaks for x in self.events(each, rule))
+        self._evidence[factor] = find_worst(found)
+        self.on_load(factor, found)
+
+    def _explain_bound(self) -> Message:
+        if self._exhausted:
+            return message("analysis.runs_out", resource=self._exhausted.description)
+        trials = (get_trial(self._evidence[x]) for x in sorted(self._evidence, reverse=True))
+        busiest = next((x.busiest_resource for x in trials if x and x.busiest_resource), None)
+        return message("overload.saturated", resource=busiest.description if busiest else "swarm")
+
+    def _lacks_requests(self, low: float, high: float) -> bool:
+        """Return whether `low` may have passed only because its runs had few requests to fail."""
+        check = self._evidence[high].worst_check
+        is_rare = 1 + (low - 1) * self.peaks[0].scaled_share < self._min_factor / MAX_RUN_STRETCH
+        return is_rare and check is not None and check.metric.endswith((".errors", ".failed"))
+
+    def _may_collapse(self, low: float, high: float) -> bool:
+        """Return whether a burst of errors, which few runs have, could fail the load `low`."""
+        passed = self._evidence[low]
+        return any(
+            _has_errors(each) for x, each in self._evidence.items() if low < x <= high
+        ) or any(may_fail_in_bursts(passed.scenario, each) for each in passed.records)
+
+    def _has_collapsed(self, factor: float) -> bool:
+        """Return whether a load failed in a feedback loop, a cliff that cannot be interpolated."""
+        found = self._evidence[factor]
+        return _has_errors(found) and any(
+            find_feedback_period_ps(found.scenario, x) for x in found.records
+        )
+
+    def _estimate(self, bracket: SearchResult, guess: float) -> Estimate:
+        low, high = bracket.passing_bound, bracket.failing_bound
+        if high and self._evidence[high].leaning != "fail":  # It only saturates a resource.
+            high = min(self._bound, high / SATURATED_UTILIZATION)
+        if low and bracket.failing_bound and self._may_collapse(low, bracket.failing_bound):
+            low *= COLLAPSE_SAFETY_FACTOR
+        if low and high and self._lacks_requests(low, bracket.failing_bound or high):
+            return Estimate(bracket.crossing or min(max(guess, low), high), 0.0, high)
+        if self._exhausted and low and (high or math.inf) >= self._bound and not bracket.crossing:
+            return Estimate(self._bound, low, self._bound)
+        if bracket.end_reason == "all_fail":
+            return Estimate(0.0, None, high)
+        # Among loads that are all undecided, a crossing is only noise.
+        if high is None or low is None:
+            return Estimate(None, low, high or (self._bound if self._bound < math.inf else None))
+        if bracket.failing_bound and self._has_collapsed(bracket.failing_bound):
+            passing = bracket.passing_bound or low
+            # A current load that passed must not be called too high.
+            return Estimate(max(math.sqrt(low * passing), float(passing >= 1)), low, high)
+        return Estimate(bracket.crossing or min(max(guess, low), high), low, high)
+
+
+def _has_errors(evidence: Evidence) -> bool:
+    unmet = (
+        evidence.missed
+        if evidence.runs == 1
+        else (x for x in evidence.checks if x.status != "pass")
+    )
+    return any(each.metric.endswith(ERROR_CHECKS) for each in unmet)
+
+
+def list_capacity_caveats(scenario: Scenario, found: MaxLoad) -> Iterator[Message]:
+    """Yield notes that qualify the reported maximum load.
+
+    A note says that the maximum load refers to the peak rate of a varying workload, or to the
+    replica count before a scaling operation, or to fewer replicas than an autoscaler allows, or how
+    far it lies beyond the measured load.
+    """
+    ratio = found.sustained * max(
+        compute_peak_to_measured_rate_ratios(scenario).values(), default=0
+    )
+    if ratio > MEASURED_RATE_TOLERANCE_FACTOR:
+        yield message("summary.extrapolated", ratio=ratio)
+    for name, peak_rps in get_peak_rates(scenario).items():
+        rate = scenario.load[name].rate
+        if rate and any(rps != peak_rps for _, rps in rate.points):
+            yield message("summary.at_peak", workload=name, peak_rps=peak_rps)
+    for name, steady in (found.highest_pass or found.evidence[1.0]).scenario.services.items():
+        if (autoscale := scenario.services[name].autoscale) and steady.replicas < autoscale.max:
+            yield message(
+                "summary.below_autoscale_max",
+                service=name,
+                replicas=steady.replicas,
+                max=autoscale.max,
+            )
+    for operation in scenario.operations:
+        for name, replicas in (operation.scale or {}).items():
+            yield message("summary.before_scaling", service=name, replicas=replicas)

@@ -1,0 +1,157 @@
+"""The experiments that an answer must pass: those of `netsim run`, and the events of its goals."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Container, Iterable, Iterator
+from typing import NamedTuple
+
+from netsim.analysis.experiment.cases import (
+    Case,
+    explain_lost_quorum,
+    explain_unsupported,
+    list_managers,
+    list_node_failures,
+)
+from netsim.analysis.experiment.evidence import Evidence, take_until_failure
+from netsim.analysis.experiment.experiment import Event, Experiment, select_held_peaks
+from netsim.analysis.experiment.observation import CaseRun, find_worst_run
+from netsim.analysis.experiment.runner import Runner, check_deployment, judge_matrix, reject
+from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.failure_matrix.build import FailureMatrix, has_matrix_thresholds
+from netsim.core.cause import Cause
+from netsim.core.messages import Message, message
+from netsim.network.model.entities import Model
+from netsim.network.model.ranking import meets_constraints
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
+from netsim.results.schema.summary import Summary
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.scenario.schema.root import Scenario
+
+
+class NPlus(NamedTuple):
+    """The goal that clients recover from any `size` crashes, and the thresholds hold afterward.
+
+    The outage of the `accepted` services is accepted. Crashes that leave them no node are ignored.
+    """
+
+    size: int = 0
+    accepted: Collection[str] = ()
+
+    def list_cases(self, model: Model, pilot: RunRecord) -> list[Case]:
+        """Return each distinct set of crashes, the riskiest first.
+
+        Raises:
+            EngineError: There are too many sets.
+        """
+
+        def leaves_nodes(case: Case) -> bool:
+            others = [node for name, node in model.nodes.items() if name not in case.nodes]
+            specs = (model.scenario.services[name] for name in self.list_accepted_on(case))
+            return all(any(meets_constraints(node, spec) for node in others) for spec in specs)
+
+        # A follower leaves the same nodes behind as the leader, after a shorter outage.
+        size = min(self.size, len(model.nodes))
+        return [*filter(leaves_nodes, list_node_failures(model, pilot, size, with_followers=False))]
+
+    def list_accepted_on(self, case: Case) -> set[str]:
+        """Return the accepted services that lose all their tasks in a case."""
+        return set(self.accepted).intersection(case.services_only_on_this_node)
+
+
+def verify(runner: Runner, base: Experiment, rule: StoppingRule, goal: NPlus) -> list[Evidence]:
+    """Return the evidence on a scenario and a goal, up to the first that fails."""
+    found = take_until_failure(iter_thresholds(runner, base, rule))
+    if found[-1].leaning != "fail" and has_matrix_thresholds(base.system):
+        matrix = FailureMatrix(runner, base, found[0], only_thresholds=True)
+        found.append(judge_matrix(base, matrix.simulate().add_to(Summary())))
+    if found[-1].leaning != "fail":
+        found += take_until_failure(iter_n_plus(runner, goal, base, rule))
+    return found
+
+
+def iter_thresholds(runner: Runner, base: Experiment, rule: StoppingRule) -> Iterable[Evidence]:
+    """Return the evidence of `netsim run` without its matrix, or why it would refuse to start."""
+    return [blocked] if (blocked := check_deployment(base)) else runner.iter_verdict(base, rule)
+
+
+def iter_n_plus(
+    runner: Runner, goal: NPlus, base: Experiment, rule: StoppingRule
+) -> Iterator[Evidence]:
+    """Yield the evidence on each set of crashes at each peak of the load."""
+    for peak in select_held_peaks(runner.list_peaks(base)) if goal.size else ():
+        yield from iter_crashes(runner, goal, peak, rule) if peak.length else [runner.decide(peak)]
+
+
+def iter_crashes(
+    runner: Runner, goal: NPlus, peak: Experiment, rule: StoppingRule, skip: Container[str] = ()
+) -> Iterator[Evidence]:
+    """Yield the evidence after each set of crashes, and that during it if clients do not recover.
+
+    `skip` has the subjects of the cases whose outcome is already known.
+    """
+    model = runner.models.get(peak.loaded)
+    down = (list_managers(model) * goal.size)[: goal.size]
+    if lost := explain_lost_quorum(list_managers(model), down):
+        # Running tasks may keep serving, but a swarm without a Raft majority never recovers.
+        case = Case(FailureCase(kind="node", target=LEADER_TARGET), ",".join(down))
+        yield reject(peak.during(case), lost, [("no_majority", "")])
+        return
+    if reason := explain_unsupported(model.scenario):
+        yield reject(peak, reason, status="inconclusive")
+        return
+    for case in (each for each in goal.list_cases(model, peak.pilot) if each.subject not in skip):
+        # Swarm can choose other nodes for the tasks in each run.
+        runs = rule.runs if case.description.services else 1
+        during = runner.decide(peak.during(case), runner.effort.event.at_most(runs))
+        damage = find_damage(during)
+        # A service that comes back elsewhere does not excuse the other effects of the crash.
+        if (
+            damage
+            and damage.code == "no_suitable_node"
+            and damage.where in goal.list_accepted_on(case)
+        ):
+            continue
+        if during.runs:
+            after = peak.after(find_worst_run(during.case_runs))
+            yield runner.decide(after, rule if during.status == "pass" else None)
+        if during.status != "pass":
+            yield during
+
+
+def list_nodes_down(evidence: Evidence) -> tuple[str, ...]:
+    """Return the nodes that crashed in an experiment."""
+    return tuple(dict.fromkeys(case.nodes)) if (case := evidence.experiment.case) else ()
+
+
+def list_measured_checks(evidence: Evidence) -> tuple[ThresholdResult, ...]:
+    """Return the checks, without the one that only says why nothing was simulated."""
+    return tuple(each for each in evidence.checks if each.text != "feasible")
+
+
+def find_damage(evidence: Evidence) -> Cause | None:
+    """Return what did not recover from an experiment's event, even if all checks pass."""
+    outcome = run.impact.outcome if (run := _get_decisive_run(evidence)) else None
+    return outcome.cause if outcome and outcome.state != "recovered" else None
+
+
+def explain_outcome(evidence: Evidence) -> Message | None:
+    """Return why an experiment did not pass, unless the value of its worst check explains that."""
+    run, damage = _get_decisive_run(evidence), find_damage(evidence)
+    is_fatal = run and run.impact.problem and evidence.leaning == "fail"
+    return damage.message if damage and is_fatal else evidence.reason
+
+
+def _get_decisive_run(evidence: Evidence) -> CaseRun | None:
+    if evidence.case_runs:
+        return find_worst_run(evidence.case_runs)
+    return event.after if isinstance(event := evidence.experiment.event, Event) else None
+
+
+def list_redundancy_caveats(scenario: Scenario, accepted: Collection[str]) -> Iterator[Message]:
+    """Yield what the state after a crash does not show: lost data, and the failover itself."""
+    movable = (name for f in scenario.findings if f.code == "local-data" for name in f.subjects)
+    declared = (name for name, spec in scenario.services.items() if spec.storage == "local")
+    if names := [name for name in dict.fromkeys((*movable, *declared)) if name not in accepted]:
+        yield message("analysis.data_stays_behind", services=names)
+    yield message("analysis.steady_state_only")

@@ -1,0 +1,341 @@
+"""Builds the summary of `netsim run` step by step, so that each finished step can be kept."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import islice
+from typing import Any, NamedTuple
+
+from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
+from netsim.analysis.advice.catalog import CAUSE_ALIASES
+from netsim.analysis.advice.explain import (
+    explain_failure,
+    is_threshold_of_workload,
+    list_failing_workloads,
+)
+from netsim.analysis.advice.placement_range import add_placement_range
+from netsim.analysis.advice.slowdowns import explain_slowdowns
+from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD
+from netsim.analysis.experiment.rates import (
+    compute_load_rps,
+    has_only_users_without_think_time,
+    measure_rps,
+)
+from netsim.analysis.experiment.runner import Runner, judge_as
+from netsim.analysis.failure_matrix.build import FailureMatrix
+from netsim.analysis.search.assumption_ranges import estimate_capacity_range, list_assumed_inputs
+from netsim.analysis.search.capacity import LoadSearch, MaxLoad, list_capacity_caveats
+from netsim.analysis.search.harm import (
+    find_harmful_faults_and_operations,
+    find_remedy,
+    find_remedy_for_unhealthy_tasks,
+)
+from netsim.analysis.search.matrix_fixes import iter_matrix_fixes
+from netsim.analysis.search.recommendations import iter_capacity_recommendations
+from netsim.analysis.search.retry_storm import find_retry_storm
+from netsim.analysis.search.root_cause import (
+    RootCause,
+    explain_limit,
+    find_cause_of_failure,
+    find_root_cause,
+)
+from netsim.core.cause import Cause
+from netsim.core.criteria import BUSY_UTILIZATION
+from netsim.core.messages import message
+from netsim.results.metrics.causes import measure_causes
+from netsim.results.metrics.health_checks import (
+    explain_health_check_timeouts,
+    is_health_check_cause,
+    list_unhealthy_services,
+)
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.summary import Capacity, CurvePoint, LoadStatus, Recommendation, Summary
+from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
+from netsim.scenario.peaks import get_peak_rates, has_constant_load
+from netsim.scenario.schema.root import Scenario
+
+#: The load curve gets a point near each of these fractions of the max load. Queues are short there,
+#: so this fraction of the usual requests is enough.
+CURVE_LOAD_FRACTIONS, CURVE_REQUEST_FRACTION = (0.5, 0.8, 0.25), 1 / 3
+
+
+class _Limit(NamedTuple):
+    """A max load, the summary with it, and the resources that recommendations should relieve."""
+
+    found: MaxLoad
+    summary: Summary
+    suspects: list[BottleneckCandidate]
+
+
+def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
+    """Return what the evidence of `Runner.iter_verdict` shows, without simulating."""
+    written, trial = verdict[0], get_trial(verdict[0])
+    assert trial is not None
+    scenario, records = written.experiment.system, written.records
+    unhealthy = ((name, scenario.services[name]) for name in list_unhealthy_services(records))
+    summary = Summary(
+        is_load_assumed=scenario.is_load_assumed,
+        slowdowns=explain_slowdowns(trial) if records[0].connections else (),
+        causes=tuple(measure_causes(records)),
+        assumptions=tuple(list_assumed_inputs(scenario, {})),
+        not_modeled=scenario.not_modeled,
+        hostnames={
+            k: x.hostname for k, x in trial.model.nodes.items() if x.hostname and x.hostname != k
+        },
+        **_describe_load(scenario, records),
+    )
+    summary = _add_causes(
+        summary, (explain_health_check_timeouts(*x) for x in unhealthy if x[1].healthcheck)
+    )
+    update: dict[str, object] = {}
+    if summary.workload is None:
+        update = {"load_status": "idle"}
+    elif has_only_users_without_think_time(scenario):
+        busiest = trial.busiest_resource
+        note = message(
+            "summary.no_think_time",
+            workload=summary.workload,
+            resource=busiest.description
+            if busiest and busiest.utilization >= BUSY_UTILIZATION
+            else None,
+            is_delayed=any(x.code == "slowdown.syn_retransmitted" for x in summary.slowdowns),
+        )
+        update = {"load_status": "ok", "notes": (note,)}
+    elif not (scenario.has_task_changes or list_unhealthy_services(records)):
+        calm = replace(written.experiment, event="none")
+        worst = find_worst([judge_as(replace(calm, scope="load"), written), *verdict[1:]])
+        is_failing = any(each.text != SATURATION_THRESHOLD for each in worst.missed)
+        failing = (
+            {"load_status": "failing", "overload_reason": explain_failure(worst)}
+            if is_failing
+            else {}
+        )
+        update = {"load_status": "ok", **failing}
+    for peak in () if has_constant_load(scenario) else verdict[1:2]:
+        if metrics := peak.workloads.get(summary.workload or ""):
+            update["peak_latency_s"] = {name: x.value for name, x in metrics.latency_s.items()}
+    return summary.model_copy(update=update)
+
+
+@dataclass
+class Summarizer:
+    """The steps that follow a verdict. Each adds to `summary`, which is valid at any time."""
+
+    runner: Runner
+    verdict: Sequence[Evidence]
+    summary: Summary
+    _limits: list[_Limit] = field(default_factory=list)
+
+    def add_max_load(self) -> None:
+        """Add the max load and its bottleneck, without any workloads that fail at every load."""
+        written, effort = self.verdict[0], self.runner.effort
+        base, summary = written.experiment, self.summary
+        while summary.workload and not has_only_users_without_think_time(base.system):
+            peaks = self.runner.list_peaks(base, written)
+            if not all(each.length for each in peaks):
+                break
+            search = LoadSearch(
+                self.runner, peaks, effort.load, effort.tolerance, effort.may_search_coarsely
+            )
+            self._limits.append(limit := self._explain(search.run(self.verdict), summary))
+            first = self._limits[0].summary
+            self.summary = summary = limit.summary
+            self._update(load_status=first.load_status, overload_reason=first.overload_reason)
+            if not (failing := _list_workloads_that_hide_capacity(limit)):
+                break
+            base = replace(base, left_out=(*base.left_out, *failing))
+            others = _describe_load(replace(base, event="none").loaded, written.records)
+            summary = summary.model_copy(update={**others, "failing_workloads": base.left_out})
+
+    def add_recommendations(self) -> None:
+        """Add changes that raise the max load, remedies for the scenario's events, and the curve."""
+        runner, effort, written = self.runner, self.runner.effort, self.verdict[0]
+        events = sum(record.events for record in written.records)
+        budget = max(effort.min_advice_events, effort.advice_ratio * events)
+        is_spent = runner.allow(budget)
+        for found, summary, suspects in self._limits:
+            if summary.load_status != "ok" or effort.level == "full":
+                fixes = iter_capacity_recommendations(
+                    runner, written, found, summary, suspects, budget
+                )
+                is_failing = found.evidence[1.0].for_users.leaning == "fail"
+                for fix in islice(fixes, effort.max_recommendations + is_failing):
+                    self._update(recommendations=(*self.summary.recommendations, fix))
+        remedies = self._find_remedies(1 if is_spent() else effort.max_remedies)
+        self.summary = _add_causes(self.summary, remedies)
+        self._update(
+            recommendations=(*filter(None, remedies.values()), *self.summary.recommendations)
+        )
+        for found, summary, _ in self._limits[-1:]:
+            self._fill_curve(found, is_spent)
+            self._update(curve=tuple(_iter_curve(found, summary.workload)))
+
+    def add_failure_matrix(self) -> None:
+        """Add the failure matrix, and fixes for its worst rows. An interruption keeps its rows."""
+        base = replace(self.verdict[0].experiment, left_out=self.summary.failing_workloads)
+        matrix = FailureMatrix(self.runner, base, self.verdict[0])
+        try:
+            matrix.simulate()
+        finally:
+            self.summary = matrix.add_to(self.summary)
+        for fix in iter_matrix_fixes(matrix):
+            if all(fix.set != other.set for other in self.summary.recommendations):
+                self._update(recommendations=(*self.summary.recommendations, fix))
+
+    def _update(self, **values: object) -> None:
+        self.summary = self.summary.model_copy(update=values)
+
+    def _explain(self, found: MaxLoad, summary: Summary) -> _Limit:
+        """Find the bottleneck of a max load, and how much it depends on assumed inputs."""
+        runner, current = self.runner, found.evidence[1.0]
+        scenario, load_rps = current.experiment.system, summary.load_rps or 0.0
+        limit, now = find_root_cause(runner, found), None
+        # Users can suffer from something other than the resource that determines the max load.
+        if current.for_users.leaning == "fail":
+            now = limit if limit and limit.affects_users else find_cause_of_failure(runner, current)
+        if scenario.has_task_changes and current.runs and has_constant_load(scenario):
+            load_rps = compute_load_rps(
+                current.scenario, current.records
+            )  # Faults slow users down.
+        notes = [*list_capacity_caveats(scenario, found)]
+        notes += [message("summary.coarse_search")] * bool(found.is_coarse and found.factor.value)
+        reason = (
+            message("overload.after_minutes") if found.exhausted and found.sustained < 1 else None
+        )
+        range_rps, effects = estimate_capacity_range(runner, found, load_rps)
+        update = {
+            "load_rps": load_rps,
+            "load_status": _classify_load_status(found, limit),
+            "overload_reason": explain_failure(current) if current.leaning == "fail" else reason,
+            "capacity": _describe_capacity(found, limit, load_rps),
+            "curve": tuple(_iter_curve(found, summary.workload)),
+            "notes": tuple(notes),
+            "range_per_s": range_rps,
+            "assumptions": tuple(list_assumed_inputs(scenario, effects)),
+        }
+        summary = _add_causes(summary, [now.bottleneck.to_cause()] if now else [])
+        suspects = [each.bottleneck for each in (now, limit) if each]
+        # More client connections help only users who wait for them while the swarm has room.
+        if not now or (limit and not limit.bottleneck.is_on_load_generator):
+            suspects = [each for each in suspects if not each.is_on_load_generator]
+        return _Limit(found, summary.model_copy(update=update), suspects)
+
+    def _find_remedies(self, max_tries: int) -> dict[Cause, Recommendation | None]:
+        runner, written, workload = self.runner, self.verdict[0], self.summary.workload
+        storm = find_retry_storm(runner, written, workload)
+        remedies: dict[Cause, Recommendation | None] = dict([storm] if storm else [])
+        for cause, index in find_harmful_faults_and_operations(written.records).items():
+            if not (
+                storm and CAUSE_ALIASES.get(cause.code, cause.code) in ("unserved", "overload")
+            ):
+                remedies[cause] = find_remedy(runner, written, cause, index, max_tries, workload)
+        for name in list_unhealthy_services(written.records):
+            spec = written.scenario.services[name]
+            is_known = any(is_health_check_cause(each) and each.where == name for each in remedies)
+            if spec.healthcheck and not is_known:
+                cause = explain_health_check_timeouts(name, spec)
+                remedies[cause] = find_remedy_for_unhealthy_tasks(runner, written, cause, workload)
+        return remedies
+
+    def _fill_curve(self, found: MaxLoad, is_spent: Callable[[], bool]) -> None:
+        """Add evidence in the gaps of the curve. Loads below all others get what budget is left."""
+        peak, lowest = found.limiting_peak, min(found.evidence)
+        if not peak.length or (peak.length.is_expensive() and self.runner.effort.level != "full"):
+            return
+        length = replace(peak.length, duration_ps=CURVE_REQUEST_FRACTION * peak.length.duration_ps)
+        for factor in ((found.factor.value or 0) * each for each in CURVE_LOAD_FRACTIONS):
+            # A calculated limit can lie far beyond any load that can be simulated in time.
+            is_wanted = lowest * is_spent() < factor <= length.max_load_factor
+            if is_wanted and not any(0.8 < tried / factor < 1.25 for tried in found.evidence):
+                found.evidence[factor] = self.runner.decide(
+                    replace(peak, length=length).at_load(factor)
+                )
+
+
+def _describe_load(scenario: Scenario, records: Sequence[RunRecord]) -> dict[str, Any]:
+    workload = _choose_main_workload(scenario, records[0])
+    return {
+        "workload": workload,
+        "load_rps": compute_load_rps(scenario, records) if workload else None,
+        "load_workloads": tuple(list_counted_workloads(scenario)),
+    }
+
+
+def _add_causes(summary: Summary, others: Iterable[Cause]) -> Summary:
+    causes = {(each.code, each.where): each for each in summary.causes}
+    for each in others:
+        causes.setdefault((each.code, each.where), each.model_copy(update={"share": None}))
+    return summary.model_copy(update={"causes": tuple(causes.values())})
+
+
+def _list_workloads_that_hide_capacity(limit: _Limit) -> list[str]:
+    """Return the workloads that fail at any load, if the others have a max load to find."""
+    evidence = limit.found.evidence
+    failing = list_failing_workloads(evidence[min(evidence)]) * (limit.found.factor.value == 0)
+    # The capacity for internal traffic alone would be mistaken for that for the users.
+    return failing if set(limit.summary.load_workloads) - set(failing) else []
+
+
+def _describe_capacity(found: MaxLoad, limit: RootCause | None, load_rps: float) -> Capacity:
+    trial, cause, utilization = get_trial(found.evidence[1.0]), None, None
+    if limit:
+        now = limit.bottleneck.find_candidate_for_same_resource(
+            trial.bottleneck_candidates if trial else ()
+        )
+        cause = (now or limit.bottleneck).to_cause()
+        if trial and now and not now.is_detected_by_errors:
+            utilization = trial.estimate_offered_utilization(now)
+    capacity = Capacity(
+        factor=found.factor,
+        rps=found.compute_rps(load_rps),
+        cause=cause,
+        utilization=utilization,
+        limit=explain_limit(found),
+        unmet_at_peak=tuple(each.metric for each in found.evidence[1.0].missed),
+    )
+    return add_placement_range(capacity, trial.model) if trial else capacity
+
+
+def _iter_curve(found: MaxLoad, workload: str | None) -> Iterator[CurvePoint]:
+    for factor, evidence in sorted(found.evidence.items()):
+        if metrics := evidence.workloads.get(workload or ""):
+            yield CurvePoint(
+                factor=factor,
+                load_rps=compute_load_rps(evidence.scenario, evidence.records),
+                offered_per_s=metrics.offered_per_s.value,
+                throughput_per_s=metrics.throughput_per_s.value,
+                p50_s=metrics.latency_s["p50"].value,
+                p99_s=metrics.latency_s["p99"].value,
+                error_rate=metrics.error_rate.value,
+            )
+
+
+def _choose_main_workload(scenario: Scenario, record: RunRecord) -> str | None:
+    """Choose the workload that the result's summary reports on.
+
+    This is the first workload that a threshold names. If no threshold names one, it is the workload
+    with the most requests. Return None if no workload sent any requests.
+    """
+    rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
+    rates |= get_peak_rates(scenario) if not any(rates.values()) else {}
+    named = [
+        name
+        for text in scenario.thresholds
+        for name in rates
+        if is_threshold_of_workload(text, name)
+    ]
+    if named:
+        return named[0]
+    return max(rates, key=rates.__getitem__) if any(rates.values()) else None
+
+
+def _classify_load_status(search: MaxLoad, bottleneck: RootCause | None) -> LoadStatus:
+    factor = search.factor.value
+    if factor is None:
+        return "failing" if search.evidence[1.0].leaning == "fail" else "ok"
+    if factor < 1:
+        return "overloaded" if factor and bottleneck is not None else "failing"
+    return "ok" if factor >= 1 / TARGET_UTILIZATION else "near_capacity"

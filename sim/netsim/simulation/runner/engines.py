@@ -1,0 +1,108 @@
+"""Chooses and compiles the simulation engine."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+
+from netsim.core.errors import EngineError
+from netsim.core.process_pool import count_usable_cores
+from netsim.network.model.entities import Model
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
+from netsim.simulation.runner.cost_model import (
+    RunTimeAndMemoryEstimate,
+    check_fits_in_memory,
+    estimate_run_time_and_memory,
+)
+from netsim.simulation.runner.precompile import precompile_engine
+from netsim.simulation.runner.workload_size import estimate_workload_size
+
+ENGINE_NAMES = ("fast", "checked", "reference", "flow", "auto")
+#: `auto` prefers the exact engine unless its estimated run time exceeds this.
+AUTO_ENGINE_TIME_LIMIT_S = 300
+
+
+def resolve_engine(name: str) -> str:
+    """Validate an engine name, and replace `auto` with its usual choice, `fast`.
+
+    Raises:
+        EngineError: The name is not in `ENGINE_NAMES`.
+    """
+    if name not in ENGINE_NAMES:
+        raise EngineError(f'unknown engine "{name}": use auto, fast, checked, reference or flow')
+    return "fast" if name == "auto" else name
+
+
+def check_engine(engine: str, scenario: Scenario) -> str:
+    """Check that an engine can run a scenario, and return the name of the engine to use.
+
+    Returns:
+        Normally `engine` itself. For a scenario with faults or operations but no load, the result
+        is `swarm`, which simulates only the control plane.
+
+    Raises:
+        EngineError: The flow engine was requested and does not support the scenario.
+    """
+    if not scenario.workloads and scenario.has_task_changes:
+        return "swarm"
+    if engine == "flow" and (key := find_unsupported_scenario_setting(scenario)) is not None:
+        raise EngineError(
+            f'the flow engine does not support "{key}": it simulates only bulk transfers, '
+            "without faults or operations. Use --engine fast or --engine auto."
+        )
+    return engine
+
+
+def select_and_compile_engine(
+    model: Model,
+    engine: str,
+    runs: int,
+    local_jobs: int | None,
+    on_compile: Callable[[float, float], None] | None,
+) -> tuple[str, int, RunTimeAndMemoryEstimate]:
+    """Choose the engine, check that the runs fit in memory, and compile the engine if needed.
+
+    Args:
+        model: The model to simulate.
+        engine: The requested engine, one of `ENGINE_NAMES`.
+        runs: The number of runs that are planned.
+        local_jobs: The number of threads, or None if Dask is used. With 0, it is as many as
+            there are cores and as fit in memory.
+        on_compile: Receives the compiled fraction and the estimated seconds left.
+
+    Returns:
+        The name of the engine, the number of threads, and the estimated cost of one run.
+
+    Raises:
+        EngineError: The engine is unknown, cannot run the scenario or needs too much memory.
+    """
+    scenario, size = model.scenario, estimate_workload_size(model)
+    is_slow = (
+        estimate_run_time_and_memory(size, "fast").total_time_s(runs) > AUTO_ENGINE_TIME_LIMIT_S
+    )
+    if engine == "auto" and is_slow and find_unsupported_scenario_setting(scenario) is None:
+        engine = "flow"
+    engine = check_engine(resolve_engine(engine), scenario)
+    cost = estimate_run_time_and_memory(size, engine)
+    threads = resolve_parallel_job_count(local_jobs or 0)
+    if not local_jobs:
+        threads = min(threads, cost.count_jobs_that_fit_in_memory(runs))
+    check_fits_in_memory(model, cost, runs, 0 if local_jobs is None else threads)
+    if engine == "fast":
+        precompile_engine(on_compile, scenario)
+    return engine, threads, cost
+
+
+def resolve_parallel_job_count(jobs: int) -> int:
+    """Return the number of parallel jobs to use.
+
+    If `jobs` is 0, it is the environment variable `NETSIM_JOBS`, or else the number of cores.
+
+    Raises:
+        EngineError: The number is negative, or the variable is not a number.
+    """
+    text = str(jobs or os.environ.get("NETSIM_JOBS") or 0)
+    if not text.isdecimal():
+        raise EngineError(f'the number of jobs must be a whole number from 0 up, not "{text}"')
+    return int(text) or count_usable_cores()

@@ -1,0 +1,63 @@
+"""Trials reuse the packet routes of earlier ones only where those are the same."""
+
+from __future__ import annotations
+
+import pickle
+
+import numpy as np
+import pytest
+
+from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.loading import loads
+from netsim.results.records.run_record import WorkloadRecord
+from netsim.scenario.overrides import Overrides
+from tests.analysis.experiments import decide
+
+SCENARIO = """netsim: 1
+duration: 1s
+warmup: 0s
+nodes: {node: {count: 2, role: manager}}
+services: {web: {ports: ['80:80']}}
+load: {users: {from: outside, to: 'web:80', rate: 50/s, response_size: 20KiB}}
+"""
+
+
+def simulate_last(*variants: dict[str, str]) -> WorkloadRecord:
+    """Simulate the variants in turn with one runner, and return the requests of the last one."""
+    runner = Runner()
+    records = [
+        runner.decide(Experiment(loads(SCENARIO, overrides=each))).records[0] for each in variants
+    ]
+    return records[-1].workloads["users"]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [{"load.users.rate": "70/s"}, {"services.web.work.cpu": "2ms"}, {"nodes.node.nic.mtu": "1200"}],
+)
+def test_trial_does_not_depend_on_earlier_trials(change: dict[str, str]) -> None:
+    alone, after_another = simulate_last(change), simulate_last({}, change)
+
+    assert np.array_equal(alone.components_ps, after_another.components_ps)
+
+
+def test_pickled_record_is_small_and_keeps_its_latencies() -> None:
+    record = simulate_last({})
+
+    data = pickle.dumps(record)
+
+    assert len(data) < record.components_ps.nbytes / 10
+    assert np.array_equal(pickle.loads(data).histogram, record.histogram)
+    assert np.array_equal(pickle.loads(data).components_ps, record.components_ps)
+
+
+def test_sessions_can_be_the_main_users_of_a_conntrack_table() -> None:
+    sessions = "{from: outside, to: 'web:80', sessions: 200}"
+    overrides = Overrides(set={"load.users.connection": "{pool: 1}"}, add={"load.b": sessions})
+    scenario = loads(SCENARIO, overrides=overrides)
+
+    trial = get_trial(decide(scenario))
+
+    assert ("conntrack", "b") in [(c.cause_code, c.owner_name) for c in trial.bottleneck_candidates]

@@ -1,0 +1,139 @@
+"""Large scenarios stop early only if that cannot change their answer."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+import netsim
+from benchmarks.early_stopping import MEAN_LATENCY_S, count_covering_intervals, load_single_queue
+from netsim.analysis.experiment import short_runs
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.loading import loads
+from tests.analysis.experiments import set_effort
+from tests.helpers import SECOND_PS
+
+BUSY = """netsim: 1
+nodes: {node: {count: 3, role: manager, cores: 16}}
+networks: {app: {}}
+services:
+  web: {replicas: 3, networks: [app], ports: ['80:80'], work: {cpu: 1ms}, calls: [{to: db}]}
+  db: {networks: [app]}
+load: {users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 500}}}
+"""
+
+
+def list_planned_durations_s(overrides: dict[str, str]) -> list[float]:
+    runner, base = Runner(), Experiment(loads(BUSY, overrides=overrides))
+    rule = runner.choose_rule(base, None, netsim.Stopping())
+    planned = [each for each, _ in runner.list_short_forms(base, rule)] + [base] * rule.may_shorten
+    return [each.build().duration / SECOND_PS for each in planned]
+
+
+def test_busy_steady_scenario_tries_growing_windows_before_its_full_duration() -> None:
+    *windows_s, full_s = list_planned_durations_s({})
+    assert full_s == 60
+    assert windows_s[1] == 4 * windows_s[0] < 60 / 4
+
+
+def test_window_has_enough_requests_to_decide_a_tiny_error_rate() -> None:
+    window_s = list_planned_durations_s({"thresholds": "['users.errors < 0.001%']"})[0]
+    assert 4 * 10_000 * window_s >= 3 / 0.00001
+
+
+def test_idle_timeout_does_not_lengthen_the_runs() -> None:
+    with_timeout = list_planned_durations_s({"load.users.connection.idle": "60s"})
+
+    assert with_timeout == list_planned_durations_s({})
+
+
+def test_small_workload_gets_only_the_requests_that_its_threshold_needs() -> None:
+    """At 50 req/s, four runs of 5 s have the 1,000 requests that bound a p99."""
+    overrides = {
+        "load": "{users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 500}}, "
+        "admin: {from: outside, to: 'web:80', rate: 50/s, connection: {pool: 5}}}",
+        "thresholds": "['*.latency.p99 < 1s']",
+    }
+
+    assert list_planned_durations_s(overrides) == [5, 60]
+
+
+@pytest.mark.parametrize(
+    "overrides",
+    [
+        {"runs": "5"},
+        {"precision": "5%"},
+        {"load.users.rate": "100/s"},
+        {"faults": "[{at: 1s, crash: node-2}]"},
+    ],
+    ids=str,
+)
+def test_scenario_is_never_cut_short(overrides: dict[str, str]) -> None:
+    assert list_planned_durations_s(overrides) == []
+
+
+@pytest.mark.parametrize(
+    "overrides",
+    [
+        {"load.users.start": "1s"},
+        {"load.users.connection": "new"},
+        {"load.users.connection.idle": "100ms"},
+        {"services.web.calls": "[{to: db, connection: {pool: 4, max_age: 30s}}]"},
+        {"services.web.healthcheck": "{timeout: 10ms}"},
+        {"thresholds": "['users.failed < 10']"},
+        {"thresholds": "['users.latency.max < 1s']"},
+        {"duration": "1h"},
+    ],
+    ids=str,
+)
+def test_scenario_that_depends_on_time_keeps_its_duration(overrides: dict[str, str]) -> None:
+    assert len(list_planned_durations_s(overrides)) == 1
+
+
+QueueRunner = Callable[[dict[str, str]], netsim.Result]
+
+
+@pytest.fixture
+def run_queue(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> QueueRunner:
+    set_effort(monkeypatch, large_scenario_events=0, early_precision=0.9)
+    monkeypatch.setattr(short_runs, "MIN_SIM_EVENTS_PER_SHORT_RUN", 0)
+    return lambda values: netsim.run(load_single_queue(tmp_path, {"duration": "8s", **values}))
+
+
+def test_short_runs_agree_with_queueing_theory(run_queue: QueueRunner) -> None:
+    result = run_queue({})
+
+    assert (result.manifest.runs, result.setup.duration_s) == (4, 1)
+    assert result.manifest.precision.stopped_by == "decided"
+    assert "--runs" not in result.manifest.command.format_for_shell()
+    mean = result.workload_metrics["users"].latency_s["mean"]
+    assert mean.low < MEAN_LATENCY_S < mean.high
+
+
+def test_undecided_threshold_gets_all_runs(run_queue: QueueRunner) -> None:
+    p99_us = MEAN_LATENCY_S * math.log(100) * 1e6  # The response time of M/M/1 is exponential.
+
+    result = run_queue({"thresholds": f"['users.latency.p99 < {p99_us:.0f}us']"})
+
+    assert (result.manifest.runs, result.setup.duration_s) == (5, 8)
+    assert result.manifest.precision is None
+
+
+def test_nearly_saturated_queue_is_not_measured_in_short_runs(run_queue: QueueRunner) -> None:
+    result = run_queue({"services.web.work.io_wait": "{exponential: {mean: 230us}}"})
+
+    assert result.setup.duration_s == 8
+
+
+@pytest.mark.slow
+def test_intervals_keep_their_coverage_when_runs_stop_early(tmp_path: Path) -> None:
+    # `python -m benchmarks.early_stopping` does this with 400 seeds. If the coverage is 93%, fewer
+    # than 50 of 60 intervals cover the answer with a probability of 0.3%.
+    covering, stopped_early = count_covering_intervals(tmp_path, range(60))
+
+    assert covering >= 50
+    assert stopped_early >= 30

@@ -1,0 +1,61 @@
+"""A runner whose evidence comes from a formula, so that a search takes milliseconds."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cache
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.loading import loads
+from netsim.core.stats.intervals import Estimate
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.thresholds.verdict import judge_estimate_against_threshold
+from netsim.scenario.thresholds import Threshold
+
+TEXT = """netsim: 1
+duration: 2s
+warmup: 0s
+nodes: {manager: {role: manager}, worker: {count: 4}}
+services: {web: {ports: ["80:80"], work: {cpu: 1ms, workers: 99}}}
+load: {users: {from: outside, to: "web:80", rate: 20/s, connection: {pool: 500}}}
+"""
+BASE = Experiment(loads(TEXT))
+
+
+@cache
+def _measure_idle_swarm() -> RunMetrics:
+    return Runner().decide(BASE).metrics
+
+
+def make_evidence(
+    experiment: Experiment, runs: int, value: float, half_width: float = 0, metric: str = "latency"
+) -> Evidence:
+    """Return evidence with one check, whose limit is 1."""
+    detail = "p99" if metric == "latency" else ""
+    threshold = Threshold(metric, "workload", "users", metric, detail, "<", 1)
+    estimate = Estimate(value, value - half_width, value + half_width)
+    idle = _measure_idle_swarm()
+    metrics = replace(idle, records=[*idle.records] * runs)
+    return Evidence(
+        experiment, [judge_estimate_against_threshold(threshold, estimate, runs)], metrics
+    )
+
+
+class FakeRunner(Runner):
+    """Answers each experiment with `formula`, and keeps them all in `asked`."""
+
+    def __init__(
+        self, formula: Callable[[Experiment], float], half_width: float = 0, metric: str = "latency"
+    ) -> None:
+        super().__init__()
+        self.formula, self.check, self.asked = formula, (half_width, metric), list[Experiment]()
+
+    def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
+        self.asked.append(experiment)
+        return make_evidence(
+            experiment, rule.runs if rule else 1, self.formula(experiment), *self.check
+        )

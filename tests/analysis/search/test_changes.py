@@ -1,0 +1,144 @@
+"""The search over changes, on goals whose answers are given as tables."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+
+import pytest
+
+from netsim.analysis.advice.catalog import load_change_catalog
+from netsim.analysis.advice.change import ScenarioChange, change_replicas, join_changes
+from netsim.analysis.advice.remedies import PROPOSERS
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.loading import loads
+from netsim.analysis.search.changes import Assessment, Changes, ChangeSearch, Goal
+from netsim.scenario.schema.root import Scenario
+
+SCENARIO = loads("""netsim: 1
+nodes: {node: {role: manager, memory: 10GiB}}
+services:
+  a: {}
+  b: {}
+  db: {storage: local}
+  beat: {singleton: true}
+  large: {resources: {limits: {memory: 5G}}}
+""")
+#: The harm and its cause, by the names of the services that have two replicas.
+Table = Mapping[str, tuple[int, str]]
+
+
+@dataclass
+class Row(Assessment):
+    harm: int
+    cause: str
+
+    @property
+    def is_met(self) -> bool:
+        return not self.harm
+
+    def improves_on(self, before: Row) -> bool:
+        return self.harm < before.harm
+
+    def has_other_cause(self, before: Row) -> bool:
+        return self.cause != before.cause
+
+    def propose_changes(self) -> Iterator[ScenarioChange]:
+        yield change_replicas(self.cause, 1, 2)
+
+
+def create_goal(assess: Callable[[Scenario], Row]) -> Goal[Row]:
+    return Goal(lambda base, _: [Evidence(base, [])], lambda x: assess(x[0].scenario), Effort.probe)
+
+
+def look_up(table: Table) -> Goal[Row]:
+    def assess(scenario: Scenario) -> Row:
+        return Row(
+            *table["+".join(k for k, spec in scenario.services.items() if spec.replicas > 1)]
+        )
+
+    return create_goal(assess)
+
+
+def solve(table: Table, *guards: Table) -> list[str]:
+    search, goal = ChangeSearch(Experiment(SCENARIO).with_changes, 4), look_up(table)
+    changes: Changes = search.improve(goal, (), 4, list(map(look_up, guards)))
+    return [str(path[1]) for c in search.prune([goal], changes) for path in c.values_by_key_path]
+
+
+def test_change_that_a_later_one_makes_needless_is_removed() -> None:
+    assert solve({"": (9, "a"), "a": (5, "b"), "a+b": (0, ""), "b": (0, "")}) == ["b"]
+
+
+def test_change_that_uncovers_a_worse_problem_is_kept_with_its_remedy() -> None:
+    assert solve({"": (9, "a"), "a": (50, "b"), "a+b": (0, ""), "b": (9, "a")}) == ["a", "b"]
+
+
+def test_two_changes_that_together_do_harm_are_rejected() -> None:
+    assert solve({"": (9, "a"), "a": (50, "b"), "a+b": (20, "b")}) == []
+
+
+def test_change_that_breaks_another_goal_is_rejected() -> None:
+    assert solve({"": (9, "a"), "a": (0, "a")}, {"": (0, ""), "a": (1, "a")}) == []
+
+
+@pytest.mark.parametrize("name", ["db", "beat", "large"])
+def test_change_that_risks_data_repeats_work_or_exceeds_memory_is_not_tried(name: str) -> None:
+    assert solve({"": (9, name), name: (0, "")}) == []
+
+
+def test_second_change_of_a_setting_starts_from_the_original_value() -> None:
+    twice = change_replicas("a", 1, 2)
+    (spare,) = PROPOSERS["change.spare_replicas"](twice.apply_to(SCENARIO), "a")
+
+    (step,) = join_changes([twice, spare]).instructions
+
+    assert (step.params["old"], step.params["new"]) == (1, 3)
+
+
+def test_nodes_that_are_added_twice_are_counted_from_the_original_size() -> None:
+    (quorum,) = PROPOSERS["change.managers"](SCENARIO, "")
+    more = next(PROPOSERS["change.nodes"](quorum.apply_to(SCENARIO), "a"))
+
+    (step,) = join_changes([quorum, more]).instructions
+
+    assert (step.params["old"], step.params["new"]) == (1, 5)
+
+
+def test_change_that_helped_by_luck_is_removed_by_a_better_experiment() -> None:
+    search, lucky = (
+        ChangeSearch(Experiment(SCENARIO).with_changes, 4),
+        look_up({"": (1, "a"), "a": (0, "")}),
+    )
+    changes = search.improve(lucky, (), 4)
+
+    search.replace_goal(lucky, look_up({"": (1, "a"), "a": (1, "a")}))
+
+    assert (len(changes), search.prune([], changes)) == (1, ())
+
+
+def test_every_change_that_addresses_a_cause_can_be_proposed() -> None:
+    assert {name for name, kind in load_change_catalog().items() if kind.causes} == set(PROPOSERS)
+
+
+def test_client_retries_come_after_swarm_changes_and_never_join_them() -> None:
+    scenario = loads("""netsim: 1
+nodes: {node: {role: manager}}
+services: {a: {ports: ["80:80"]}}
+load: {users: {from: outside, to: "a:80", rate: 1/s}}
+""")
+    (retries,), replicas = PROPOSERS["change.retries"](scenario, ""), change_replicas("a", 1, 2)
+
+    class EitherHelps(Row):
+        def propose_changes(self) -> Iterator[ScenarioChange]:
+            yield from (retries, replicas)
+
+    def assess(scenario: Scenario) -> Row:
+        gain = scenario.services["a"].replicas + scenario.load["users"].retries.max
+        return EitherHelps(9 - gain, "a")
+
+    assert ChangeSearch(Experiment(scenario).with_changes, 4).improve(
+        create_goal(assess), (), 4
+    ) == (replicas,)
