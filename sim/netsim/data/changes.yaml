@@ -90,7 +90,8 @@ change.call_tasks: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers],
 change.round_robin: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
 change.reuse_connections: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}
 change.max_idle: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}
-change.keep_alive: {cost: free, bottlenecks: [ports, conntrack], manual: application}
+change.keep_alive: {cost: free, bottlenecks: [ports, conntrack, dns], manual: application}
+change.tcp_keepalive: {cost: free, bottlenecks: [ipvs_timeout], manual: application}
 change.pool: {cost: free, bottlenecks: [client_pool], manual: application}
 change.smaller_pools: {cost: free, bottlenecks: [connections], manual: application}
 change.streams: {cost: free, bottlenecks: [client_pool], manual: application}

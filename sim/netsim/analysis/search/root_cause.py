@@ -53,6 +53,7 @@ BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
     "client_pool",
     "health_check",
     "mtu",
+    "ipvs_timeout",
     "dns",
     "retry_storm",
     "timeout",

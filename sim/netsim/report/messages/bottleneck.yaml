@@ -39,6 +39,7 @@ receive_queues: NIC receive queues of {{ node }}
 retry_storm: retries of {{ clients | listed }}, which turn a burst of timeouts into a lasting overload
 timeout: >-
   {{ timeout_s | duration }} timeout {% if callee %}from {{ client }} to {{ callee }}{% else %}of workload "{{ client }}"{% endif %}
+ipvs_timeout: IPVS idle timeout for the responses of {{ services | listed }}
 dns: lost DNS queries of {{ services | listed }}
 mtu: >-
   MTU of network {{ network }} ({{ packet_bytes }}-byte packets, but {{ node }} accepts only {{ max_bytes }})

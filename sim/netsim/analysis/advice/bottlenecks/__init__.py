@@ -38,6 +38,7 @@ BOTTLENECK_FINDERS = (
     links.find_receive_queue_bottlenecks,
     memory.find_memory_limit_bottlenecks,
     timeouts.find_timeout_bottlenecks,
+    timeouts.find_late_response_bottlenecks,
     timeouts.find_retry_storm_bottlenecks,
     timeouts.find_dns_query_loss_bottlenecks,
     timeouts.find_mtu_mismatch_bottlenecks,

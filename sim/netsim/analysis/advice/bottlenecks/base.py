@@ -31,6 +31,7 @@ _CAUSES_DETECTED_BY_ERRORS = (
     "retry_storm",
     "dns",
     "mtu",
+    "ipvs_timeout",
     "blocked",
     "engine_defect",
     "connections",

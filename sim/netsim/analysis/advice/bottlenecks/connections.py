@@ -25,9 +25,11 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import (
     check_ephemeral_port_exhaustion,
+    check_masquerade_port_exhaustion,
     check_snat_port_exhaustion,
 )
 from netsim.network.limits.conntrack import check_conntrack_table_capacity
+from netsim.network.limits.dns import check_resolver_rate_limit
 from netsim.network.limits.max_connections import (
     enforced_connection_limits,
     find_connection_cap,
@@ -35,6 +37,7 @@ from netsim.network.limits.max_connections import (
 )
 from netsim.network.limits.open_files import open_connections_per_task
 from netsim.network.model.entities import Model, Task
+from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
@@ -47,6 +50,7 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import iter_values_along_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.time_scales import estimate_handling_ps
 
 MAX_POOL_SIZE = 1_000_000
 # The size of the pool that is proposed instead of a new connection for each request.
@@ -110,6 +114,8 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
                 ),
                 default=0.0,
             )
+            if call.to.name in trial.scenario.external:
+                response_s = estimate_handling_ps(trial.scenario, call.to.name) / PS_PER_S
             yield _build_pool_bottleneck_candidate(
                 [("services", name, *path, "connection") for path in calls],
                 call.connection,
@@ -219,15 +225,17 @@ def _measure_mean_response_time_s(trial: TrialMeasurements, task: Task) -> float
 
 
 def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield bottleneck candidates for ephemeral ports and conntrack tables.
+    """Yield bottleneck candidates for source ports, conntrack tables and DNS rate limits.
 
-    Both can run out because a closed connection keeps its entry for a minute or two.
+    New connections use them up. A closed connection keeps its entries for a minute or two.
     """
     model = add_response_time_to_think_time(trial.model, trial.metrics.workloads)
-    for rule in (
-        check_snat_port_exhaustion,
-        check_ephemeral_port_exhaustion,
-        check_conntrack_table_capacity,
+    for code, kind, rule in (
+        ("ports", "snat_ports", check_snat_port_exhaustion),
+        ("ports", "snat_ports", check_masquerade_port_exhaustion),
+        ("ports", "ephemeral_ports", check_ephemeral_port_exhaustion),
+        ("conntrack", "conntrack", check_conntrack_table_capacity),
+        ("dns", "dns_queries", check_resolver_rate_limit),
     ):
         for limit in rule(model):
             if not limit.max:
@@ -240,13 +248,9 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             is_workload = limit.key_path[0] == "load"
             step = message("change.keep_alive", client=client, size=size, is_workload=is_workload)
             yield BottleneckCandidate(
-                "conntrack" if rule is check_conntrack_table_capacity else "ports",
+                code,
                 client,
-                message("bottleneck.conntrack", node=limit.where)
-                if rule is check_conntrack_table_capacity
-                else message(
-                    "bottleneck.ports", path=limit.where, is_snat=rule is check_snat_port_exhaustion
-                ),
+                resource_label(f"{limit.where}/{kind}"),
                 limit.used / limit.max,
                 {path: pool},
                 [change_connection([path], pool, step)],

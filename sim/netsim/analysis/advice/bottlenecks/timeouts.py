@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from typing import Any
 
@@ -15,16 +16,19 @@ from netsim.analysis.advice.remedies.callers import propose_no_retries
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.flows import list_flows
+from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.mtu_checks import iter_largest_packet_per_network, largest_fitting_mtu
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.client import DnsSpec
+from netsim.scenario.time_scales import EXTREME_STANDARD_DEVIATIONS, estimate_handling_ps
 
 # These candidates have no utilization. This value ranks them behind saturated resources.
 PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
 # The factors by which a timeout is raised, until one is enough.
 TIMEOUT_INCREASE_FACTORS = (4, 16, 64)
+PROPOSED_TCP_KEEPALIVE_TIME_S = 600
 
 
 def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -> float:
@@ -54,6 +58,35 @@ def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
                 if call.timeout is not None and not call.optional:
                     path = ("services", name, *call_path, "timeout")
                     yield _build_timeout_bottleneck_candidate(path, call.timeout, call.to.label)
+
+
+def find_late_response_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield IPVS's idle timeout as a candidate if a client may wait longer for a response."""
+    idle_ps, idle_s = load_conntrack_timeouts_ps()["idle"], PROPOSED_TCP_KEEPALIVE_TIME_S
+    servers = {
+        trial.model.tasks[flow.stops[-1][0]].endpoint
+        for flow in list_flows(trial.model)
+        if flow.reachability.balancer and (flow.client.timeout or math.inf) > idle_ps
+        if not trial.model.tasks[flow.stops[-1][0]].refreshes_ipvs_entries
+    }
+    if services := [
+        name
+        for name in sorted(servers)
+        if estimate_handling_ps(trial.scenario, name, EXTREME_STANDARD_DEVIATIONS) > idle_ps
+    ]:
+        change = ScenarioChange.from_keys_and_value(
+            [("services", name, "sysctls", "tcp_keepalive_time") for name in services],
+            idle_s,
+            message("change.tcp_keepalive", services=services, seconds=idle_s),
+        )
+        yield BottleneckCandidate(
+            "ipvs_timeout",
+            services[0],
+            message("bottleneck.ipvs_timeout", services=services),
+            PLACEHOLDER_UTILIZATION_FOR_RANKING,
+            change.values_by_key_path,
+            [change],
+        )
 
 
 def find_retry_storm_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -107,7 +140,7 @@ def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     if not (has_race or has_retries or has_errors(trial, "dns")):
         return
     paths: list[PathTuple] = [
-        ("services", name, *call_path, "dns")
+        ("services", name, *call_path, "dns", "cache")
         for name, service in trial.scenario.services.items()
         for call_path, call in iter_calls(service)
         if not call.dns.cache
@@ -115,9 +148,7 @@ def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     if paths:
         services = list(dict.fromkeys(str(path[1]) for path in paths))
         step = message("change.dns_cache", services=services)
-        change = ScenarioChange.from_keys_and_value(
-            paths, DnsSpec(cache=True), step, "{cache: true}"
-        )
+        change = ScenarioChange.from_keys_and_value(paths, value=True, step=step, yaml_value="true")
         description = message("bottleneck.dns", services=services)
         yield BottleneckCandidate(
             "dns",
