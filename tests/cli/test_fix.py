@@ -49,6 +49,14 @@ def files(workspace: None) -> None:
     Path("swarm.yaml").write_text(SCENARIO)
 
 
+@pytest.mark.slow
+def test_restart_policy_that_drains_use_up_is_corrected() -> None:
+    policy = "      restart_policy: {max_attempts: 3}\n      resources:"
+    Path("stack.yml").write_text(STACK.replace("      resources:", policy))
+    assert invoke("fix swarm.yaml --n-plus 1 --accept db --write").exit_code == 0
+    assert netsim.load("swarm.yaml").services["web"].restart_policy.max_attempts == 0
+
+
 @pytest.mark.parametrize("options", ["--write --patch p", "--accept nobody", "--patch no/such/p"])
 def test_invalid_options_exit_2(options: str) -> None:
     assert invoke(f"fix swarm.yaml {options}").exit_code == 2

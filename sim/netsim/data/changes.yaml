@@ -57,6 +57,7 @@ docker_release.same_release: {cost: free, bottlenecks: [engine_defect], manual: 
 # Placement
 change.remove_constraints:
   {cost: free, causes: [no_suitable_node], side_effects: [change.any_node]}
+change.restart_policy: {cost: free, causes: [restart_policy], side_effects: [change.restarts_forever]}
 change.replicas_per_node: {cost: free, causes: [no_suitable_node]}
 change.cpu_reservation: {cost: free, causes: [no_suitable_node]}
 

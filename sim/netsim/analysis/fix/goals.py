@@ -10,7 +10,7 @@ from netsim.analysis.advice.explain import explain_failure
 from netsim.analysis.experiment.cases import Case
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.runner import Runner, reject
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failure_matrix.build import has_matrix_thresholds
 from netsim.analysis.failure_matrix.series import screen_cases
@@ -26,6 +26,10 @@ from netsim.analysis.search.goals import (
 from netsim.analysis.search.harm import Harm, follow_tasks
 from netsim.analysis.search.shortfall import Shortfall, list_causes_to_fix
 from netsim.core.messages import message
+from netsim.network.limits.restart_policies import (
+    can_drains_use_up_restarts,
+    check_restart_attempts,
+)
 from netsim.scenario.fan_out import list_unreached_services
 
 
@@ -45,6 +49,10 @@ def iter_event_goals(
     A goal is None if the swarm fails even without the event.
     """
     base = written.experiment
+    for name, spec in base.system.services.items():
+        if can_drains_use_up_restarts(spec) and name not in options.accept:
+            check = Goal(partial(_check_restarts, runner, name), Shortfall, runner.effort.probe)
+            yield GoalName(kind="restarts", target=name), check, False
     cases = screen_cases(runner, base, written)
     if options.n_plus:
         gather = partial(iter_n_plus, runner, NPlus(options.n_plus, options.accept))
@@ -67,6 +75,11 @@ def iter_event_goals(
             is_repeated = case.has_leader and case.subject in followers
             if not is_repeated and ignored.isdisjoint(case.services_only_on_this_node):
                 yield GoalName(kind="node", target=case.subject), lossless, False
+
+
+def _check_restarts(runner: Runner, name: str, base: Experiment, _: StoppingRule) -> list[Evidence]:
+    limits = check_restart_attempts(runner.models.get(base.loaded))
+    return [reject(base, x.detail, [("restart_policy", name)]) for x in limits if x.where == name]
 
 
 def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[Harm]:

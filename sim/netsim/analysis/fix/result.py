@@ -12,7 +12,7 @@ from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.thresholds import Status, ThresholdResult
 
-GoalKind = Literal["thresholds", "update", "n_plus", "node"]
+GoalKind = Literal["thresholds", "update", "n_plus", "node", "restarts"]
 
 
 class GoalName(AnalysisModel):
@@ -20,8 +20,9 @@ class GoalName(AnalysisModel):
 
     Attributes:
         kind: "thresholds", "update" (a rolling update without failed requests), "n_plus" (the
-            thresholds after crashes) or "node" (a crash without failed requests).
-        target: The updated service, the number of crashes, or the crashed node.
+            thresholds after crashes), "node" (a crash without failed requests) or "restarts" (a
+            restart policy that drains cannot use up, which is checked without simulating).
+        target: The service, the number of crashes, or the crashed node.
     """
 
     kind: GoalKind

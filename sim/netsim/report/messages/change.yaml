@@ -85,12 +85,14 @@ resolve_again: >-
 proxy_vip: let {{ proxy }} call the VIP of {{ service }} ({{ label }}=true)
 one_at_a_time: update one task of {{ service }} at a time
 host_mode: publish the ports of {{ service }} in host mode
+restart_policy: let Swarm replace the tasks of {{ service }} any number of times
 replicas_per_node: allow {{ new }} replicas of {{ service }} per node instead of {{ old }}
 cpu_reservation: lower the CPU reservation of {{ service }} from {{ old | number }} to {{ new | number }}
 standby: add a standby for {{ service }} on another node, with automatic failover
 poll_faster: let {{ caller }} refresh its task list every second
 
 # Notes on recommendations: complete sentences.
+restarts_forever: Swarm then also keeps restarting a task of {{ service }} that always fails.
 processes_need_memory: Each worker process of {{ service }} needs its own memory.
 processes_need_support: >-
   The program must support this, as gunicorn --workers and pm2 -i do. More cores alone do not help.

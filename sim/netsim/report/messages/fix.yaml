@@ -1,7 +1,7 @@
 # Progress of netsim fix.
 simulating: >-
   Simulating {{ {"thresholds": "the load", "update": "an update of " ~ target, "node": "a crash of " ~ target,
-  "n_plus": "node failures"}[kind] }}
+  "n_plus": "node failures", "restarts": "the load"}[kind] }}
 trying: "Trying to {{ change }}"
 verifying: Verifying the patched files with new seeds
 

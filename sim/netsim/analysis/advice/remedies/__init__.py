@@ -40,6 +40,7 @@ from netsim.analysis.advice.remedies.services import (
     propose_second_replica,
     propose_spare_replicas,
     propose_standby,
+    propose_unlimited_restarts,
 )
 from netsim.analysis.advice.remedies.updates import (
     propose_graceful_shutdown,
@@ -76,6 +77,7 @@ PROPOSERS: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "change.subnet": propose_larger_subnet,
     "change.open_firewall": propose_unblocking_traffic,
     "change.remove_constraints": propose_fewer_placement_constraints,
+    "change.restart_policy": propose_unlimited_restarts,
     "change.replicas_per_node": propose_more_replicas_per_node,
     "change.cpu_reservation": propose_lower_cpu_reservation,
     "change.resolve_again": propose_resolving_again,

@@ -34,6 +34,17 @@ def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[Scen
         yield change_memory_limit(where, old_bytes, 2 * max(old_bytes, service.memory.base))
 
 
+def propose_unlimited_restarts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a restart policy that replaces tasks after any number of drains and lost nodes."""
+    if service := scenario.services.get(where):
+        policy = service.restart_policy
+        key, new = ("condition", "any") if policy.condition == "none" else ("max_attempts", 0)
+        if getattr(policy, key) != new:
+            path = ("services", where, "restart_policy", key)
+            step = message("change.restart_policy", service=where)
+            yield ScenarioChange.from_keys_and_value([path], new, step)
+
+
 def propose_more_connections(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose twice the connection limit, which fits the pools of old and new tasks together."""
     try:
