@@ -29,7 +29,7 @@ def test_load_that_has_only_just_risen_above_the_capacity_does_not_pass() -> Non
     rate = "{poisson: [[0s, 5/s], [59s, 5/s], [60s, 30/s]]}"
     result = run(load__users__rate=rate)
 
-    assert result.status == "inconclusive"
+    assert result.status == "fail"
     assert [each.metric for each in result.thresholds if each.status != "pass"] == ["peak"]
 
 
@@ -59,7 +59,7 @@ def test_no_load_is_sustained_while_a_proxy_keeps_closing_sessions() -> None:
 def test_burst_that_a_queue_absorbs_passes() -> None:
     result = run(load__users__rate="{poisson: [[0s, 5/s], [5s, 5/s], [6s, 30/s], [7s, 5/s]]}")
 
-    assert (result.status, result.summary.load_status) == ("pass", "overloaded")
+    assert (result.status, result.summary.load_status) == ("pass", "ok")
 
 
 def test_runs_are_added_until_a_close_threshold_is_decided() -> None:

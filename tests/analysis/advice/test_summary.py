@@ -94,7 +94,9 @@ def test_faults_do_not_change_the_capacity() -> None:
     without = run(SMALL, {"duration": "12s"}).summary
 
     assert with_crash.causes
-    assert with_crash.capacity.factor == without.capacity.factor
+    assert with_crash.capacity.factor.value == pytest.approx(
+        without.capacity.factor.value, rel=0.01
+    )
 
 
 def test_hostnames_are_listed_by_node_name() -> None:

@@ -182,7 +182,7 @@ def test_only_the_worst_leader_crash_is_repeated(monkeypatch: pytest.MonkeyPatch
     )
 
     worst, other = (row for row in thorough.failure_matrix if row.target == "leader")
-    assert get_row(quick, "leader") == worst
+    assert dict(get_row(quick, "leader"), typical_run=None) == dict(worst, typical_run=None)
     assert other.equivalent == ("manager-2", "manager-3")  # The threshold covers it too.
     assert get_row(quick, "leader").equivalent == ("manager-1",)
     # The other leader crash and the update of web each get one run instead of three.

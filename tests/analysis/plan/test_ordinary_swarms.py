@@ -63,7 +63,7 @@ def test_pending_replica_fails_if_the_others_are_overloaded(tmp_path: Path) -> N
     "values",
     [
         {"nodes.node.hostnames": ["vm1", "vm2", "vm3"]},
-        {"faults": [{"at": "1s", "crash": "node-3"}]},
+        {"faults": [{"at": "1s", "link": "node-3", "delay": "1ms", "for": "100ms"}]},
         {"outside.load_balancer.nodes": ["node-2", "node-3"]},
         {"load.users.from": "node-3", "load.users.to": "node-3:80"},
         {"hypervisors": {"host": {"cores": 8, "nodes": ["node-3"]}}},

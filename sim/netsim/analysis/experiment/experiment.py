@@ -26,8 +26,8 @@ from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import Threshold, parse_thresholds
 
-# The value of these depends on the length of a run, or an upper limit on them is no service level.
-LOAD_INDEPENDENT_METRICS = ("throughput", "goodput", "completed", "outage", "redelivery")
+#: The value of these depends on the length of a run, or on its events.
+LOAD_INDEPENDENT_METRICS = ("completed", "outage", "redelivery")
 #: Any number of users passes without a latency threshold, but beyond this they only wait.
 SATURATION_THRESHOLD = f"bottleneck.utilization < {SATURATED_UTILIZATION:.0%}"
 #: The default checks that a peak may miss if it ends, because a message queue absorbs it.

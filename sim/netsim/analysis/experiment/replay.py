@@ -112,6 +112,9 @@ def _describe_case(scenario: Scenario, case: Case, at_ps: int) -> dict[str, str]
         ]
         return _replace_events(scenario, "operations", steps)
     is_label = case.description.kind == "zone" and not case.description.target.startswith("engine.")
+    if case.nodes[1:] and not is_label:
+        crashes = [{"at": format_exact_seconds(at_ps), "crash": node} for node in case.nodes]
+        return _replace_events(scenario, "faults", crashes)
     verb, _, target = case.label.partition(" ")
     return build_event_overrides(
         scenario, verb, case.description.target if is_label else target, at_ps

@@ -270,6 +270,8 @@ class FailureMatrix:
             # Only the state afterward shows whether a backlog shrinks or keeps growing.
             problems = {run.impact.problem.code for run in each.runs if run.impact.problem}
             missing = min(runs, len(each.runs)) - (each.after.runs if each.after else 0)
+            # Runs that end well do not undo one that has failed.
+            missing *= all(check.status != "fail" for check in each.checks)
             if missing > 0 and problems <= {CauseCode.BACKLOG} and not each.row.workloads_left_out:
                 planned[each] = each.peak.after(find_worst_run(each.runs))
                 after = planned[each].build()

@@ -16,7 +16,7 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_surviving_model
-from netsim.network.demand import Demand, compute_demand
+from netsim.network.demand import Demand, ResourceDemand, compute_demand
 from netsim.network.demand.shift import CpuShift, PeakDemand
 from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits import check_limits
@@ -137,7 +137,7 @@ class Screener:
         }
         survivors = build_surviving_model(self.model, placed, down)
         peaks = [
-            PeakDemand(each.utilization, each.name)
+            PeakDemand(each.utilization, _name_resource(survivors, each))
             for each in compute_demand(survivors).resources
             if each.utilization > self._before.get(each.name, 0.0) + 1e-9
         ]
@@ -367,6 +367,12 @@ class Screener:
     @cached_property
     def _stuck_updates(self) -> dict[str, Message]:
         return {x.where: x.detail for x in check_room_for_start_first_updates(self.model)}
+
+
+def _name_resource(model: Model, demand: ResourceDemand) -> str:
+    """Name a task's resource after its service, because the replicas are alike."""
+    task = model.tasks.get(demand.name.rpartition("/")[0])
+    return f"{task.endpoint}/{demand.kind}" if task else demand.name
 
 
 def _judge_load(prediction: Prediction, after: PeakDemand) -> Prediction:

@@ -58,6 +58,8 @@ COLLAPSE_SAFETY_FACTOR = 0.9
 # A coarse search starts with the loads that give the busiest resource these expected utilizations.
 # A few short runs rarely decide a load between them, so their ratio is also its tolerance.
 COARSE_SEARCH_UTILIZATIONS = (0.82, 1.1)
+# Fewer sessions that keep being closed can all be connected by chance when a run ends.
+MIN_SESSIONS = 20
 ERROR_CHECKS = (".errors", ".failed", "healthy")
 
 
@@ -253,8 +255,14 @@ class LoadSearch:
             1 + (x.length.max_load_factor - 1) / x.scaled_share for x in self.peaks if x.length
         )
         scaled = [first.workload] if first.workload else first.list_workloads()
+        unmet = {each.metric for each in self._evidence[1.0].missed}
+        floors = [
+            min(1.0, MIN_SESSIONS / (load.sessions or 1))
+            for name, load in first.system.sessions.items()
+            if f"sessions.{name}.connected" in unmet
+        ]
         return SearchSpace(
-            min(1.0, guess) * MIN_FRACTION_OF_GUESS,
+            max([min(1.0, guess) * MIN_FRACTION_OF_GUESS, *floors]),
             min(MAX_LOAD_FACTOR, self._bound, *affordable),
             self.tolerance,
             None if scaled[1:] else first.system.workloads[scaled[0]].users,
