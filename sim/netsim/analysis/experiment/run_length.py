@@ -13,6 +13,7 @@ from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import check_ephemeral_port_exhaustion
 from netsim.network.model.entities import Model
+from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.latency import compute_mean_latency_ps
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import measure_session_disconnections
@@ -149,6 +150,8 @@ class RunLength:
         needed_ps = PS_PER_S * max([MIN_REQUESTS / (sum(rates.values()) or 1), *needed_s])
         events_per_ps = max(1, record.events) / (record.duration_ps + scenario.warmup_ps)
         events = min(max(needed_ps * events_per_ps, MIN_EVENTS), EXPENSIVE_EVENTS)
+        if list_unhealthy_services([record]):  # Replacing tasks costs far more than its events.
+            events = min(events, FEEDBACK_LENGTH_FACTOR * record.events)
         latency_ps = max(
             (compute_mean_latency_ps(record.workloads[name]) or 0.0 for name in names), default=0.0
         )
@@ -213,9 +216,10 @@ class RunLength:
 
     def choose(self, scenario: Scenario, factor: float) -> RunPeriod:
         """Return the period for a scenario that has `factor` times the requests of the pilot."""
-        if not has_constant_load(scenario):
-            return RunPeriod(scenario.warmup_ps, scenario.duration)
         events_per_ps, thresholds = self.events_per_ps * factor, parse_thresholds(scenario)
+        longest_ps = max(scenario.warmup_ps + scenario.duration, MAX_EVENTS / events_per_ps)
+        if not has_constant_load(scenario) or self.min_duration_ps > longest_ps:
+            return RunPeriod(scenario.warmup_ps, scenario.duration)
         written_ps = min(scenario.duration, MAX_EVENTS / events_per_ps)
         duration_ps = self.duration_ps / max(factor, self.min_factor)
         if any(map(_is_highest_utilization, thresholds)):

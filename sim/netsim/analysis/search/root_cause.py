@@ -14,6 +14,7 @@ from netsim.analysis.failure_matrix.rows import is_missed
 from netsim.analysis.search.capacity import MaxLoad
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message
+from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, HARDWARE_RESOURCE_KINDS
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.open_load import list_awaited_endpoints
@@ -261,8 +262,12 @@ def find_cause_of_failure(runner: Runner, before: Evidence) -> RootCause | None:
 
 def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
     """Return the bottleneck candidates that are worth testing, the most likely first."""
+    has_killed_tasks = list_unhealthy_services(trial.records)
 
     def estimate_demand(candidate: BottleneckCandidate) -> float:
+        # An overloaded task looks idle while it is being replaced.
+        if has_killed_tasks and trial.get_demand(candidate) > 1:
+            return 1.0
         # Hardware can look idle only because something else holds the requests back.
         if candidate.is_hardware_resource:
             return min(1.0, candidate.utilization / trial.lowest_throughput_to_offered_load_ratio)
