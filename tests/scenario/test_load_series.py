@@ -46,7 +46,9 @@ def test_all_time_formats_give_same_points(
 def test_speed_compresses_time(tmp_path: Path) -> None:
     rate = load_rate("{poisson: {series: day.csv, speed: 1440}}", DAY, tmp_path)
 
-    assert rate == ArrivalRate("poisson", ((0, 10.0), (30 * PS_PER_S, 20.0), (60 * PS_PER_S, 5.0)))
+    assert rate == ArrivalRate(
+        "poisson", ((0, 10.0), (30 * PS_PER_S, 20.0), (60 * PS_PER_S, 5.0)), speed=1440
+    )
 
 
 @pytest.mark.parametrize(

@@ -17,6 +17,10 @@ from typing import Any, Literal
 import yaml
 from scipy.optimize import brentq
 
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Execution, open_runner
+from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
 from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.core.time_units import PS_PER_S
@@ -24,7 +28,6 @@ from netsim.importers.benchmarks import Measurement
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import PS_PER_TIME_UNIT, TIME_FIELD_BY_KEY, load_profile
 from netsim.network.path.trace import trace
-from netsim.simulation.run import simulate
 
 RULES = extract_data_table_values(load_data_table("host_calibration.yaml"))
 PING_BYTES, TCP_IP_HEADER_BYTES = 64, 52
@@ -147,5 +150,8 @@ def _predict(measurement: Measurement, base: str, factors: Mapping[str, float]) 
         model = build_model(scenario := loads(SCENARIO, overrides=overrides))
     if measurement.tool != "iperf3":
         return float(trace(model, "a", "b", PING_BYTES)["total_ns"]) * 1e-9
-    runs = (simulate(scenario, model, 1, run).workloads["flow"] for run in range(BULK_RUNS))
+    with open_runner(Execution(jobs=1), Effort(), 1, "fast") as runner:
+        runner.models.add(model)  # Its profile file is gone by now.
+        evidence = runner.decide(Experiment(scenario), StoppingRule.exactly(BULK_RUNS))
+    runs = (each.workloads["flow"] for each in evidence.records)
     return median(run.goodput_bytes_in_period for run in runs) * 8 * PS_PER_S / scenario.duration

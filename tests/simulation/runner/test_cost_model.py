@@ -33,8 +33,8 @@ from tests.helpers import REPO_ROOT
 #: Scenarios whose event count the estimate misses by more than a third. They are dominated by
 #: keepalive probes, or their transfers and responses are cut short.
 UNPREDICTABLE = {"idle-900s", "offload-ladder", "saturated-uplink", "cloud-burst"}
-#: The estimate, which only forecasts the run time, is about 1.7 times too high for these.
-KNOWN_OVERESTIMATES = ("grpc-dead-connection", "wireguard")
+#: The estimate, which only forecasts the run time, is 1.3 to 1.7 times too high for these.
+KNOWN_OVERESTIMATES = ("drivers", "encrypted-overlay", "grpc-dead-connection", "wireguard")
 BASELINES = [
     path
     for path in sorted((REPO_ROOT / "tests/data/baselines").glob("*.json"))

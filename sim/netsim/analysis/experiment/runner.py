@@ -151,12 +151,12 @@ class Runner:
         self._unfinished: tuple[Experiment, Model, dict[int, RunRecord]] | None = None
 
     def allow(self, events: float) -> Callable[[], bool]:
-        """Return a function that tells whether this many further events, or the total, are spent."""
+        """Return a test of whether this many further events, or the total, are spent."""
         limit = min(self.events + events, self.effort.total_events)
         return lambda: self.events > limit
 
     def choose_rule(self, base: Experiment, runs: int | None, options: Stopping) -> StoppingRule:
-        """Return the rule for a scenario's own runs. Without a given number, it suits their size."""
+        """Return the rule for a scenario's own runs. Unless given, it suits their size."""
         scenario, effort, model = base.scenario, self.effort, self.models.get(base.build())
         may_add = effort.level != "none" or options.until_decided
         rule = read_stopping_rule(scenario, runs, options)._replace(may_extend=may_add)

@@ -169,7 +169,7 @@ class FailureMatrix:
         return any(does_threshold_cover_case(each, case) for each in self._thresholds)
 
     def _estimate_work(self) -> None:
-        """Estimate each case's cost. If not all fit, drop the workloads that a case cannot touch."""
+        """Estimate each case's cost. If not all fit, drop the workloads that it cannot touch."""
         for screener, cases in group_by_key((x.screener, x) for x in self.series).items():
             model, pilot = screener.model, cases[0].peak.pilot
             extra_s = (

@@ -187,7 +187,7 @@ class Screener:
             added = {name: (*model.placement[name], *x.targets) for name, x in replaced.items()}
             after = self._find_surviving_peak({**model.placement, **added}, nodes)
         elif not is_exact:
-            most = max((x for x in (0, entry_share, *share.values()) if x < 1))
+            most = max(x for x in (0, entry_share, *share.values()) if x < 1)
             bound = self._network_peak.utilization / (1 - most)
             during = max(during, self._network_peak._replace(utilization=bound))
         is_fragile = bool(entry_share) and self.traffic.has_fragile_entry

@@ -286,7 +286,7 @@ def build_recommendation(
 def measure_performance(
     evidence: Evidence, workload: str | None, event_index: int | None = None
 ) -> Performance:
-    """Return the p99 and error rate of a workload, and the impact of an event, if they are given."""
+    """Return the p99 and error rate of a workload, and the impact of an event, if given."""
     figures: dict[str, Any] = {}
     if metrics := evidence.workloads.get(workload or ""):
         figures = {"p99_s": metrics.latency_s["p99"].value, "error_rate": metrics.error_rate.value}

@@ -151,7 +151,7 @@ class Summarizer:
             summary = summary.model_copy(update={**others, "failing_workloads": base.left_out})
 
     def add_recommendations(self) -> None:
-        """Add changes that raise the max load, remedies for the scenario's events, and the curve."""
+        """Add changes that raise the max load, remedies for events, and the curve."""
         runner, effort, written = self.runner, self.runner.effort, self.verdict[0]
         events = sum(record.events for record in written.records)
         budget = max(effort.min_advice_events, effort.advice_ratio * events)

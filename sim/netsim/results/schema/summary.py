@@ -165,7 +165,7 @@ class Summary(ResultModel):
     """The current load in requests per second: the sum of the workloads from outside, or of all
     workloads if there are none. Profiles count with the peak of their sum."""
     peak_latency_s: dict[str, RoundedFloat | None] = {}
-    """If the load varies: the latency of the main workload while load_rps is held, by percentile."""
+    """If the load varies: the main workload's latency while load_rps is held, by percentile."""
     load_workloads: tuple[str, ...] = ()
     """The workloads that load_rps counts."""
     is_load_assumed: bool = False
