@@ -144,3 +144,9 @@ def test_zero_downtime_counts_asynchronous_calls() -> None:
 def test_fix_waits_for_an_update_as_run_does() -> None:
     fix = netsim.fix("slow-update.yaml", zero_downtime=True, accept=["web"])
     assert (fix.status, fix.changes) == ("pass", ())
+
+
+def test_ports_of_a_pool_do_not_grow_with_the_load() -> None:
+    """The pools may take 600 of 1,000 ports. Thirty workers wait 0.52 s for each request."""
+    scenario = netsim.load("pooled-nat.yaml", {"services.web.calls[0].connection": "{pool: 200}"})
+    assert 45 < run_until_max_load(scenario, 1).summary.capacity.rps.low < 30 / 0.52

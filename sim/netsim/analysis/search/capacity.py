@@ -9,12 +9,14 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
+from netsim.analysis.advice.bottlenecks.connections import find_port_and_conntrack_limits
 from netsim.analysis.advice.explain import predict_capacity
-from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.rates import compute_load_rps
@@ -245,7 +247,9 @@ class LoadSearch:
         bound = 1 / limiting[0].utilization if limiting else math.inf
         for each in candidates if peak.scaled_share == 1 else ():
             usage = each.utilization * each.is_utilization_analytical_estimate
-            if usage * min(bound, MAX_LOAD_FACTOR) >= SATURATED_UTILIZATION:
+            if usage * min(bound, MAX_LOAD_FACTOR) >= SATURATED_UTILIZATION and not _is_fixed(
+                each, peak, trial
+            ):
                 return min(bound, 1 / usage), each
         return bound, None
 
@@ -349,6 +353,17 @@ class LoadSearch:
         return Estimate(bracket.crossing or min(max(guess, low), high), low, high)
 
 
+def _is_fixed(limit: BottleneckCandidate, peak: Experiment, trial: Trial) -> bool:
+    """Return whether a table has room, and holds only pools that more load does not enlarge."""
+    doubled = copy(trial)
+    try:
+        doubled.model = replace(trial.model, scenario=peak.at_load(2).loaded)
+    except ScenarioError:
+        return False
+    later = limit.find_candidate_for_same_resource([*find_port_and_conntrack_limits(doubled)])
+    return later is not None and later.utilization <= limit.utilization < 1
+
+
 def _has_errors(evidence: Evidence) -> bool:
     unmet = (
         evidence.missed
@@ -370,10 +385,9 @@ def list_capacity_caveats(scenario: Scenario, found: MaxLoad) -> Iterator[Messag
     )
     if ratio > MEASURED_RATE_TOLERANCE_FACTOR:
         yield message("summary.extrapolated", ratio=ratio)
-    for name, peak_rps in get_peak_rates(scenario).items():
-        rate = scenario.load[name].rate
-        if rate and any(rps != peak_rps for _, rps in rate.points):
-            yield message("summary.at_peak", workload=name, peak_rps=peak_rps)
+    for name, load in scenario.load.items():
+        if (rate := load.rate) and any(rps != rate.peak_per_s for _, rps in rate.points):
+            yield message("summary.at_peak", workload=name, peak_rps=rate.peak_per_s)
     for name, steady in (found.highest_pass or found.evidence[1.0]).scenario.services.items():
         if (autoscale := scenario.services[name].autoscale) and steady.replicas < autoscale.max:
             yield message(

@@ -139,9 +139,7 @@ class FailureImpact(ExplainedEvent, FailureCase):
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0
-    """Below 1 if an update would have taken too long, so that only its busiest tasks were replaced.
-    It is then their share of the service's requests, and both figures have been divided by it.
-    It is 0 for a screened row."""
+    """1 for a row that was simulated, and 0 for one that was only screened."""
     thresholds: tuple[ThresholdResult, ...] = ()
     """The checks that held before the event, evaluated on the state after the recovery. Empty if
     clients did not recover, or if simulating that state would have taken too long."""

@@ -20,6 +20,8 @@ from netsim.analysis.advice.change import (
     propose_more_nodes,
 )
 from netsim.core.messages import message
+from netsim.network.demand import compute_demand
+from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
@@ -32,8 +34,15 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
 
     The utilization is that of the busiest task.
     """
+    unhealthy = list_unhealthy_services(trial.records)
     for name, spec in trial.scenario.endpoints.items():
         utilization, workers = _measure_busiest_task(trial, name, "workers"), spec.work.workers
+        if not utilization and name in unhealthy:  # The pools of replacements are not recorded.
+            pools = {f"{task.name}/workers" for task in trial.model.tasks_of(name)}
+            demands = (
+                x.utilization for x in compute_demand(trial.model).resources if x.name in pools
+            )
+            utilization = min(1.0, next(demands, 0.0))
         if not utilization or workers >= UNLIMITED_WORKERS:
             continue
         path = (*trial.scenario.get_endpoint_path(name), "work", "workers")

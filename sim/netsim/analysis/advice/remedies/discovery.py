@@ -50,6 +50,8 @@ def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange
             "labels", ()
         ):
             values |= {(*path, key): None for key in ("discovery", "active_check", "passive_check")}
+            if not scenario.get_input_at((*path, "dns")):  # The preset's is for several addresses.
+                values[*path, "dns"] = call.dns.defaults()
             values[*path, "to"] = target = replace(call.to, is_tasks=False)
             overrides[format_key_path((*path, "to"))] = str(target)
             if scenario.get_input_at((*path, "discovery")):

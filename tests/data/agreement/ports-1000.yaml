@@ -1,0 +1,4 @@
+name: ports-1000
+description: Egress NAT with 1000 ports
+base: stock
+kernel: {masquerade_ports: 1000}
