@@ -63,4 +63,4 @@ def simulate_matrix(
     runner.stop = stop
     with suppress(Interrupted):
         sections.add_failure_matrix()
-    return sections.summary
+    return sections.summary.model_copy(update={"trials": runner.runs})

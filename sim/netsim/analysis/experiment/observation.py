@@ -24,6 +24,7 @@ from netsim.analysis.experiment.run_length import (
     estimate_settling_ps,
 )
 from netsim.core.arrays import Int64Array
+from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.metrics.latency import measure_max_latency_ps
@@ -69,6 +70,9 @@ MIN_TIME_BEFORE_FAULT_S, MAX_TIME_BEFORE_FAULT_S = 1, 30
 #: What a run costs apart from its events, in events. An event takes about a microsecond.
 RUN_SETUP_COST_IN_EVENTS, NODE_SETUP_COST_IN_EVENTS, TASK_SETUP_COST_IN_EVENTS = 50_000, 2_000, 500
 
+#: Fewer asynchronous calls can be in progress at the end of a run by chance.
+MIN_HUNG_CALLS = 50
+
 EndOfRunTest = Callable[[SimulationRun], bool]
 
 
@@ -108,6 +112,9 @@ def count_failed_async_calls(record: RunRecord, index: int = 0) -> float:
         ended = account.completed + account.failed
         usual_rate = account.failed[before] / max(1, ended[before])
         total += max(0.0, account.failed[-1] - usual_rate * ended[-1])
+        # Calls without a timeout hang instead. Far more than before are no chance.
+        excess = float(account.in_progress[-1] - 2 * account.in_progress[before])
+        total += excess * (excess > max(MIN_HUNG_CALLS, MAX_ERROR_RATE * account.started[-1]))
     return total
 
 

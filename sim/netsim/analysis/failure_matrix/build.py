@@ -288,9 +288,13 @@ class FailureMatrix:
             most = (
                 len(series.runs) if series.case.drained else self.runner.effort.min_runs_to_average
             )
+            # Which task a lone connection goes to can differ from the run of the event.
+            may_hang = bool(series.case.nodes and series.row.failed_async_calls)
+            most = max(most, series.required_runs * may_hang)
             for total in range(min(runs, len(series.runs)), max(runs, most) + 1):
                 series.after = self.runner.decide(planned[series], StoppingRule.exactly(total))
-                if {x.status for x in series.checks if is_missed(x)} != {"inconclusive"}:
+                missed = {each.status for each in series.checks if is_missed(each)}
+                if "fail" in missed or not (missed or may_hang):
                     break
 
         self.runner.executor.map(follow, self._select(costs, budget))
