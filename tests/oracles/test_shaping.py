@@ -79,7 +79,7 @@ def test_bytes_sent_never_exceed_token_bucket_allowance(
 def test_busy_nic_sends_at_line_rate_until_credit_is_exhausted(credit: int, size: int) -> None:
     rate, base, packets = 10**9, 10**8, 4600
     nic = NicTransmitter(
-        f"rate: 1Gbit, ring: 8192, burst: {{baseline: 100Mbit, credit: {credit}B}}"
+        f"rate: 1Gbit, qdisc: pfifo_fast, ring: 8192, burst: {{baseline: 100Mbit, credit: {credit}B}}"
     )
     for _ in range(packets):
         nic.packets.send(0, size)
