@@ -31,8 +31,9 @@ def test_threshold_sees_every_leader_and_a_drain_is_followed_to_its_end() -> Non
 
 
 def test_sweep_shows_the_largest_loss(tmp_path: Path) -> None:
+    strict = "{thresholds: [users.latency.p99 < 330ms]}"  # Without node-1, it is about 400 ms.
     (file := tmp_path / "sweep.yaml").write_text(
-        f"sweep: {{scenario: {SCENARIO}, variants: {{same: {{}}}}, measure: failure_matrix}}"
+        f"sweep: {{scenario: {SCENARIO}, variants: {{strict: {strict}}}, measure: failure_matrix}}"
     )
 
     (point,) = netsim.sweep(file, cache=False).points

@@ -75,11 +75,11 @@ def test_bytes_sent_never_exceed_token_bucket_allowance(
         assert sent <= credit + Fraction(base // 8 * finish, SECOND_PS) + 1
 
 
-@pytest.mark.parametrize(("credit", "size"), [(0, 1500), (10**6, 1500), (10**8, 65_000)])
+@pytest.mark.parametrize(("credit", "size"), [(0, 1500), (10**6, 1500), (10**7, 65_000)])
 def test_busy_nic_sends_at_line_rate_until_credit_is_exhausted(credit: int, size: int) -> None:
-    rate, base, packets = 10**9, 10**8, 4600
+    rate, base, packets = 10**9, 10**8, min(4600, 32 * 2**20 // size)  # All fit into fq_codel.
     nic = NicTransmitter(
-        f"rate: 1Gbit, qdisc: pfifo_fast, ring: 8192, burst: {{baseline: 100Mbit, credit: {credit}B}}"
+        f"rate: 1Gbit, ring: 8192, burst: {{baseline: 100Mbit, credit: {credit}B}}"
     )
     for _ in range(packets):
         nic.packets.send(0, size)

@@ -138,7 +138,7 @@ def test_plan_names_the_latency_limit_before_that_of_the_jobs() -> None:
 
     assert plan.limited_by.worst_threshold.metric == "users.latency.p99"
     assert Path(plan.limited_by.bottleneck).match("web.*/cpu_limit")
-    assert "analysis.next_limit" in [note.code for note in plan.notes]
+    assert plan.summary.high < 8 / 0.048
 
 
 def test_core_that_one_thread_keeps_busy_is_not_blamed_on_packets() -> None:
