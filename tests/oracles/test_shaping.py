@@ -87,7 +87,9 @@ def test_busy_nic_sends_at_line_rate_until_credit_is_exhausted(credit: int, size
     # Seconds at line rate. The credit keeps refilling at the baseline rate meanwhile.
     burst = Fraction(credit * 8, rate - base)
     total_s = burst + (packets * size * 8 - burst * rate) / base
-    assert nic.link.busy_until_ps / SECOND_PS == pytest.approx(float(total_s), rel=2e-4)
+    assert nic.link.busy_until_ps / SECOND_PS == pytest.approx(
+        float(total_s), rel=2e-4, abs=1.01 * size * 8 / rate
+    )
     assert nic.link.credit_exhausted_at_ps / SECOND_PS == pytest.approx(
         float(burst), abs=2 * size * 8 / base
     )

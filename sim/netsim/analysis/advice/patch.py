@@ -223,4 +223,5 @@ def _has_value(scenario: Scenario, path: PathTuple, value: Any) -> bool:
     if path[-1] == "workers":  # Processes with several threads come in steps.
         return bool(actual >= value)
     # In a stack, a label takes the place of `proxy_options`, and the calls show its effect.
-    return bool(actual == value) or path[-1] in ("proxy_options", "active_check", "passive_check")
+    derived = ("proxy_options", "active_check", "passive_check", "next_address")
+    return bool(actual == value) or path[-1] in derived

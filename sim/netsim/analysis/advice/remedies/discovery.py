@@ -51,7 +51,7 @@ def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange
         ):
             values |= {(*path, key): None for key in ("discovery", "active_check", "passive_check")}
             if not scenario.get_input_at((*path, "dns")):  # The preset's is for several addresses.
-                values[*path, "dns"] = call.dns.defaults()
+                values[*path, "dns", "next_address"] = call.dns.defaults().next_address
             values[*path, "to"] = target = replace(call.to, is_tasks=False)
             overrides[format_key_path((*path, "to"))] = str(target)
             if scenario.get_input_at((*path, "discovery")):
