@@ -172,7 +172,8 @@ def test_killed_command_leaves_a_state_to_restart_from(command: str, tmp_path: P
             signal_number = (signal.SIGKILL, signal.SIGTERM)[kills % 2]
             process.send_signal(signal_number)
             kills += 1
-            assert process.wait() in (-signal_number, 0), sandbox.log.read_text()
+            # During a simulation, SIGTERM stops the command as Ctrl-C does.
+            assert process.wait() in (-signal_number, 130, 0), sandbox.log.read_text()
         wait_for_session_to_end(process.pid)
         assert "Traceback" not in sandbox.log.read_text()
         for path in sandbox.list_files():
