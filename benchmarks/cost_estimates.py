@@ -25,20 +25,21 @@ from benchmarks.generated_scenarios import (
     generate_two_tier,
 )
 from benchmarks.large_swarms import SWARM_CASES
-from benchmarks.measure_process import REPOSITORY_ROOT, measure_process
+from benchmarks.measure_process import measure_process
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.simulation.runner.cost_model import estimate_run_time_and_memory
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.workload_size import estimate_workload_size
+from tools.examples import EXAMPLE_FILES
 
 BYTES_PER_MIB = 1 << 20
 
 
 def list_cases() -> Iterator[tuple[str, Path | str, int]]:
     """Yield the name, the scenario file or YAML text, and the number of runs of each case."""
-    for path in sorted((REPOSITORY_ROOT / "scenarios").glob("*.yaml")):
+    for path in EXAMPLE_FILES.values():
         scenario = load(path)
         limits = check_limits(build_model(scenario, audit=True))
         if not any(limit.blocks_simulation for limit in limits):

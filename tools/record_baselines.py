@@ -17,6 +17,7 @@ from typing import Any
 
 import netsim
 from netsim.results.result import flatten_metrics
+from tools.examples import EXAMPLE_FILES
 
 ROOT = Path(__file__).parents[1]
 FIRST_RUN_DIRECTORY = ROOT / "tests" / "data" / "baselines"
@@ -27,8 +28,8 @@ SCENARIOS_WITH_STATISTICS = ("nat-egress", "vlan-macvlan", "failover-only")
 
 
 def simulate_shipped(name: str, runs: int | None = None) -> netsim.Result:
-    """Simulate `scenarios/NAME.yaml` with the fast engine and without advice."""
-    return netsim.run(ROOT / "scenarios" / f"{name}.yaml", runs=runs, engine="fast", advice="none")
+    """Simulate an example with the fast engine and without advice."""
+    return netsim.run(EXAMPLE_FILES[name], runs=runs, engine="fast", advice="none")
 
 
 def extract_counts(result: netsim.Result) -> dict[str, Any]:
@@ -67,7 +68,7 @@ def extract_statistics(result: netsim.Result) -> dict[str, float]:
 
 def record_baselines(names: Sequence[str]) -> None:
     """Write the baselines of the named scenarios, or of all scenarios if `names` is empty."""
-    shipped = {path.stem for path in (ROOT / "scenarios").glob("*.yaml")}
+    shipped = set(EXAMPLE_FILES)
     for name in names or sorted(shipped - EXCEEDED_LIMIT_BY_SCENARIO.keys()):
         _write_json(FIRST_RUN_DIRECTORY / f"{name}.json", extract_counts(simulate_shipped(name, 1)))
         if name in SCENARIOS_WITH_STATISTICS:

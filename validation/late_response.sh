@@ -1,11 +1,11 @@
 #!/bin/bash
 # Does a response arrive after IPVS has forgotten its connection? Prints a line of JSON per request.
 #   validation/late_response.sh >> tests/data/egress/measured.jsonl
-# It runs on two nodes of tools/swarm_lab. All times are a 45th of the usual ones: IPVS waits 20 s
+# It runs on two nodes of validation/swarm_lab. All times are a 45th of the usual ones: IPVS waits 20 s
 # instead of 900 s, and keepalive probes start after 13 s instead of 600 s. The server always has that
 # sysctl, so `keepalive` says which end sets SO_KEEPALIVE.
 set -eu
-swarm=${SWARM:-$(dirname "$0")/../tools/swarm_lab/swarm.sh}
+swarm=${SWARM:-$(dirname "$0")/../validation/swarm_lab/swarm.sh}
 server='
 import socket, socketserver, time
 class Handler(socketserver.BaseRequestHandler):

@@ -3,7 +3,7 @@
 # real crash, and failover.2.node_down is the time until it is detected.
 #   netsim sweep scenarios/sweeps/heartbeat-tradeoff.yaml --out out/heartbeat
 sweep:
-  scenario: ../heartbeat-tradeoff.yaml
+  scenario: ../failures/heartbeat-tradeoff.yaml
   vary:
     swarm.dispatcher_heartbeat: [1s, 2s, 3s, 4s, 5s, 6s, 8s]
   runs: 40

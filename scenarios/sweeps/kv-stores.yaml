@@ -3,7 +3,7 @@
 # which depends on elections, and in how soon a dead engine's registration expires.
 #   netsim sweep scenarios/sweeps/kv-stores.yaml --out out/stores
 sweep:
-  scenario: ../kv-overlay.yaml
+  scenario: ../failures/kv-overlay.yaml
   vary:
     cluster_store.kind: [consul, etcd, zookeeper]
     faults:

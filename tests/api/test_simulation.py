@@ -14,7 +14,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.fault_spec import FAULT_KINDS
-from tests.helpers import REPO_ROOT
+from tools.examples import EXAMPLE_FILES
 
 Process = Iterator[simpy.Event]
 
@@ -389,7 +389,7 @@ def autoscale(sim: netsim.Simulation, name: str, target: float, low: int, high: 
 @pytest.mark.parametrize("seed", [1, 2, 3])
 @pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaler_process_makes_the_decisions_of_the_built_in_rule(seed: int) -> None:
-    file = REPO_ROOT / "scenarios" / "autoscaling.yaml"
+    file = EXAMPLE_FILES["autoscaling"]
     built_in = netsim.run(file, runs=1, seed=seed, advice="none")
     sim = netsim.Simulation(netsim.load(file, {"services.web.autoscale": None}), seed=seed)
     sim.env.process(autoscale(sim, "web", 0.7, 3, 14))

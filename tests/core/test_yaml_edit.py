@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 
 import pytest
 import yaml
 
 from netsim.core.yaml_edit import YamlEditError, parse_spans, set_value
+from tools.examples import EXAMPLE_FILES
 
 CASES = {
     "comment": ("a: 1  # why\nb: 2\n", "a", "3", "a: 3  # why\nb: 2\n"),
@@ -110,7 +110,7 @@ def test_merged_key_cannot_be_removed() -> None:
 
 
 def test_new_key_in_a_shipped_scenario_changes_one_line_at_most() -> None:
-    for file in sorted((Path(__file__).parents[2] / "scenarios").glob("*.yaml"))[::8]:
+    for file in list(EXAMPLE_FILES.values())[::8]:
         text = file.read_text()
         group = next(iter(parse_spans(text).find(("nodes",)).list_children()))
 

@@ -21,6 +21,7 @@ from netsim.scenario import thresholds
 from tests.docs.pages import PAGES, find_inline_code, read_code_blocks, read_page
 from tests.helpers import REPO_ROOT
 from tools import docs_scenario
+from tools.examples import EXAMPLE_FILES
 
 OPTIONS_BY_COMMAND = {
     name: {option for param in command.params for option in param.opts if option.startswith("--")}
@@ -124,7 +125,7 @@ def test_api_reference_lists_every_public_name() -> None:
 def test_example_list_matches_the_shipped_scenarios() -> None:
     names = re.findall(r"^\| `([\w-]+)` \|", read_page("examples.md"), re.MULTILINE)
 
-    assert set(names) == {path.stem for path in (REPO_ROOT / "scenarios").glob("*.yaml")}
+    assert set(names) == set(EXAMPLE_FILES)
 
 
 def test_scenario_reference_is_current() -> None:

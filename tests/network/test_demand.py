@@ -12,8 +12,8 @@ from netsim.network.build import build_model
 from netsim.network.demand import Demand, compute_demand
 from netsim.scenario.load_factor import scale_scenario_load
 from tests.analysis.experiments import hold
+from tools.examples import EXAMPLE_FILES
 
-SCENARIOS = Path(__file__).parents[2] / "scenarios"
 TEMPLATE = """netsim: 1
 nodes: {node: {role: manager, %(node)s}}
 services:
@@ -156,7 +156,7 @@ def test_closed_loop_rate_includes_the_response_time() -> None:
 
 
 def test_swarm_without_requests_has_no_bound() -> None:
-    demand = compute_demand(build_model(netsim.load(SCENARIOS / "websockets.yaml")))
+    demand = compute_demand(build_model(netsim.load(EXAMPLE_FILES["websockets"])))
 
     assert demand.max_load_factor == math.inf
 
@@ -214,7 +214,7 @@ def test_each_destination_address_has_its_own_ports(
     "name", ["web-shop", "east-west", "two-sites", "single-host-bridge", "keepalived", "quickstart"]
 )
 def test_expected_utilization_matches_the_simulation(name: str) -> None:
-    scenario = hold(netsim.load(SCENARIOS / f"{name}.yaml")).loaded
+    scenario = hold(netsim.load(EXAMPLE_FILES[name])).loaded
     scenario = scenario.model_copy(update={"duration": 15 * PS_PER_S, "thresholds": ()})
     expected = compute_demand(build_model(scenario)).resources
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tools.validate_client_outages import Row, load_rows, simulate_row
+from validation.clients.outages import Row, load_rows, simulate_row
 
 ROWS = load_rows()
 MIN_REPRODUCED_FRACTION = 0.85

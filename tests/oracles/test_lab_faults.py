@@ -1,9 +1,9 @@
-"""Compares daemon and network faults with the trials of `tools.swarm_lab.faults`."""
+"""Compares daemon and network faults with the trials of `validation.swarm_lab.faults`."""
 
 import pytest
 
-from tools.swarm_lab import faults, tables
-from tools.swarm_lab.recordings import is_close
+from validation.swarm_lab import faults, tables
+from validation.swarm_lab.recordings import is_close
 
 SLOW_CASES = ("restarted-dockerd", "lost-quorum", "freeze", "partition-60s", "blocked-vxlan")
 

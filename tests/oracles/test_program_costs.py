@@ -1,4 +1,4 @@
-"""The assumed costs of programs, compared with the output of benchmarks/lab/program_costs.py.
+"""The assumed costs of programs, compared with validation/applications/program_costs.py.
 
 The presets are based on calibration.jsonl in tests/data/lab/programs. The applications in
 held-out.jsonl were measured afterward, so do not tune the presets to them.

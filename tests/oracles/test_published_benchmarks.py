@@ -6,13 +6,13 @@ from statistics import median
 
 import pytest
 
-from benchmarks.published import (
+from netsim.results.metrics.cost_range import load_network_stack_uncertainty
+from validation.published import (
     PublishedComparison,
     compare_with_published,
     cross_validate_ranges,
     derive_cost_factors,
 )
-from netsim.results.metrics.cost_range import load_network_stack_uncertainty
 
 pytestmark = pytest.mark.slow
 

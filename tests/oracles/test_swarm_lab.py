@@ -8,9 +8,9 @@ from statistics import fmean
 import pytest
 
 import netsim
-from tools.swarm_lab import tables
-from tools.swarm_lab.counters import read_counters, simulate_counters
-from tools.swarm_lab.recordings import compare, predict
+from validation.swarm_lab import tables
+from validation.swarm_lab.counters import read_counters, simulate_counters
+from validation.swarm_lab.recordings import compare, predict
 
 DEVICES = tables.DATA_DIR / "devices"
 #: The idle traffic of a node varies by about 15 kB between two recordings.

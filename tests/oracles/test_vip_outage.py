@@ -8,8 +8,8 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.remedies.callers import propose_retries_until_restarted
-from tools.swarm_lab.recordings import read_trials
-from tools.swarm_lab.tables import DATA_DIR
+from validation.swarm_lab.recordings import read_trials
+from validation.swarm_lab.tables import DATA_DIR
 
 #: db has weight 0 from about 1 s on, and ignores its stop signal for longer than the run.
 STOPPING_DB = """netsim: 1

@@ -40,7 +40,8 @@ def test_importing_netsim_loads_no_large_library() -> None:
 @pytest.mark.slow
 def test_run_loads_no_plotting_or_data_frame_library() -> None:
     code = """import netsim
-scenario = netsim.load("scenarios/single-host-bridge.yaml").model_copy(update={"duration": 10**11})
+scenario = netsim.load("scenarios/networks/single-host-bridge.yaml")
+scenario = scenario.model_copy(update={"duration": 10**11})
 assert netsim.run(scenario, runs=2).to_dict()["workloads"]["calls"]["completed"] > 0"""
     assert not list_loaded_modules(code) & HEAVY_MODULES
 

@@ -33,7 +33,7 @@ before = capture_state()
 
 import netsim
 
-scenario = netsim.load("scenarios/single-host-bridge.yaml")
+scenario = netsim.load("scenarios/networks/single-host-bridge.yaml")
 scenario = scenario.model_copy(update={"duration": 10**11, "warmup": 0})
 netsim.run(scenario, runs=2, advice="quick")
 

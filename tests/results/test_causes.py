@@ -11,6 +11,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.cause import Cause
 from tests.helpers import REPO_ROOT, load_scenario_text
+from tools.examples import EXAMPLE_FILES
 
 CASES = REPO_ROOT / "tests" / "data" / "causes"
 CHAIN = """netsim: 1
@@ -178,7 +179,7 @@ def test_crash_of_a_proxy_node_does_not_blame_its_backends() -> None:
 
 @pytest.mark.slow
 def test_cached_task_address_is_a_stale_backend() -> None:
-    scenario = netsim.load(REPO_ROOT / "scenarios" / "dnsrr-crash.yaml")
+    scenario = netsim.load(EXAMPLE_FILES["dnsrr-crash"])
 
     event = netsim.run(scenario, runs=2, advice="none").failovers[0]
 

@@ -9,7 +9,6 @@ from statistics import median
 import pytest
 
 import netsim
-from benchmarks.lab.fit import ENDPOINTS_BY_PATH, LAB_DATA_DIR, SCENARIO_TEMPLATE
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
@@ -18,6 +17,7 @@ from netsim.results.metrics.cost_range import load_network_stack_uncertainty
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.schema.workloads import WorkloadMetrics
 from tests.helpers import simulate_data_plane
+from validation.hosts.fit import ENDPOINTS_BY_PATH, LAB_DATA_DIR, SCENARIO_TEMPLATE
 
 SCENARIO = """netsim: 1
 duration: 50ms

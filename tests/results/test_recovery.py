@@ -17,7 +17,6 @@ from netsim.results.records.run_record import (
     RequestOutcome,
     RunRecord,
 )
-from tests.helpers import REPO_ROOT
 from tests.results.fake_results import (
     IN_FLIGHT,
     S,
@@ -25,6 +24,7 @@ from tests.results.fake_results import (
     make_run_record,
     make_workload_record,
 )
+from tools.examples import EXAMPLE_FILES
 
 NO_NODE = Cause(code="no_suitable_node", where="db", message=Message(code="a.a", text="no node"))
 NO_QUORUM = Cause(code="no_majority", where="managers", message=Message(code="a.b", text="quorum"))
@@ -184,7 +184,7 @@ def test_recovery_is_degraded_if_requests_keep_failing() -> None:
 
 
 def test_every_surviving_node_removes_the_tasks_of_a_crashed_node() -> None:
-    scenario = netsim.load(REPO_ROOT / "scenarios" / "failover-only.yaml")
+    scenario = netsim.load(EXAMPLE_FILES["failover-only"])
 
     (crash,) = netsim.run(scenario, runs=2).failovers
 

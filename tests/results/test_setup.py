@@ -17,6 +17,7 @@ from netsim.results.scenario_summary import describe_setup
 from netsim.scenario.schema.root import Scenario
 from tests.helpers import REPO_ROOT
 from tests.results.fake_results import make_scenario
+from tools.examples import EXAMPLE_FILES
 
 JOBS = """netsim: 1
 duration: 1s
@@ -74,7 +75,7 @@ def test_only_jobs_with_background_threads_are_listed_as_cpu_bound() -> None:
 def test_validity_lists_only_the_models_in_use(
     name: str, engine: str, code: str, *, is_listed: bool
 ) -> None:
-    model = build_model(netsim.load(REPO_ROOT / "scenarios" / f"{name}.yaml"))
+    model = build_model(netsim.load(EXAMPLE_FILES[name]))
 
     codes = [item.code for item in describe_setup(model, engine).validity]
 
@@ -94,7 +95,7 @@ def test_validity_lists_only_the_models_in_use(
     ],
 )
 def test_setup_messages_render_as_single_lines(name: str) -> None:
-    model = build_model(netsim.load(REPO_ROOT / "scenarios" / f"{name}.yaml"))
+    model = build_model(netsim.load(EXAMPLE_FILES[name]))
     setup = describe_setup(model, "fast")
     calls = [call for service in setup.services for call in service.calls]
     messages = [setup.fabric, *setup.assumptions, *calls, *(w.description for w in setup.loads)]

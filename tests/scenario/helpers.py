@@ -12,8 +12,9 @@ from netsim.analysis.loading import loads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
 from tests.helpers import REPO_ROOT
+from tools.examples import EXAMPLE_FILES
 
-SHIPPED_SCENARIOS = sorted((REPO_ROOT / "scenarios").glob("*.yaml"))
+SHIPPED_SCENARIOS = list(EXAMPLE_FILES.values())
 CORPUS = REPO_ROOT / "tests/scenario/errors/corpus"
 
 

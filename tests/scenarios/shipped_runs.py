@@ -6,13 +6,13 @@ from collections.abc import Mapping
 from functools import cache
 
 import netsim
-from tests.helpers import REPO_ROOT
+from tools.examples import EXAMPLE_FILES
 from tools.record_baselines import simulate_shipped
 
 
 def load_shipped(name: str, overrides: Mapping[str, str] | None = None) -> netsim.Scenario:
-    """Load `scenarios/NAME.yaml` with `--set` overrides."""
-    return netsim.load(REPO_ROOT / "scenarios" / f"{name}.yaml", overrides)
+    """Load an example with `--set` overrides."""
+    return netsim.load(EXAMPLE_FILES[name], overrides)
 
 
 @cache

@@ -12,8 +12,9 @@ import netsim
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from tests.helpers import REPO_ROOT, SECOND_PS, simulate_data_plane
+from tests.helpers import SECOND_PS, simulate_data_plane
 from tests.scenarios.shipped_runs import get_first_run, load_shipped
+from tools.examples import EXAMPLE_FILES
 from tools.record_baselines import (
     EXCEEDED_LIMIT_BY_SCENARIO,
     FIRST_RUN_DIRECTORY,
@@ -24,10 +25,7 @@ from tools.record_baselines import (
     simulate_shipped,
 )
 
-TEXT_BY_NAME = {
-    path.stem: path.read_text(encoding="utf-8")
-    for path in sorted(REPO_ROOT.glob("scenarios/*.yaml"))
-}
+TEXT_BY_NAME = {path.stem: path.read_text(encoding="utf-8") for path in EXAMPLE_FILES.values()}
 RUNNABLE = [name for name in TEXT_BY_NAME if name not in EXCEEDED_LIMIT_BY_SCENARIO]
 WITH_LOAD = [name for name in RUNNABLE if "\nload:" in TEXT_BY_NAME[name]]
 

@@ -1,8 +1,8 @@
 #!/bin/bash
 # Measures the round trip beside a bulk flow on an overlay of a real dockerd, behind 20 Mbit/s.
-# It needs what tools/swarm_lab/swarm.sh needs.
+# It needs what validation/swarm_lab/swarm.sh needs.
 set -eu
-swarm=$(dirname "$0")/../../tools/swarm_lab/swarm.sh
+swarm=$(dirname "$0")/../../validation/swarm_lab/swarm.sh
 trap '"$swarm" down' EXIT
 "$swarm" up 2 1
 "$swarm" docker 1 network create -d overlay --attachable lab

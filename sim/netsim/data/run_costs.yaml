@@ -8,11 +8,11 @@ dataplane_s: {value: 0.04, unit: s, source: "fitted: fixed cost of setting up a 
 resource_s: {value: 9.0e-6, unit: s, source: "fitted: setting up and reporting a core, RX ring, link or worker pool", confidence: medium}
 client_s: {value: 2.0e-4, unit: s, source: "fitted: a calling task or an ingress node, with its backend list", confidence: low}
 backend_change_s: {value: 5.6e-6, unit: s, source: "fitted: replacing a task in one node's backend list", confidence: low}
-simulated_second_s: {value: 1.5e-5, unit: s, source: "fitted: sampling idle links (scenarios/idle-900s.yaml)", confidence: low}
+simulated_second_s: {value: 1.5e-5, unit: s, source: "fitted: sampling idle links (scenarios/limits/idle-900s.yaml)", confidence: low}
 request_s: {value: 7.0e-7, unit: s, source: "fitted: overhead of a request apart from its events", confidence: low}
 event_s: {value: 4.7e-7, unit: s, source: "fitted: an event whose data is in the CPU cache", confidence: medium}
 cache_miss_event_s: {value: 5.8e-7, unit: s, source: "fitted: extra time of an event in a large model, for cache misses and new routes", confidence: low}
-port_search_s: {value: 4.0e-5, unit: s, source: "fitted: a NAT port search in a nearly full range (scenarios/time-wait-ceiling.yaml)", confidence: low}
+port_search_s: {value: 4.0e-5, unit: s, source: "fitted: a NAT port search in a nearly full range (scenarios/limits/time-wait-ceiling.yaml)", confidence: low}
 control_plane_s: {value: 0.005, unit: s, source: "fitted: fixed cost of setting up a control plane", confidence: low}
 managed_task_s: {value: 1.0e-5, unit: s, source: "fitted: registering a task that already runs at the start", confidence: low}
 node_second_s: {value: 1.3e-5, unit: s, source: "fitted: one simulated second of a node's heartbeats", confidence: medium}
@@ -34,4 +34,4 @@ route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two
 max_cached_resources: {value: 1000, unit: count, source: "measured: a model up to this size fits in the CPU cache (benchmarks/event_cost.py)", confidence: low}
 min_uncached_resources: {value: 40000, unit: count, source: "measured: from this size on nearly every event misses the cache (benchmarks/event_cost.py)", confidence: low}
 task_update_s: {value: 5, unit: s, source: "assumed: simulated time to replace one task in a rolling update", confidence: low}
-skbs_per_full_skb: {value: 1.9, unit: ratio, source: "counted: TSO autosizing sends 2.6 times the minimum number of skbs in scenarios/encrypted-overlay.yaml and 1.4 times in leaf-spine.yaml", confidence: low}
+skbs_per_full_skb: {value: 1.9, unit: ratio, source: "counted: TSO autosizing sends 2.6 times the minimum number of skbs in scenarios/networks/encrypted-overlay.yaml and 1.4 times in leaf-spine.yaml", confidence: low}

@@ -20,11 +20,11 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import get_simulator
 from tests.analysis.experiments import hold
+from tools.examples import EXAMPLE_FILES
 
 pytestmark = pytest.mark.slow
 
 HERE = Path(__file__).parent
-SCENARIOS = HERE.parents[2] / "scenarios"
 MAX_CHANGES_CHECKED = 12
 # Together, these cover pools, new connections, burst credit, racks, sites, hypervisors, CPU limits,
 # several node groups and calls between services.
@@ -65,7 +65,7 @@ def list_places(scenario: Scenario, code: str) -> Iterable[str]:
 
 @pytest.mark.parametrize("name", SCENARIO_NAMES)
 def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> None:
-    file = SCENARIOS / f"{name}.yaml"
+    file = EXAMPLE_FILES[name]
     scenario = load_cached(file)
     short = hold(scenario).loaded.model_copy(
         update={"duration": PS_PER_S, "warmup": PS_PER_S // 10, "thresholds": ()}
@@ -86,8 +86,8 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
 @pytest.mark.parametrize("kind", PROPOSERS)
 def test_overrides_of_fault_remedies_match_the_simulated_values(kind: str) -> None:
     checked, code = 0, load_change_catalog()[kind].causes[0]
-    incidents = sorted((SCENARIOS.parent / "tests" / "data" / "causes").glob("*.yaml"))
-    for file in (*sorted(SCENARIOS.glob("*.yaml")), *HERE.glob("*.yaml"), *incidents):
+    incidents = sorted((HERE.parents[1] / "data" / "causes").glob("*.yaml"))
+    for file in (*EXAMPLE_FILES.values(), *HERE.glob("*.yaml"), *incidents):
         scenario = load_cached(file)
         distinct_changes = {
             repr(change): change

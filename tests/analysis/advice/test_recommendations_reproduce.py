@@ -10,8 +10,8 @@ import pytest
 
 import netsim
 from netsim.results.schema.summary import Recommendation
+from tools.examples import EXAMPLE_FILES
 
-SCENARIOS = Path(__file__).parents[3] / "scenarios"
 # Shipped scenarios that get a recommendation, with the advice level that finds it. Every fifth has
 # a different kind of recommendation and is the fastest of its kind.
 ADVICE_LEVELS = {
@@ -42,7 +42,7 @@ ADVICE_LEVELS = {
 @pytest.mark.parametrize("name", list(ADVICE_LEVELS)[:: int(os.environ.get("NETSIM_EVERY", "5"))])
 def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
     """Checks every fifth scenario, or all of them with NETSIM_EVERY=1."""
-    file = SCENARIOS / f"{name}.yaml"
+    file = EXAMPLE_FILES[name]
     summary = netsim.run(file, advice=ADVICE_LEVELS[name], failure_matrix=False).summary
 
     assert summary.recommendations

@@ -11,7 +11,7 @@ from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
 from netsim.network.build import build_model
 from tests.analysis.experiments import decide
 from tests.analysis.failure_matrix.test_steady_state import POLLED_DB, observe
-from tools.swarm_lab.tables import DATA_DIR
+from validation.swarm_lab.tables import DATA_DIR
 
 ONE_CHANNEL = {"load.new": {"from": "lb", "to": "api", "rate": "10/s", "client": "grpc"}}
 TWO_CONNECTIONS = {"load.kept.connection.pool": 2}  # Each enters through one of four nodes.

@@ -21,6 +21,7 @@ from tests.analysis.experiments import set_effort
 from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
 from tests.helpers import REPO_ROOT
 from tools.consistency.failure_matrix import simulate_explicit
+from tools.examples import EXAMPLE_FILES
 
 
 @pytest.fixture(autouse=True)
@@ -300,7 +301,7 @@ def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.Monkey
 
 @pytest.mark.slow
 def test_report_names_clients_that_are_lost_with_their_node() -> None:
-    scenario = netsim.load(REPO_ROOT / "scenarios" / "single-host-bridge.yaml", {"duration": "2s"})
+    scenario = netsim.load(EXAMPLE_FILES["single-host-bridge"], {"duration": "2s"})
 
     result = netsim.run(scenario, runs=2, advice="quick")
 

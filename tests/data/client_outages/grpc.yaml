@@ -1,6 +1,6 @@
 # Measured with grpcio 1.86.1, @grpc/grpc-js 1.14.7 and nginx 1.31.1 in network namespaces on one
 # Linux host, at least three trials each. The VIP was nftables DNAT, not IPVS. One caller makes a
-# call every 250 ms with a deadline of 1 s. tools/validate_client_outages.py describes the format.
+# call every 250 ms with a deadline of 1 s. validation/clients/outages.py describes the format.
 title: gRPC
 situations:
   killed:

@@ -1,6 +1,6 @@
-# Measured by tools/measure_ipvs_outages.py through IPVS in user-mode Linux 6.1, with grpcio 1.86.1,
+# Measured by validation/clients/measure_ipvs_outages.py through IPVS in user-mode Linux 6.1, with grpcio 1.86.1,
 # SQLAlchemy 2.1.10, psycopg 3.3.11 and PostgreSQL 15, three trials each. `predicted` was simulated
-# before the measurement. tools/validate_client_outages.py describes the format.
+# before the measurement. validation/clients/outages.py describes the format.
 title: Through real IPVS
 situations:
   replaced_after_5s:

@@ -1,6 +1,6 @@
 # Measured against PostgreSQL 18.6, Valkey 9.1.0 and NATS 2.9.10 in network namespaces on one Linux
 # host, at least three trials each. The presets name the clients' versions. One caller makes a call
-# every 250 ms, directly to the server's address. tools/validate_client_outages.py describes the format.
+# every 250 ms, directly to the server's address. validation/clients/outages.py describes the format.
 title: Pools, Redis and NATS clients
 situations:
   killed:

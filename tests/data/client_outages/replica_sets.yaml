@@ -1,6 +1,6 @@
 # Measured against MongoDB 8.3.7, Valkey 9.1.0, Patroni 4.1.5, etcd 3.4.16 and RabbitMQ 4.2.5 in
 # network namespaces on one Linux host, at least three trials each. One caller makes a write every
-# 250 ms. tools/validate_client_outages.py describes the format.
+# 250 ms. validation/clients/outages.py describes the format.
 title: Replica sets
 situations:
   killed:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from benchmarks.lab.compare_predictions import TOLERANCE_BY_METRIC, check_predictions
 from tests.helpers import REPO_ROOT
+from validation.applications.compare_predictions import TOLERANCE_BY_METRIC, check_predictions
 
 RECORDINGS_DIR = REPO_ROOT / "tests" / "data" / "lab" / "forecasts"
 #: Predictions that miss their target. docs/validation.md explains why.

@@ -1,6 +1,6 @@
 """Compares forecasts from recordings of WordPress, Express and Gitea with load tests of them.
 
-`python -m tools.validate_calibration` prints all points, including the misses.
+`python -m validation.applications.forecasts` prints all points, including the misses.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from netsim.importers.live.recording import read_recording
 from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.schema.targets import Target
-from tools import validate_calibration as lab
-from tools.validate_calibration import ASSETS, COLD_START, EXPRESS, GITEA, WORDPRESS, Case
+from validation.applications import forecasts as lab
+from validation.applications.forecasts import ASSETS, COLD_START, EXPRESS, GITEA, WORDPRESS, Case
 
 by_folder = partial(
     pytest.mark.parametrize, "case", ids=lambda case: f"{case.folder}-{case.recording}"

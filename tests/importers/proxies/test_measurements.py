@@ -11,7 +11,7 @@ import netsim
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate
 from tests.importers.proxies.test_readers import SITE, ZONE, import_proxy
-from tools.validate_proxy_configs import Row, build_scenario, load_rows, predict
+from validation.clients.proxy_configs import Row, build_scenario, load_rows, predict
 
 pytestmark = pytest.mark.slow
 

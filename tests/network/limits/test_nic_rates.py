@@ -11,7 +11,7 @@ from tests.network.limits.helpers import find_limit, usage
 
 def test_estimated_bandwidth_matches_the_simulation() -> None:
     scenario = netsim.load(
-        REPO_ROOT / "scenarios/cloud-burst.yaml", {"duration": "20s", "runs": "1"}
+        REPO_ROOT / "scenarios/capacity/cloud-burst.yaml", {"duration": "20s", "runs": "1"}
     )
     baseline_mbps = 256
 

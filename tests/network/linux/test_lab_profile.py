@@ -8,7 +8,7 @@ import statistics
 
 import pytest
 
-from benchmarks.lab import fit
+from validation.hosts import fit
 
 PerformanceByPath = dict[str, fit.PathPerformance]
 BRIDGE = "bridge_same_node"

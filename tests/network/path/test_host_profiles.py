@@ -141,7 +141,7 @@ def test_virtual_nic_lacks_tunnel_tso_by_default(
 def test_stock_costs_match_measurements_of_single_packets(
     path: str, baseline: str, stages: tuple[str, ...]
 ) -> None:
-    """benchmarks/lab/stages.py measured round trips with and without these stages."""
+    """validation/hosts/stages.py measured round trips with and without these stages."""
     round_trips = json.loads((REPO_ROOT / "tests/data/lab/stages.json").read_text())["ns"]
     measured_ns = (round_trips[path]["datagram"] - round_trips[baseline]["datagram"]) / 2
 

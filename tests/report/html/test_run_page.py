@@ -16,9 +16,9 @@ from netsim.report.presentation import build_run_view
 from netsim.report.save import save_result
 from netsim.results.io import REPORT_FILE, load_result
 from netsim.results.schema.summary import AssumedInput
-from tests.helpers import REPO_ROOT
 from tests.report.html.parsed_page import ParsedPage
 from tests.report.simulated_results import QUICK_KINDS, simulate
+from tools.examples import EXAMPLE_FILES
 
 
 @cache
@@ -159,7 +159,7 @@ def test_load_ramp_counts_as_a_change_over_time() -> None:
     [("cloud-burst", "#burst-credit tbody tr"), ("leaf-spine", "#failure-domains tbody tr")],
 )
 def test_infrastructure_tables_have_a_row_for_each_entry(scenario: str, selector: str) -> None:
-    result = netsim.run(REPO_ROOT / "scenarios" / f"{scenario}.yaml", runs=1, advice="none")
+    result = netsim.run(EXAMPLE_FILES[scenario], runs=1, advice="none")
     entries = result.burst_credit or result.failure_domains
 
     assert entries

@@ -15,6 +15,7 @@ import pytest
 
 import netsim
 from tests.results.fake_results import make_result
+from tools.examples import EXAMPLE_FILES
 from tools.fuzz import harness
 from tools.fuzz.harness import FuzzOutcome, find_invariant_violations, run_isolated
 from tools.fuzz.shrinking import shrink_input
@@ -89,7 +90,7 @@ def test_first_150_mutations_find_no_failure(tmp_path: Path) -> None:
     (tmp_path / "result.json").write_text(make_result().to_json())
     stacks = sorted((ROOT / "tests/data/stack/files").glob("*.yml"))
     files = [
-        *sorted((ROOT / "scenarios").glob("*.yaml")),
+        *EXAMPLE_FILES.values(),
         *stacks,
         tmp_path / "result.json",
     ]
@@ -110,7 +111,7 @@ def test_first_150_mutations_find_no_failure(tmp_path: Path) -> None:
 
 
 def test_result_without_samples_is_rendered() -> None:
-    text = netsim.run(ROOT / "scenarios/failover-only.yaml", runs=2).to_json()
+    text = netsim.run(ROOT / "scenarios/failures/failover-only.yaml", runs=2).to_json()
     document = json.loads(text)
     for row in document["failovers"]:
         for number in row.values():
@@ -120,7 +121,7 @@ def test_result_without_samples_is_rendered() -> None:
 
 
 def test_result_with_incomplete_job_is_rejected() -> None:
-    document = netsim.run(ROOT / "scenarios/batch-job.yaml", runs=1).to_dict()
+    document = netsim.run(ROOT / "scenarios/failures/batch-job.yaml", runs=1).to_dict()
     assert run_isolated("result", json.dumps(document), ROOT).status == "accepted"
     del document["services"]["job"]["failed"]
     assert run_isolated("result", json.dumps(document), ROOT).status == "rejected"

@@ -1,4 +1,4 @@
-"""Compares the managers' work with the measurements of `benchmarks.lab.manager_costs`."""
+"""Compares the managers' work with the measurements of `validation.swarm_lab.manager_costs`."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Replays the random commands that `benchmarks.lab.orchestration` sent to Docker 28.5.2."""
+"""Replays the random commands that `validation.swarm_lab.orchestration` sent to Docker 28.5.2."""
 
 import json
 from pathlib import Path

@@ -41,6 +41,7 @@ from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
 from tests.simulation.dataplane.late_tasks import create_task_like
 from tests.simulation.dataplane.planes import run_to_completion
 from tests.simulation.dataplane.random_scenarios import Step
+from tools.examples import EXAMPLE_FILES
 
 DATA_DIR = REPO_ROOT / "tests/data/dataplane"
 RESULTS_PATH = DATA_DIR / "results.json"
@@ -306,7 +307,7 @@ def build_scenario_and_model(text: str) -> tuple[Scenario, Model]:
 
 def iter_shipped_cases() -> Iterator[tuple[str, SwarmCase]]:
     """Yield the example scenarios that have a workload."""
-    for path in sorted((REPO_ROOT / "scenarios").glob("*.yaml")):
+    for path in EXAMPLE_FILES.values():
         if path.stem not in UNDEPLOYABLE_SCENARIOS and "\nload:" in path.read_text(
             encoding="utf-8"
         ):

@@ -19,14 +19,14 @@ from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
 from netsim.simulation.dataplane.handlers import lazy_units
 from netsim.simulation.dataplane.handlers.primitives import release_attempt
 from netsim.simulation.runner.workload_size import estimate_workload_size
-from tests.helpers import REPO_ROOT
 from tests.scenarios.shipped_runs import load_shipped
 from tests.simulation.dataplane.recorded_runs import load_all_cases, load_recorded_results
+from tools.examples import EXAMPLE_FILES
 from tools.fuzz.harness import format_simulated_sections
 
 pytestmark = pytest.mark.slow
 
-SCENARIO_NAMES = sorted(file.stem for file in (REPO_ROOT / "scenarios").glob("*.yaml"))
+SCENARIO_NAMES = sorted(file.stem for file in EXAMPLE_FILES.values())
 CASE_STRIDE = int(os.environ.get("NETSIM_EVERY", "9"))
 MAX_EVENTS = math.inf if CASE_STRIDE == 1 else 300_000
 CASES, RESULTS = load_all_cases(), load_recorded_results()

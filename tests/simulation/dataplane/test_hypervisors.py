@@ -15,6 +15,7 @@ from netsim.simulation.controlplane.faults.targets import resolve_nodes
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from tests.simulation.controlplane.swarms import build_swarm
 from tests.simulation.dataplane.planes import build_plane, run_to_completion
+from tools.examples import EXAMPLE_FILES
 
 #: Two nodes that serve requests of 8 ms at a constant rate. The placeholders are each node's cores,
 #: the hypervisors and each node's request rate.
@@ -96,7 +97,7 @@ def test_failed_node_frees_shared_core(tmp_path: Path) -> None:
 
 
 def test_hypervisor_name_resolves_to_all_its_nodes() -> None:
-    scenario = netsim.load(Path(__file__).parents[3] / "scenarios" / "hypervisor.yaml")
+    scenario = netsim.load(EXAMPLE_FILES["hypervisor"])
     model = build_model(scenario)
     swarm = build_swarm(model, 1, 1)
     names = [list(model.nodes)[k] for k in resolve_nodes(swarm, Selector("hv-b"))]

@@ -19,6 +19,7 @@ from netsim.simulation.dataplane.setup.route import MAX_CONSECUTIVE_STAGES, Rout
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import RouteIdsByPacketKind
 from tests.helpers import REPO_ROOT
+from tools.examples import EXAMPLE_FILES
 
 # The remaining fields of a hop cache the cost of the last skb.
 STATIC_HOP_FIELD_COUNT = tables.HopRow.PLACES["passed_packet_count"]
@@ -46,7 +47,7 @@ load:
 SCENARIO_PATHS = {
     path.stem: path
     for path in [
-        *sorted((REPO_ROOT / "scenarios").glob("*.yaml")),
+        *EXAMPLE_FILES.values(),
         REPO_ROOT / "benchmarks" / "chain.yaml",
     ]
     if path.stem not in ("address-exhaustion", "mtu-blackhole")

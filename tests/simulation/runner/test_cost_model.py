@@ -29,6 +29,7 @@ from netsim.simulation.runner.workload_size import (
     load_time_and_memory_per_work_unit,
 )
 from tests.helpers import REPO_ROOT
+from tools.examples import EXAMPLE_FILES
 
 #: Scenarios whose event count the estimate misses by more than a third. They are dominated by
 #: keepalive probes, or their transfers and responses are cut short.
@@ -39,7 +40,7 @@ BASELINES = [
     path
     for path in sorted((REPO_ROOT / "tests/data/baselines").glob("*.json"))
     if path.stem not in UNPREDICTABLE
-    and (REPO_ROOT / "scenarios" / f"{path.stem}.yaml").exists()
+    and path.stem in EXAMPLE_FILES
     and json.loads(path.read_text())["workloads"]
 ]
 RACK_CRASH = "{at: 1s, crash: rack=b}"
@@ -102,9 +103,7 @@ def estimate_fast_cost(text: str) -> RunTimeAndMemoryEstimate:
 
 @pytest.mark.parametrize("baseline", BASELINES, ids=lambda path: path.stem)
 def test_event_estimate_is_within_a_third_of_recorded_run(baseline: Path) -> None:
-    size = estimate_workload_size(
-        build_model(netsim.load(REPO_ROOT / "scenarios" / f"{baseline.stem}.yaml"))
-    )
+    size = estimate_workload_size(build_model(netsim.load(EXAMPLE_FILES[baseline.stem])))
     events = json.loads(baseline.read_text())["events"]
 
     if baseline.stem in KNOWN_OVERESTIMATES:

@@ -19,8 +19,9 @@ from netsim.core.process_pool import create_process_pool
 from netsim.simulation.runner.cluster import WorkerDiedError
 from netsim.simulation.runner.executor import Executor
 from tests.helpers import REPO_ROOT, SECOND_PS
+from tools.examples import EXAMPLE_FILES
 
-SCENARIO = REPO_ROOT / "scenarios" / "single-host-bridge.yaml"
+SCENARIO = EXAMPLE_FILES["single-host-bridge"]
 
 
 def simulate_to_json(jobs: int, engine: str, on_progress: Callable[[float], None]) -> str:

@@ -12,8 +12,9 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner import run as runner
-from tests.helpers import REPO_ROOT, SECOND_PS
+from tests.helpers import SECOND_PS
 from tests.results.fake_results import SCENARIO_TEXT, make_run_record
+from tools.examples import EXAMPLE_FILES
 
 
 @pytest.fixture
@@ -88,7 +89,7 @@ def test_precision_out_of_range_is_rejected(precision: float) -> None:
 
 @pytest.mark.slow
 def test_sequential_stopping_does_not_depend_on_number_of_jobs() -> None:
-    scenario = netsim.load(REPO_ROOT / "scenarios" / "single-host-bridge.yaml")
+    scenario = netsim.load(EXAMPLE_FILES["single-host-bridge"])
     scenario = scenario.model_copy(update={"duration": SECOND_PS // 2, "warmup": SECOND_PS // 10})
 
     def simulate_to_json(jobs: int) -> str:

@@ -35,21 +35,21 @@ stages:
   rps: {fixed: 225, unit: ns, source: "estimate: 150-300 to hash the flow, enqueue on the other CPU's backlog and send the interrupt (get_rps_cpu and enqueue_to_backlog in net/core/dev.c)", confidence: low}
   rps.backlog: {fixed: 50, poll: 1000, unit: ns, source: "estimate: the other CPU starts 1-2 us after its interrupt; an additional skb is cheap while the backlog is being processed (process_backlog)", confidence: low}
   # Inside the host
-  veth: {fixed: 300, poll: 435, unit: ns, source: "estimate: 150-400 for veth_xmit and backlog when batched; poll: measured with benchmarks/lab/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 735 isolated", confidence: medium}
-  bridge: {fixed: 120, poll: 765, unit: ns, source: "estimate: 80-150 for a forwarding-table hit when batched; poll: measured with benchmarks/lab/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 885 isolated, with br_netfilter", confidence: medium}
+  veth: {fixed: 300, poll: 435, unit: ns, source: "estimate: 150-400 for veth_xmit and backlog when batched; poll: measured with validation/hosts/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 735 isolated", confidence: medium}
+  bridge: {fixed: 120, poll: 765, unit: ns, source: "estimate: 80-150 for a forwarding-table hit when batched; poll: measured with validation/hosts/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 885 isolated, with br_netfilter", confidence: medium}
   ip.forward: {fixed: 350, unit: ns, source: "XDP bench01: 375 for the forwarding path without netfilter; plus Docker's FORWARD hooks and rules, minus the part counted in nic.xmit", confidence: low}
   # per_core: XDP bench01 measured 249 ns on one CPU and 379 ns on each of six.
   # chain: a lookup scans half the chain for a known connection and all of it for a new one. An
   # entry has two tuples, and each comparison is a memory access of about 80 ns (estimate).
-  conntrack.hit: {fixed: 200, poll: 500, per_core: 0.104, chain: 80, unit: ns, source: "XDP bench01: 550 with and 301 without conntrack when batched; poll: measured with benchmarks/lab/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 703 isolated", confidence: medium}
-  conntrack.new: {fixed: 5000, per_core: 0.104, chain: 160, unit: ns, source: "measured with benchmarks/lab/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan): 2900 for the entry, 1600 to 2600 for NAT to bind it, 22 per NAT rule", confidence: medium}
-  nat.dnat: {fixed: 80, poll: 440, unit: ns, source: "estimate: 50-120 to rewrite an address and the checksum when batched; poll: measured with benchmarks/lab/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 520 isolated", confidence: medium}
-  nat.snat: {fixed: 80, poll: 510, unit: ns, source: "estimate: 50-120 to rewrite an address and the checksum when batched; poll: measured with benchmarks/lab/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 590 isolated", confidence: medium}
+  conntrack.hit: {fixed: 200, poll: 500, per_core: 0.104, chain: 80, unit: ns, source: "XDP bench01: 550 with and 301 without conntrack when batched; poll: measured with validation/hosts/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 703 isolated", confidence: medium}
+  conntrack.new: {fixed: 5000, per_core: 0.104, chain: 160, unit: ns, source: "measured with validation/hosts/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan): 2900 for the entry, 1600 to 2600 for NAT to bind it, 22 per NAT rule", confidence: medium}
+  nat.dnat: {fixed: 80, poll: 440, unit: ns, source: "estimate: 50-120 to rewrite an address and the checksum when batched; poll: measured with validation/hosts/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 520 isolated", confidence: medium}
+  nat.snat: {fixed: 80, poll: 510, unit: ns, source: "estimate: 50-120 to rewrite an address and the checksum when batched; poll: measured with validation/hosts/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 590 isolated", confidence: medium}
   nat.redirect: {fixed: 80, poll: 440, unit: ns, source: "same as nat.dnat", confidence: low}
   ipvs.hit: {fixed: 350, poll: 875, unit: ns, source: "XDP: IPVS 808 minus forwarding 575, plus NAT; poll: the same ratio as for conntrack.hit", confidence: low}
   ipvs.new: {fixed: 5000, unit: ns, source: "estimate: 3000-6900 for scheduling, a connection entry and its NAT binding", confidence: low}
   vxlan.encap: {fixed: 1500, per_packet: 90, unit: ns, source: "estimate: 400-2000 with the outer UDP/IP pass; per packet fitted on streams from a single-CPU sender (docs/validation.md, Published ratios)", confidence: low}
-  vxlan.decap: {fixed: 800, poll: 550, unit: ns, source: "estimate: 400-2000 with the outer UDP/IP pass; poll: measured with benchmarks/lab/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 2930 for both ends of the tunnel isolated", confidence: medium}
+  vxlan.decap: {fixed: 800, poll: 550, unit: ns, source: "estimate: 400-2000 with the outer UDP/IP pass; poll: measured with validation/hosts/stages.py, 2026-12-21, Linux 6.18 on a virtual EPYC (Milan), 2930 for both ends of the tunnel isolated", confidence: medium}
   geneve.encap: {fixed: 1500, per_packet: 90, unit: ns, source: "assumed equal to VXLAN, which has the same outer processing and header size", confidence: low}
   geneve.decap: {fixed: 800, poll: 550, unit: ns, source: "assumed equal to VXLAN, which has the same outer processing and header size", confidence: low}
   # ESP cannot process 64 KiB GSO skbs, so each wire packet is segmented and sent separately

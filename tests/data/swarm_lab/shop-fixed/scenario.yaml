@@ -1,4 +1,4 @@
-# Startup times are from `python -m tools.swarm_lab starts`. CPU times per request are estimates.
+# Startup times are from `python -m validation.swarm_lab starts`. CPU times per request are estimates.
 netsim: 1
 stack: stack.yml
 duration: 20s

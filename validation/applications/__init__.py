@@ -1,0 +1,1 @@
+"""Compares forecasts of application capacity with load tests of real programs."""

@@ -1,0 +1,1 @@
+"""Measures the CPU costs and scheduling delays of a Linux host."""

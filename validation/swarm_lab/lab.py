@@ -1,0 +1,208 @@
+"""Starts the guests of `swarm.sh` as the nodes of a scenario, and deploys its stack on them."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import docker
+import requests
+
+from netsim.network.model.entities import Model
+from validation.namespaces import enter_namespace, restore_namespace
+
+SCRIPT = Path(__file__).with_name("swarm.sh")
+STACK_NAME = "lab"
+POLL_INTERVAL_S, PATIENCE_S = 1.0, 300.0
+#: Tasks as (node number, service), with their counts.
+Placement = Counter[tuple[int, str]]
+
+
+class LabError(Exception):
+    """The lab did not reach the state that a measurement needs."""
+
+
+def run_script(*arguments: object) -> str:
+    """Run `swarm.sh` and return its output. Raises LabError if it fails."""
+    command = [str(SCRIPT), *map(str, arguments)]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise LabError(f"{' '.join(command)} failed: {done.stderr.strip()}")
+    return done.stdout
+
+
+def wait_until(condition: Callable[[], object], goal: str) -> None:
+    """Poll until a condition holds. Raises LabError, which names the goal, if it never does."""
+    deadline_s = time.time() + PATIENCE_S
+    while time.time() < deadline_s:
+        with suppress(requests.RequestException):  # There is no leader yet.
+            if condition():
+                return
+        time.sleep(POLL_INTERVAL_S)
+    raise LabError(f"waited {PATIENCE_S:.0f} s for {goal}")
+
+
+@contextmanager
+def start_lab(model: Model) -> Iterator[Lab]:
+    """Boot a swarm with a model's nodes, and move this thread to their network for the duration."""
+    roles = [node.role for node in model.nodes.values()]
+    if roles != sorted(roles) or len(roles) > 9:
+        raise LabError("the scenario must have at most nine nodes, and list the managers first")
+    home = os.open("/proc/self/ns/net", os.O_RDONLY)
+    run_script("up", len(roles), roles.count("manager"))
+    try:
+        enter_namespace(os.environ.get("NETNS", "swarm-lab"))
+        yield Lab(model)
+    finally:
+        restore_namespace(home)
+        run_script("down")
+
+
+class Lab:
+    """A running swarm. Its nodes are numbered from 1, in the order of the model.
+
+    Attributes:
+        numbers: The number of each node, by its name in the model.
+        addresses: The IP address of each node, by number.
+        crashed: The numbers of the nodes without power.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self.model = model
+        self.numbers = {name: node.index + 1 for name, node in model.nodes.items()}
+        self.addresses = {n: f"10.77.0.1{n}" for n in self.numbers.values()}
+        self.crashed: set[int] = set()
+        self._managers = [x.index + 1 for x in model.nodes.values() if x.role == "manager"]
+        self._node_numbers = {
+            node["ID"]: int(node["Description"]["Hostname"].removeprefix("node-"))
+            for node in self.connect().nodes()
+        }
+
+    @property
+    def manager(self) -> int | None:
+        """The number of a manager that has power, or None."""
+        return next((n for n in self._managers if n not in self.crashed), None)
+
+    def connect(self, node: int | None = None, timeout_s: float = 5) -> docker.APIClient:
+        """Return an API client for a node, by default a manager."""
+        url = f"tcp://{self.addresses[node or self.manager or 1]}:2375"
+        return docker.APIClient(url, version="1.47", timeout=timeout_s)
+
+    def run_docker(self, *arguments: object) -> str:
+        """Run the Docker CLI against a manager, and return its output."""
+        return run_script("docker", self.manager, *arguments)
+
+    def deploy(self, stack: Path) -> None:
+        """Deploy a stack file, and wait until its tasks run."""
+        self.run_docker("stack", "deploy", "-d", "--resolve-image=never", "-c", stack, STACK_NAME)
+        wait_until(self.has_converged, "the deployment")
+
+    def list_tasks(self) -> list[dict[str, Any]]:
+        """Return the tasks of the Docker API, with the added keys `node` and `service`."""
+        api = self.connect()
+        names = {x["ID"]: x["Spec"]["Name"].removeprefix(f"{STACK_NAME}_") for x in api.services()}
+        return [
+            x | {"node": self._node_numbers.get(x.get("NodeID")), "service": names[x["ServiceID"]]}
+            for x in api.tasks()
+            if x["ServiceID"] in names
+        ]
+
+    def list_running_tasks(self) -> list[dict[str, Any]]:
+        """Return the tasks that run on a node with power, even if they are being shut down."""
+        running = (task for task in self.list_tasks() if task["Status"]["State"] == "running")
+        return [task for task in running if task["node"] not in self.crashed]
+
+    def has_converged(self, unavailable: int = 0) -> bool:
+        """Return whether all services have their tasks and none is stopping.
+
+        `unavailable` is the number of nodes that cannot run the tasks of global services.
+        """
+        tasks, wanted = self.list_running_tasks(), Counter[str]()
+        for name, spec in self.model.scenario.services.items():
+            nodes = {task.node.index + 1 for task in self.model.services[name]}
+            lost = nodes & {*self.crashed, unavailable} if spec.is_global else ()
+            wanted[name] = len(self.model.services[name]) - len(lost)
+        is_stopping = any(task["DesiredState"] != "running" for task in tasks)
+        return not is_stopping and Counter(task["service"] for task in tasks) == +wanted
+
+    def find_leader(self) -> int:
+        """Return the number of the Raft leader."""
+        nodes = self.connect().nodes()
+        leader = next(node for node in nodes if node.get("ManagerStatus", {}).get("Leader"))
+        return self._node_numbers[leader["ID"]]
+
+    def set_availability(self, node: int, availability: str) -> None:
+        """Make a node `active`, or `pause` or `drain` it."""
+        self.run_docker("node", "update", "--availability", availability, f"node-{node}")
+
+    def crash(self, node: int) -> None:
+        """Cut a node's power."""
+        run_script("crash", node)
+        self.crashed.add(node)
+
+    def repair(self) -> None:
+        """Boot the crashed nodes, and wait until they have rejoined and all tasks run."""
+        for node in sorted(self.crashed):
+            run_script("boot", node)
+        nodes, self.crashed = sorted(self.crashed), set()
+
+        def has_rejoined(node: int) -> bool:
+            # The managers may still have the state from before the crash.
+            expected = {x["ID"] for x in self.list_running_tasks() if x["node"] == node}
+            containers = self.connect(node).containers()
+            return expected == {x["Labels"]["com.docker.swarm.task.id"] for x in containers}
+
+        wait_until(
+            lambda: (
+                all(x["Status"]["State"] == "ready" for x in self.connect().nodes())
+                and self.has_converged()
+                and all(map(has_rejoined, nodes))
+            ),
+            "the nodes to rejoin",
+        )
+
+    def restore_placement(self) -> None:
+        """Move tasks until each node runs what it does in the model.
+
+        Constraints would change where Swarm replaces a task. Instead, a misplaced task is killed
+        while all nodes but the intended one are paused.
+        """
+        wanted = Placement((x.node.index + 1, x.endpoint) for x in self.model.tasks.values())
+        tasks = self.list_running_tasks()
+        actual = Placement((task["node"], task["service"]) for task in tasks)
+        surplus = actual - wanted
+        for target, service in (wanted - actual).elements():
+            task = next(x for x in tasks if x["service"] == service and surplus[x["node"], service])
+            tasks.remove(task)
+            surplus[task["node"], service] -= 1
+            self._move(task, target)
+        wait_until(self.has_converged, "the moved tasks")
+
+    def _move(self, task: dict[str, Any], target: int) -> None:
+        others = [node for node in self.addresses if node != target]
+        known = {each["ID"] for each in self.list_tasks()}
+        for node in others:
+            self.set_availability(node, "pause")
+        self.connect(task["node"], 60).kill(task["Status"]["ContainerStatus"]["ContainerID"])
+        wait_until(
+            lambda: any(x["node"] == target and x["ID"] not in known for x in self.list_tasks()),
+            f"a task of {task['service']} on node {target}",
+        )
+        for node in others:
+            self.set_availability(node, "active")
+
+    def start_update(self, service: str) -> Callable[[], bool]:
+        """Start a rolling update, and return a function that reports whether it is over."""
+        old = {task["ID"] for task in self.list_running_tasks() if task["service"] == service}
+        name = f"{STACK_NAME}_{service}"
+        self.run_docker("service", "update", "-d", "--force", "--no-resolve-image", name)
+        return lambda: (
+            old.isdisjoint(task["ID"] for task in self.list_running_tasks())
+            and self.has_converged()
+        )
