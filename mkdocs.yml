@@ -85,8 +85,19 @@ nav:
       - how-it-works.md
       - statistics.md
       - limitations.md
-      - Validation: validation.md
-      - Proxy validation: proxy-validation.md
+      - Validation:
+          - Summary: validation.md
+          - validation/network.md
+          - validation/host-costs.md
+          - validation/failover.md
+          - validation/orchestration.md
+          - validation/clients.md
+          - validation/capacity.md
+          - validation/latency.md
+          - validation/cpu.md
+          - validation/inputs.md
+          - validation/shortcuts.md
+          - validation/proxies.md
       - Benchmarks: benchmarks.md
       - For contributors:
           - Design: design.md

@@ -43,7 +43,7 @@ services:
 - `discovery`, `dns`, the checks, and `retries` with `try_all_backends` apply only to calls
   whose target has several addresses: `tasks.NAME`, or a service with `endpoint_mode: dnsrr`.
 
-[Validation](validation.md) compares the simulation with measurements of six proxies. To add a
+[Validation](validation/proxies.md) compares the simulation with six real proxies. To add a
 preset, see [Describe a program](internals/software-files.md)."""
 
 

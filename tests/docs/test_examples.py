@@ -15,7 +15,7 @@ from tests.docs.pages import PAGES, CodeBlock, read_code_blocks
 from tests.helpers import NETSIM_IMPORT_DIR, REPO_ROOT
 
 #: These pages explain how to repeat measurements, which takes hours or needs a real swarm.
-MEASUREMENT_PAGES = {"benchmarks.md", "validation.md"}
+MEASUREMENT_PAGES = {"benchmarks.md"}
 FAST_PAGES = {"commands.md", "result.md"}
 PAGE_THAT_EDITS_THE_SOURCE = "internals/extending.md"
 

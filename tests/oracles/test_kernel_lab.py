@@ -6,7 +6,7 @@ import pytest
 
 from validation.kernel_lab.recordings import Row, predict, read_rows
 
-#: The figures outside their tolerance, which docs/validation.md lists.
+#: The figures outside their tolerance, which docs/validation/network.md lists.
 MISSES = {
     "loss-100kB-10ms-0.1pct x.mean",
     "beside-2-bulk-host-60Mbit x.p50",

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tools.tables import read_table
 from validation.swarm_lab import faults, tables
 from validation.swarm_lab.recordings import is_close
 
@@ -18,4 +19,4 @@ def test_failed_requests_agree_with_real_swarm(case: str) -> None:
 
 
 def test_validation_page_has_current_table() -> None:
-    assert tables.format_faults() in tables.PAGE.read_text()
+    assert tables.format_faults() == read_table("validation.swarm_lab: faults")

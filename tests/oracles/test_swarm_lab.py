@@ -71,7 +71,7 @@ def test_speed_of_a_profile_scales_the_work_of_dockerd(tmp_path: Path) -> None:
 
 
 def test_published_tables_show_every_recorded_trial() -> None:
-    page = tables.PAGE.read_text()
+    page = (tables.ROOT / "docs/validation/failover.md").read_text()
 
     assert tables.format_matrix(tables.STACKS) in page
     assert tables.format_matrix(tables.LATER_STACKS) in page

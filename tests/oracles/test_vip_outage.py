@@ -1,4 +1,4 @@
-"""Connects to a VIP without backends, against "A VIP without backends" in docs/validation.md."""
+"""Connects to a VIP without backends, against the measurements in docs/validation/failover.md."""
 
 from __future__ import annotations
 

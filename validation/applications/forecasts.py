@@ -2,14 +2,13 @@
 
 Usage: `python -m validation.applications.forecasts [--write]`
 
-It prints the tables of "Real applications" in docs/validation.md and of the README. With `--write`,
+It prints the tables of capacity.md and latency.md in docs/validation. With `--write`,
 it replaces them in those files. It takes about ten minutes.
 """
 
 from __future__ import annotations
 
 import json
-import re
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -33,6 +32,7 @@ from netsim.scenario.overrides import Overrides
 from netsim.scenario.programs import identify_program
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.load import ArrivalRate
+from tools.tables import format_table, write_table
 from validation.applications.load_series import draw_arrivals
 from validation.applications.program_costs import CONFIG
 
@@ -207,10 +207,6 @@ def _format_error(predicted: float, measured: float, tolerance: float) -> str:
     return f"**{text}**" if abs(error) > tolerance else text
 
 
-def _format_table(header: Sequence[str], rows: Iterator[Sequence[str]]) -> str:
-    return "\n".join(f"| {' | '.join(row)} |" for row in (header, ["---"] * len(header), *rows))
-
-
 def _describe_loads(case: Case) -> str:
     return " and ".join(_format(each.compute_peak_rps() or 0) for each in read_recordings(case))
 
@@ -368,17 +364,17 @@ def build_tables() -> dict[str, str]:
     series = [build_series_case(folder) for folder in SERIES_TITLES]
     light_series = [replace(case, second=None) for case in series]
     return {
-        "capacity-one": _format_table(
+        "capacity-one": format_table(
             capacity, _list_capacity_rows((*ONE_RECORDING, *light_series))
         ),
-        "capacity-two": _format_table(
+        "capacity-two": format_table(
             capacity, _list_capacity_rows((*TWO_RECORDINGS, RAMP, *series))
         ),
-        "latency-series": _format_table(replayed, _list_latency_rows(series)),
-        "scores": _format_table(scores, _list_score_rows(series)),
-        "latency-one": _format_table(latency, _list_latency_rows(ONE_RECORDING)),
-        "latency-two": _format_table(latency, _list_latency_rows(TWO_RECORDINGS)),
-        "unseen-programs": _format_table(capacity, _list_program_rows("held-out.jsonl")),
+        "latency-series": format_table(replayed, _list_latency_rows(series)),
+        "scores": format_table(scores, _list_score_rows(series)),
+        "latency-one": format_table(latency, _list_latency_rows(ONE_RECORDING)),
+        "latency-two": format_table(latency, _list_latency_rows(TWO_RECORDINGS)),
+        "unseen-programs": format_table(capacity, _list_program_rows("held-out.jsonl")),
     }
 
 
@@ -386,9 +382,8 @@ def main() -> None:
     """Print the tables, and with `--write` replace them in the documentation."""
     for name, table in build_tables().items():
         print(table, end="\n\n")
-        for path in (ROOT / "README.md", ROOT / "docs" / "validation.md") * ("--write" in sys.argv):
-            marker = f"<!-- validation.applications.forecasts: {name} -->\n\n"
-            path.write_text(re.sub(rf"{marker}(\|.*\n)*", f"{marker}{table}\n", path.read_text()))
+        if "--write" in sys.argv:
+            write_table(f"validation.applications.forecasts: {name}", table)
 
 
 if __name__ == "__main__":

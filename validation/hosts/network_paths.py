@@ -9,7 +9,7 @@ Each `--node` is a network namespace and the socket of the Docker daemon in it. 
 be a manager. Each round covers all paths, so that interference affects them equally.
 
 Throughput is measured with writes of 128 KiB (the iperf3 default) and of 130,000 bytes. On most
-paths, one of the two sizes is slowed down by Nagle's algorithm (see docs/validation.md).
+paths, one of the two sizes is slowed down by Nagle's algorithm (see docs/validation/host-costs.md).
 
 A measurement is repeated if other processes use more than 10% of the machine. The tools spend their
 time in the kernel, so all user time is attributed to other processes.

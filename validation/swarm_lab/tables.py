@@ -1,20 +1,20 @@
-"""Formats the lab's recordings as the Markdown tables of docs/validation.md."""
+"""Formats the lab's recordings as the Markdown tables of docs/validation."""
 
 from __future__ import annotations
 
 import json
-import re
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from pathlib import Path
 from statistics import fmean
 
+from tools.tables import format_table, write_table
 from validation.swarm_lab import faults
 from validation.swarm_lab.counters import read_counters, simulate_counters
 from validation.swarm_lab.recordings import Comparison, Row, compare, is_close
 
 ROOT = Path(__file__).resolve().parents[2]
-DATA_DIR, PAGE = ROOT / "tests" / "data" / "swarm_lab", ROOT / "docs" / "validation.md"
+DATA_DIR = ROOT / "tests" / "data" / "swarm_lab"
 STACKS = [DATA_DIR / name for name in ("shop", "counter", "api")]
 #: Predicted after the model had been corrected for the misses in `STACKS`.
 LATER_STACKS = [DATA_DIR / name for name in ("orders", "site", "api-slow", "search")]
@@ -28,10 +28,6 @@ COUNTER_TITLES = {
     "conntrack": "Conntrack entries",
     "nic_packets": "NIC packets",
 }
-
-
-def _format_table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
-    return "\n".join(f"| {' | '.join(row)} |" for row in (header, ["---"] * len(header), *rows))
 
 
 def _mark(text: str, *, is_miss: bool) -> str:
@@ -64,7 +60,7 @@ def format_matrix(folders: Iterable[Path]) -> str:
         for folder in folders
         for pair in compare(folder)
     )
-    return _format_table(header, rows)
+    return format_table(header, rows)
 
 
 def format_fixes(folders: Iterable[Path]) -> str:
@@ -84,7 +80,7 @@ def format_fixes(folders: Iterable[Path]) -> str:
         removed = 1 - after / before
         total = _mark(f"{after:.0f} ({removed:.0%} removed)", is_miss=removed < MIN_REMOVED_SHARE)
         rows.append((folder.name, "Sum of the means", f"{before:.0f}", "-", total))
-    return _format_table(("Stack", "Event", "Before", "Predicted after", "Measured after"), rows)
+    return format_table(("Stack", "Event", "Before", "Predicted after", "Measured after"), rows)
 
 
 def format_counters(folder: Path) -> str:
@@ -102,7 +98,7 @@ def format_counters(folder: Path) -> str:
             else:
                 cells.append("-")
         rows.append(cells)
-    return _format_table(("Workload", *COUNTER_TITLES.values()), rows)
+    return format_table(("Workload", *COUNTER_TITLES.values()), rows)
 
 
 def format_faults() -> str:
@@ -116,11 +112,11 @@ def format_faults() -> str:
                 for name, trials in faults.read_failed(case, has_stalled_join=bool(suffix)).items()
             }
             rows += [[case + suffix, *(cells.get(name, "") for name in names)]] * bool(cells)
-    return _format_table(["Case", *names], rows)
+    return format_table(["Case", *names], rows)
 
 
 def publish() -> None:
-    """Replace the tables in docs/validation.md."""
+    """Replace the tables in docs/validation."""
     tables = {
         "matrix": format_matrix(STACKS),
         "later": format_matrix(LATER_STACKS),
@@ -128,8 +124,5 @@ def publish() -> None:
         "fixes": format_fixes(STACKS),
         "counters": format_counters(DATA_DIR / "devices"),
     }
-    text = PAGE.read_text()
     for name, table in tables.items():
-        marker = f"<!-- validation.swarm_lab: {name} -->\n\n"
-        text = re.sub(rf"{marker}(\|.*\n)*", f"{marker}{table}\n", text)
-    PAGE.write_text(text)
+        write_table(f"validation.swarm_lab: {name}", table)

@@ -68,7 +68,7 @@ retransmit_multiplier: {value: 4, unit: ratio, source: "memberlist config.go Def
 awareness_max: {value: 8, unit: count, source: "memberlist config.go DefaultLANConfig AwarenessMaxMultiplier", confidence: high}
 gossip_interval_s: {value: 0.2, unit: s, source: "memberlist config.go GossipInterval; Moby networkdb/cluster.go gossip 200 ms", confidence: high}
 gossip_step_s: {value: 0.02, unit: s, source: "simulation resolution for the phases of the nodes' gossip timers; each hop adds at most this much error", confidence: high}
-deployment_start_spread_s: {value: 0.05, unit: s, source: "standard deviation of the times at which the nodes start the tasks of a new service, fitted to the IPVS lists of two real swarms (docs/validation.md)", confidence: low}
+deployment_start_spread_s: {value: 0.05, unit: s, source: "standard deviation of the times at which the nodes start the tasks of a new service, fitted to the IPVS lists of two real swarms (docs/validation/orchestration.md)", confidence: low}
 gossip_nodes: {value: 3, unit: count, source: "memberlist config.go GossipNodes; Moby networkdb/cluster.go", confidence: high}
 member_packet_bytes: {value: 1400, unit: B, source: "memberlist config.go UDPBufferSize", confidence: high}
 member_message_bytes: {value: 70, unit: B, source: "msgpack size of a suspect or dead message: two names of 12 to 20 B, numbers, and a 2 B length", confidence: low}

@@ -8,7 +8,7 @@ from tests.helpers import REPO_ROOT
 from validation.applications.compare_predictions import TOLERANCE_BY_METRIC, check_predictions
 
 RECORDINGS_DIR = REPO_ROOT / "tests" / "data" / "lab" / "forecasts"
-#: Predictions that miss their target. docs/validation.md explains why.
+#: Predictions that miss their target. docs/validation/capacity.md explains why.
 KNOWN_MISSES: dict[str, set[str]] = {
     "shop": {"p50 at 5x load (s)"},
     "forum": {

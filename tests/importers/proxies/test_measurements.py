@@ -1,4 +1,4 @@
-"""Compares predictions from configuration text with real proxies. See docs/proxy-validation.md."""
+"""Compares predictions from configuration text with real proxies (docs/validation/proxies.md)."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 
 `docker stack deploy` creates the services in the order of a Go map, and the scheduler takes the
 services of a batch, tied label values and tied nodes from Go maps too. Every order is taken to be
-equally likely. "Placement" in docs/validation.md compares that with measurements.
+equally likely. "Placement" in docs/validation/orchestration.md compares that with measurements.
 """
 
 from __future__ import annotations
