@@ -203,16 +203,16 @@ class FailoverTimeline(SwarmComponent):
             for record in faults or self.records[-1:]:
                 record.record_milestone("takeover_s", self.env.now_ps)
 
-    def _on_backend_removed(self, node: int, task: StoredTask) -> None:
+    def _on_backend_removed(self, task_ids: Int64Array, nodes: Int64Array) -> None:
+        removed = set(task_ids.tolist())
         for record in self.records:
             tasks = record.ended_tasks
-            is_tracked = (
-                task in tasks
-                and not record.failed_nodes
-                and len(tasks) <= MAX_TASKS_TRACKED_PER_FAILOVER
-            )
-            if is_tracked and not any(self.views.has_backend(node, other) for other in tasks):
-                record.backend_removed_at_ps_by_node.setdefault(node, self.env.now_ps)
+            if record.failed_nodes or len(tasks) > MAX_TASKS_TRACKED_PER_FAILOVER:
+                continue
+            for task in tasks:
+                for node in nodes[task_ids == task.id].tolist() if task.id in removed else ():
+                    if not any(self.views.has_backend(node, other) for other in tasks):
+                        record.backend_removed_at_ps_by_node.setdefault(node, self.env.now_ps)
 
     def on_member_dead(self, observers: Int64Array) -> None:
         """Update the failover records after the nodes in `observers` have declared a node dead.

@@ -7,6 +7,7 @@ those nodes, so its cost in Python does not grow with the size of the swarm.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import groupby
@@ -35,7 +36,7 @@ class BackendTable(NamedTuple):
     is_missing_on_node: Bools
     # Whether some node's view differs from the latest entry that it has received.
     needs_networkdb_entry_redelivery: Bools
-    latest_entry_adds_backend: Int64Array  # Whether the latest entry adds the backend.
+    latest_entry_kind: Int64Array  # The `CommandKind` of the latest entry, or 0 without one.
     owner_node: Int64Array  # The task's node.
     # The memory address of an array with each node's number of backends of the task's service.
     backend_counts_array_address: Int64Array
@@ -74,26 +75,30 @@ def create_backend_table(
 
 
 @entry_point
-def add_backends_to_node_views(table, members, task_ids, nodes, start):
-    """Add task `task_ids[i]` to the load balancer of node `nodes[i]`, for each i from `start`.
+def apply_entries_to_node_views(table, members, task_ids, nodes, is_reported, start):
+    """Apply the latest entry of task `task_ids[i]` on node `nodes[i]`, for each i from `start`.
 
-    This compiled fast path handles only the common case, in which the node already has other
-    backends of the task's service. It stops at the first index that it cannot handle, and returns
-    that index for the caller to process. It returns `len(nodes)` when it is done.
+    This compiled fast path adds a backend only if the node already has others of its service. It
+    returns the first index that it cannot handle, or `len(nodes)`. It clears `is_reported[i]` for a
+    removal that changes nothing.
     """
     for index in range(start, len(nodes)):
         task_id, node = task_ids[index], nodes[index]
-        if (
-            not 0 <= task_id < len(table.needs_networkdb_entry_redelivery)
-            or not table.latest_entry_adds_backend[task_id]
-        ):
+        if not 0 <= task_id < len(table.latest_entry_kind):
             return index
         counts = view_ints_at(table.backend_counts_array_address[task_id], 0)
-        if not is_networkdb_peer(members, node, table.owner_node[task_id]) or counts[node] == 0:
-            return index
-        if table.is_missing_on_node[task_id, node]:
+        kind, is_missing = table.latest_entry_kind[task_id], table.is_missing_on_node[task_id, node]
+        if kind == CommandKind.BACKEND_ADD:
+            if not is_networkdb_peer(members, node, table.owner_node[task_id]) or counts[node] == 0:
+                return index
             table.is_missing_on_node[task_id, node] = False
-            counts[node] += 1
+            counts[node] += int(is_missing)
+        elif kind == CommandKind.BACKEND_REMOVE:
+            table.is_missing_on_node[task_id, node] = True
+            counts[node] -= int(not is_missing)
+            is_reported[index] = not is_missing
+        elif kind != CommandKind.BACKEND_WEIGHT:
+            return index
     return len(nodes)
 
 
@@ -118,7 +123,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         backend_counts: For each service, the number of its backends that each node has.
         select_ready_nodes: Given a new backend and the nodes that have received it, returns the
             nodes that can use it at once. The others get it through `release_withheld_backend`.
-        on_backend_removed: Callbacks that receive a node and a task whose removal it has received.
+        on_backend_removed: Callbacks that receive task IDs, and the node that got each removal.
         on_backend_change: Callbacks that receive the kind of a change, its task, and the nodes that
             have just applied it. A node may be reported again for a change that it already has.
     """
@@ -133,7 +138,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         self.select_ready_nodes: Callable[[StoredTask, Int64Array], Int64Array] = (
             lambda task, nodes: nodes
         )
-        self.on_backend_removed: list[Callable[[int, StoredTask], None]] = []
+        self.on_backend_removed: list[Callable[[Int64Array, Int64Array], None]] = []
         self.on_backend_change: list[Callable[[CommandKind, StoredTask, Int64Array], None]] = []
         self._tasks: dict[int, StoredTask] = {}
         self._draining_tasks: set[StoredTask] = set()
@@ -171,7 +176,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         self._latest_entry_kinds[task.id], self._write_numbers[task.id] = kind, self._write_count
         if kind == CommandKind.BACKEND_WEIGHT:
             self._draining_tasks.add(task)
-        self._table.latest_entry_adds_backend[task.id] = kind == CommandKind.BACKEND_ADD
+        self._table.latest_entry_kind[task.id] = kind
         self.deliver_entry(task.id, [task.node])
 
     def record_endpoint_change(
@@ -227,20 +232,34 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
         All deliveries of the same entry must be next to each other in the arrays.
         """
-        state, start = self.members.state, 0
+        state, start, is_reported = self.members.state, 0, np.ones(len(nodes), np.bool_)
         while start < len(nodes):
-            end = add_backends_to_node_views(self._table, state, entry_ids, nodes, start)
+            end = apply_entries_to_node_views(
+                self._table, state, entry_ids, nodes, is_reported, start
+            )
             if end == start:
                 entry_id = int(entry_ids[start])
                 end += int((entry_ids[start:] == entry_id).sum())
                 if not self._all_nodes_have_added_backend(entry_id, nodes[start:end]):
                     self.deliver_entry(entry_id, nodes[start:end])
-            elif self.on_backend_change:
-                starts = (start + np.flatnonzero(np.diff(entry_ids[start:end], prepend=0))).tolist()
-                for first, last in zip(starts, [*starts[1:], end], strict=True):
-                    task_id = int(entry_ids[first])
-                    self._report_change(CommandKind.BACKEND_ADD, task_id, nodes[first:last])
+            else:
+                part = slice(start, end)
+                self._report_entries(entry_ids[part], nodes[part], is_reported[part])
             start = end
+
+    def _report_entries(self, task_ids: Int64Array, nodes: Int64Array, is_reported: Bools) -> None:
+        """Tell the callbacks about the work of `apply_entries_to_node_views`."""
+        removals = (
+            self._table.latest_entry_kind[task_ids] == CommandKind.BACKEND_REMOVE.value
+        ).nonzero()[0]
+        for callback in self.on_backend_removed if len(removals) else ():
+            callback(task_ids[removals], nodes[removals])
+        if self.on_backend_change:
+            nodes, first = nodes[is_reported], 0
+            for task_id, count in Counter(task_ids[is_reported].tolist()).items():
+                kind = self._latest_entry_kinds[task_id]
+                self._report_change(kind, task_id, nodes[first : first + count])
+                first += count
 
     def deliver_entry(
         self, entry_id: int, nodes: Sequence[int] | Int64Array, *, is_query_reply: bool = False
@@ -277,9 +296,8 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         else:
             self._update_backend_presence_on_nodes(kind, task, receivers)
         if kind == CommandKind.BACKEND_REMOVE:
-            for node in receivers.tolist():
-                for callback in self.on_backend_removed:
-                    callback(node, task)
+            for callback in self.on_backend_removed:
+                callback(np.full_like(receivers, entry_id), receivers)
 
     def _all_nodes_have_added_backend(self, entry_id: int, nodes: Int64Array) -> bool:
         """Return whether a NetworkDB entry adds a backend that all given nodes already have."""

@@ -155,6 +155,7 @@ class StoredService:
         tasks: The service's tasks. Old tasks that have ended are pruned from time to time.
         running_tasks: The tasks that are reported as running and should keep running.
         restart_count: How many tasks were restarted after exiting, since the warm-up.
+        exit_count: How many tasks have ended without being shut down.
         failure_times_ps: When tasks failed, by node and version.
         task_count_by_slot: The number of tasks that each slot has had.
         tasks_by_slot: Each slot's newest task, after the older ones that may still be wanted.
@@ -172,6 +173,7 @@ class StoredService:
     tasks: list[StoredTask] = field(default_factory=list)
     running_tasks: set[StoredTask] = field(default_factory=set)
     restart_count: int = 0
+    exit_count: int = 0
     failure_times_ps: dict[tuple[int, int], list[int]] = field(default_factory=dict)
     task_count_by_slot: Counter[int] = field(default_factory=Counter)
     tasks_by_slot: dict[int, list[StoredTask]] = field(default_factory=dict)

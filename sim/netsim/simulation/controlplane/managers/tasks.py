@@ -178,6 +178,7 @@ class TaskLifecycle(SwarmComponent):
         service = self.store.services[task.service]
         self._remove_from_running_tasks(task)
         task.ended_at_ps = self.env.now_ps
+        self.store.services[task.service].exit_count += task.state != TaskState.SHUTDOWN
         self._release_addresses(task)
         if task.node is not None:
             self.store.nodes[task.node].tasks.discard(task)

@@ -115,12 +115,13 @@ class ServiceUpdater(SwarmComponent):
         config = service.spec.rollback_config if is_rollback else service.spec.update_config
         monitor_ps = config.monitor if config.delay < config.monitor else config.delay + PS_PER_S
         dirty_slots = [tasks for tasks in slots.values() if self._is_dirty(tasks)]
-        total, has_failed = len(dirty_slots), False
+        total, has_failed, exit_count = len(dirty_slots), False, service.exit_count
         new_tasks: list[StoredTask] = []
 
         def should_stop() -> bool:
-            nonlocal has_failed
-            if total and config.failure_action != "continue":
+            nonlocal has_failed, exit_count
+            if total and config.failure_action != "continue" and exit_count != service.exit_count:
+                exit_count = service.exit_count
                 failures = sum(_has_failed_within(task, monitor_ps) for task in new_tasks)
                 has_failed |= failures / total > config.max_failure_ratio
             return has_failed or service.change_count != change_count
