@@ -2,6 +2,7 @@
 
 import math
 import mmap
+from contextlib import suppress
 from typing import Any
 
 import numpy as np
@@ -15,14 +16,30 @@ HUGE_PAGE_BYTES = 2 << 20
 
 
 def allocate_aligned_zeros(size: int) -> Int64Array:
-    """Allocate `size` zeros that start at a cache line, or at a huge page if they fill half of one.
-
-    NumPy asks Linux for huge pages from 4 MiB on, but only aligned parts of an array can get them.
-    """
-    alignment = HUGE_PAGE_BYTES if 16 * size >= HUGE_PAGE_BYTES else CACHE_LINE_BYTES
-    zeros = np.zeros(size + 2 * alignment // 8, np.int64)
+    """Allocate `size` zeros at a cache line, or on huge pages if they fill half of one."""
+    if 16 * size < HUGE_PAGE_BYTES:
+        alignment, zeros = CACHE_LINE_BYTES, np.zeros(size + CACHE_LINE_BYTES // 8, np.int64)
+    else:
+        alignment = HUGE_PAGE_BYTES
+        zeros = allocate_sparse_zeros((size + 2 * alignment // 8,), np.int64)
+        _advise(zeros, "MADV_HUGEPAGE")
     first = -zeros.ctypes.data % alignment // 8
     return zeros[first : first + size]
+
+
+def release_pages(part: Int64Array) -> None:
+    """Free the memory of a slice of `allocate_aligned_zeros`, whose contents become undefined."""
+    _advise(part, "MADV_DONTNEED")
+
+
+def _advise(part: Any, advice: str) -> None:
+    """Call madvise(2) for the whole huge pages in a mapped array, if the system supports that."""
+    skipped = -part.ctypes.data % HUGE_PAGE_BYTES
+    length = (part.nbytes - skipped) // HUGE_PAGE_BYTES * HUGE_PAGE_BYTES
+    if length > 0 and hasattr(mmap, advice):
+        start = part.ctypes.data - part.base.ctypes.data + skipped
+        with suppress(OSError):
+            part.base.base.obj.madvise(getattr(mmap, advice), start, length)
 
 
 def allocate_sparse_zeros(shape: tuple[int, ...], dtype: type[np.number]) -> npt.NDArray[Any]:

@@ -11,7 +11,12 @@ import numpy as np
 import numpy.typing as npt
 
 from netsim.core import watchdog
-from netsim.core.arrays import Int64Array, allocate_aligned_zeros, allocate_sparse_zeros
+from netsim.core.arrays import (
+    Int64Array,
+    allocate_aligned_zeros,
+    allocate_sparse_zeros,
+    release_pages,
+)
 from netsim.core.errors import StalledSimulationError
 from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner
 from netsim.core.jit.interpreted import Interpreter
@@ -83,7 +88,7 @@ MIN_ROUTE_TABLE_CAPACITY_INTS, ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 16, 1 <
 ROUTE_INTS_RESERVED_PER_NODE = 3 << 12
 #: The initial number of route cache entries: the minimum, and the amount per node.
 MIN_ROUTE_CACHE_ENTRIES, ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
-#: Nodes with many tasks use more routes, and growing the route tables moves all tables. They are
+#: Nodes with many tasks use more routes, and growing a route table copies it. These tables are
 #: therefore sized as if no node had more than this many tasks, for up to this many nodes.
 TASKS_PER_NODE_FOR_ROUTE_TABLES, MAX_NODES_ASSUMED_FOR_ROUTE_TABLES = 4, 511
 #: Up to this many tasks, the tables start almost without gaps, because zeroing the gaps would take
@@ -92,6 +97,8 @@ MAX_TASKS_FOR_COMPACT_TABLES = 100
 #: The largest gap after a compact table, and the spare space at the end of the array. That space
 #: needs no memory until it is used.
 MAX_COMPACT_TABLE_GAP_INTS, SPARE_INTS_AFTER_COMPACT_TABLES = 1 << 12, 1 << 23
+#: The spare space after larger tables, as a multiple of their size.
+SPARE_SPACE_FACTOR = 2
 #: Stands in the builder's tables for a row that compiled code has created.
 EMPTY_PLACEHOLDER_ROW = pack_int64_row(())
 #: The contents of a table in the builder: whole rows, or single integers.
@@ -343,10 +350,11 @@ class DataPlaneMemory:
             "route_cache": self.route_cache_size,
         }
 
-    def _resize_tables(self, *, move: bool = False) -> None:
+    def _resize_tables(self, *, moves_routes: bool = False) -> None:
         """Resize every table as needed, and copy in the rows added by `TableBuilder`.
 
-        Tables that no longer fit in their space are moved. If `move` is True, all of them are.
+        Tables that no longer fit in their space are moved. With `moves_routes`, so are the route
+        tables that are more than half full.
         """
         self._pad_builder_route_tables()
         used_cells, contents = self.used_cells, self._get_builder_rows_by_table()
@@ -357,7 +365,8 @@ class DataPlaneMemory:
         if outgrown := [
             name
             for name, size in self.used_cells.items()
-            if move or size > self.capacity_cells.get(name, -1)
+            if size * (2 if moves_routes and name in self.route_tables else 1)
+            > self.capacity_cells.get(name, -1)
         ]:
             self._move_tables(outgrown, used_cells)
         for name, width in INTS_PER_ROW_BY_TABLE.items():
@@ -406,8 +415,9 @@ class DataPlaneMemory:
         capacity = partial(self._compute_table_capacity_ints, is_compact=is_compact)
         if self._first_unused_cell + sum(map(capacity, names)) > len(old):
             names, self._first_unused_cell = INTS_PER_ROW_BY_TABLE, header
-            spare = SPARE_INTS_AFTER_COMPACT_TABLES if is_compact else 0
-            self.cells = allocate_aligned_zeros(header + sum(map(capacity, names)) + spare)
+            size = header + sum(map(capacity, names))
+            spare = SPARE_INTS_AFTER_COMPACT_TABLES if is_compact else SPARE_SPACE_FACTOR * size
+            self.cells = allocate_aligned_zeros(size + spare)
             self.cells[:header] = old[:header]
         run = tables.view_memory_as_run_state(self.cells)
         old_route_cache = old[run.route_cache.first :][: used_cells.get("route_cache", 0)]
@@ -418,6 +428,7 @@ class DataPlaneMemory:
             self._first_unused_cell += self.capacity_cells[name]
             if name != "route_cache" or size == self.capacity_cells[name]:
                 self.cells[table.first : table.first + size] = old[old_first : old_first + size]
+                release_pages(old[old_first : old_first + size])
         # Refreshes the views now that the tables have their offsets.
         self.run = tables.view_memory_as_run_state(self.cells)
         if len(old_route_cache) != self.capacity_cells["route_cache"]:
@@ -429,6 +440,7 @@ class DataPlaneMemory:
             )
             if len(old_route_cache):
                 self.call(route_cache.rehash_route_cache, old_route_cache)
+                release_pages(old_route_cache)
 
     def _extend_free_list(self, name: str, link_offset: int, first: int) -> None:
         """Make the newly added rows of a table available for allocation.
@@ -605,7 +617,7 @@ class DataPlaneMemory:
             return False
         if self.run.route_cache.left < route_cache.MIN_FREE_CACHE_ENTRIES:
             self.route_cache_size *= 4
-        self._resize_tables(move=True)
+        self._resize_tables(moves_routes=True)
         return True
 
     def reserve_events_and_queue_entries(self, count: int) -> None:
