@@ -16,7 +16,14 @@ from netsim.network.model.addresses import (
     ingress_network_name,
 )
 from netsim.network.model.cpu_load import estimate_cpu_shares
-from netsim.network.model.entities import Model, PlacedService, PublishedPort, SwarmNode, Task
+from netsim.network.model.entities import (
+    Model,
+    PlacedService,
+    PublishedPort,
+    SwarmNode,
+    Task,
+    cached_per_model,
+)
 from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
 from netsim.network.model.placement import choose_placement
@@ -259,7 +266,7 @@ def find_new_task_networks(
         docker_gwbridge where they apply, and the network of its default route (None if it has
         none).
     """
-    uses_ingress = any(port.mode == "ingress" and port.endpoint == service for port in model.ports)
+    uses_ingress = service in _find_routing_mesh_services(model)
     egress = _find_default_route_network(
         (*spec.networks, model.ingress_network) if uses_ingress else spec.networks, model.scenario
     )
@@ -269,6 +276,11 @@ def find_new_task_networks(
     return tuple(
         name for name, network in model.networks.items() if network.subnet and name in attached
     ), egress
+
+
+@cached_per_model
+def _find_routing_mesh_services(model: Model) -> set[str]:
+    return {port.endpoint for port in model.ports if port.mode == "ingress"}
 
 
 def _place_tasks(

@@ -10,6 +10,7 @@ import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
+from functools import lru_cache
 
 from netsim.core import units
 from netsim.core.errors import NetsimError
@@ -173,9 +174,15 @@ def parse_threshold(text: str, workloads: Iterable[str], nodes: Iterable[str]) -
 
 def parse_thresholds(scenario: Scenario) -> list[Threshold]:
     """Parse all thresholds of a loaded scenario."""
-    return [
-        parse_threshold(text, scenario.load, scenario.node_names()) for text in scenario.thresholds
-    ]
+    nodes = tuple(scenario.node_names())
+    return list(_parse_all(tuple(scenario.thresholds), tuple(scenario.load), nodes))
+
+
+@lru_cache(maxsize=16)  # Every check of every experiment asks for them.
+def _parse_all(
+    texts: tuple[str, ...], workloads: tuple[str, ...], nodes: tuple[str, ...]
+) -> list[Threshold]:
+    return [parse_threshold(text, workloads, nodes) for text in texts]
 
 
 def _parse_unquoted_threshold(text: str, workloads: list[str], nodes: list[str]) -> Threshold:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from itertools import takewhile
+from operator import itemgetter
 
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -88,11 +90,11 @@ def check_room_for_start_first_updates(model: Model) -> Iterator[Limit]:
             if spec.is_global
             else ranker.eligible_nodes(spec)
         )
-        full = {
-            node.name: reason
-            for node in nodes
-            if (reason := ranker.find_node_rejection_reason(node, spec, running[name]))
-        }
+        reasons = (
+            (x.name, ranker.find_node_rejection_reason(x, spec, running[name])) for x in nodes
+        )
+        checked = reasons if spec.is_global else takewhile(itemgetter(1), reasons)
+        full = {node: reason for node, reason in checked if reason}
         if not full or (len(full) < len(nodes) and not spec.is_global):
             continue
         considered = [model.nodes[node] for node in full] if spec.is_global else None
