@@ -19,8 +19,10 @@ from typing import Any
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.conntrack import layout as y
 from netsim.network.linux.conntrack import steps, timers
-from netsim.network.linux.conntrack.destinations import apply_due_destination_changes
-from netsim.network.linux.conntrack.names import get_backend_at_dns_position
+from netsim.network.linux.conntrack.destinations import (
+    apply_due_destination_changes,
+    get_destination_id,
+)
 from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
 from netsim.network.linux.conntrack.templates import expire_persistence_templates
 from netsim.network.linux.ipvs.layout import dest_at
@@ -203,7 +205,7 @@ class IpvsTraceReplayerWithClock:
         memory = self.table.memory
         balancer = y.balancer_at(memory, self.balancer)
         dests = {
-            n: get_backend_at_dns_position(self.table.tables, balancer, i)
+            n: dest_at(self.table.tables, get_destination_id(self.table.tables, balancer, i))
             for n, i in self.indexes.items()
         }
         return {n: (dest.weight, dest.activeconns, dest.inactconns) for n, dest in dests.items()}

@@ -7,8 +7,9 @@ import math
 import pytest
 
 from netsim.network.linux.conntrack import layout
-from netsim.network.linux.conntrack.names import get_backend_at_dns_position
+from netsim.network.linux.conntrack.destinations import get_destination_id
 from netsim.network.linux.conntrack.table import PersistenceSettings
+from netsim.network.linux.ipvs.layout import dest_at
 from tests.network.linux.conntrack_stepper import ConntrackStepper
 
 SECOND_PS = 10**12
@@ -87,7 +88,7 @@ class TcpBalancerNode:
         """Return the value of an IPVS destination counter for each of the two backends."""
         balancer = layout.balancer_at(self.stepper.memory, self.balancer)
         dests = [
-            get_backend_at_dns_position(self.stepper.tables, balancer, backend)
+            dest_at(self.stepper.tables, get_destination_id(self.stepper.tables, balancer, backend))
             for backend in range(2)
         ]
         return [getattr(dest, name) for dest in dests]

@@ -78,7 +78,7 @@ def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
     """
     return (
         DisconnectFlag.PUBLISHED_PORT
-        if uses_node_address(client.topology.model, client.get_reachability(network))
+        if uses_node_address(client.model, client.get_reachability(network))
         else DisconnectFlag.TARGET_ENDPOINT
     )
 

@@ -70,7 +70,7 @@ class RandomKeyPurpose:
     ) = range(1, 35)
 
 
-@lru_cache(maxsize=1 << 14)  # Each run of a swarm hashes the same names.
+@lru_cache(maxsize=1 << 16)  # Each run of a swarm hashes the same names.
 def hash_name(name: str) -> int:
     """Hash a name to a 62-bit integer key that is the same in every process."""
     return int.from_bytes(hashlib.blake2b(name.encode(), digest_size=8).digest(), "little") >> 2

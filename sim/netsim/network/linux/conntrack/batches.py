@@ -65,10 +65,11 @@ def find_balancer_lacking_backend_slot(
     tables = layout.conntrack_state_at(table)
     for i in range(len(balancers)):
         balancer = layout.balancer_at(tables, balancers[i])
-        backend_state_capacity = virtual_service_at(
-            tables, balancer.virtual_service_id
-        ).backend_state_capacity
-        if balancer.backend_id_list_offset == NULL_ROW_INDEX and backend_state_capacity <= number:
+        if (
+            balancer.backend_id_list_offset == NULL_ROW_INDEX
+            and virtual_service_at(tables, balancer.virtual_service_id).backend_state_capacity
+            <= number
+        ):
             return int(balancers[i])
     return -1
 

@@ -6,6 +6,9 @@ Callers identify a destination by its number, which stays the same while the lis
 from __future__ import annotations
 
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row, view_ints_at
+from netsim.network.linux.conntrack.address_lists import (
+    change_entry,
+)
 from netsim.network.linux.conntrack.free_rows import allocate_record, free_record
 from netsim.network.linux.conntrack.layout import (
     CHANGE_ADD_DESTINATION,
@@ -54,6 +57,9 @@ def change_destination(
     tables.has_destination_changes = 1
     balancer = balancer_at(tables, balancer_id)
     service_id = balancer.virtual_service_id
+    if service_id == NULL_ROW_INDEX:
+        change_entry(tables, balancer, number, kind, weight)
+        return
     service = virtual_service_at(tables, service_id)
     if balancer.backend_id_list_offset != NULL_ROW_INDEX:
         dest_id = get_destination_id(tables, balancer, number)

@@ -156,11 +156,12 @@ class IpvsBalancer(Row, line=False):
     """One IPVS virtual service on one node, with its net.ipv4.vs settings."""
 
     random_key: int  # The key for its random numbers.
-    virtual_service_id: int
-    #: The offset of the IDs of its destinations, in the order of DNS answers. It includes those
+    virtual_service_id: int  # -1 for one of the `address_lists`.
+    #: The offset of the IDs of its destinations, or of an address list's entries. It includes those
     #: that are not in the virtual service now. -1 if destinations are allocated on first use.
     backend_id_list_offset: int
     dest_count: int  # The length of that list.
+    listed_count: int  # For an address list: the entries that have a DNS record.
     vip: int  # 32 bits in host order.
     conn_reuse_mode: int
     drops_syn_with_reused_port: int  # 1 if the kernel drops a SYN that matches an old entry.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
@@ -11,6 +11,12 @@ from netsim.core.arrays import Int64Array, allocate_aligned_zeros
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.linux.conntrack import destinations, layout
+from netsim.network.linux.conntrack.address_lists import (
+    ABSENT,
+    LISTED,
+    STATE_MASK,
+    pack_entry,
+)
 from netsim.network.linux.conntrack.batches import (
     change_destinations,
     clear_node_connections,
@@ -21,7 +27,6 @@ from netsim.network.linux.conntrack.batches import (
 )
 from netsim.network.linux.conntrack.scan import RANDOM_DROP_MAX_PACKETS
 from netsim.network.linux.ipvs.layout import (
-    DEST_FLAG_AVAILABLE,
     Destination,
     FirstPacket,
     VirtualService,
@@ -267,8 +272,8 @@ class FlowTable:
             node: The ID of the node.
             keeps_entries_of_removed_backends: Whether entries outlive their destination until a
                 packet hits them.
-            order: The destinations' numbers in the order of the list and of DNS answers. By
-                default, ascending. For lazily allocated ones, use `set_initial_order`.
+            order: The destinations' numbers in the order of the list. By default,
+                ascending. For lazily allocated ones, use `set_initial_order`.
         """
         listed = (
             np.zeros((0, 2), np.int64)
@@ -322,10 +327,7 @@ class FlowTable:
         self.memory[dest_list:][: len(listed)] = dest_ids = first + numbers * Destination.WIDTH
         rows = self.memory[first : first + len(listed) * Destination.WIDTH].view(Destination.DTYPE)
         rows["number"], rows["addr"], rows["next"] = np.arange(len(listed)), listed[:, 0], -1
-        if scheduler == "rr" and order is None and len(listed) and (listed[:, 1] >= 0).all():
-            self._build_destination_linked_list(virtual_service_id, first, rows, listed[:, 1])
-        else:
-            start_virtual_service(self.memory, virtual_service_id, dest_ids, listed[numbers, 1])
+        start_virtual_service(self.memory, virtual_service_id, dest_ids, listed[numbers, 1])
         return balancer_id
 
     def store_order(self, order: Int64Array) -> int:
@@ -359,22 +361,25 @@ class FlowTable:
         memory[service_id + VirtualService.PLACES["sched_data"]] = service_id + VirtualService.WIDTH
         return balancer_id
 
-    def _build_destination_linked_list(
-        self, virtual_service_id: int, first: int, rows: Any, weights: Int64Array
-    ) -> None:
-        """Build a virtual service's linked list of backends in one vectorized step.
+    @staticmethod
+    def build_address_list(entries: Sequence[int]) -> Int64Array:
+        """Return the records for `add_address_list`, from the results of `pack_entry`."""
+        width = layout.IpvsBalancer.WIDTH
+        records = np.zeros(width + _round_up_to_power_of_two(len(entries)), np.int64)
+        records[width:][: len(entries)] = entries
+        header = layout.balancer_at(records, 0)
+        header.virtual_service_id, header.dest_count = NULL_ROW_INDEX, len(entries)
+        header.listed_count = sum(entry & STATE_MASK == LISTED for entry in entries)
+        for rows in (header.changes, header.templates):
+            rows.head = rows.tail = NULL_ROW_INDEX
+        return records
 
-        This is faster than adding the backends one by one, but does not notify the scheduler.
-        """
-        dest_count = first + np.arange(len(rows)) * Destination.WIDTH
-        rows["next"][:-1], rows["prev"][1:], rows["prev"][0] = dest_count[1:], dest_count[:-1], -1
-        rows["flags"], rows["weight"], rows["last_weight"] = DEST_FLAG_AVAILABLE, weights, weights
-        service = virtual_service_at(self.memory, virtual_service_id)
-        service.destinations.head, service.destinations.tail, service.num_dests = (
-            int(dest_count[0]),
-            int(dest_count[-1]),
-            len(rows),
-        )
+    def add_address_list(self, records: Int64Array) -> int:
+        """Create one of the `address_lists` from `build_address_list`, and return its ID."""
+        list_id, row = self._allocate_zeroed_integers(len(records)), layout.IpvsBalancer
+        self.memory[list_id : self._used] = records
+        self.memory[list_id + row.PLACES["backend_id_list_offset"]] = list_id + row.WIDTH
+        return list_id
 
     def append_destination(
         self, balancers: Int64Array, scheduler: str, address: int, position: int
@@ -385,13 +390,14 @@ class FlowTable:
         Balancers that allocate their backend records on first use need no such call.
 
         Args:
-            balancers: The IDs of the balancers.
+            balancers: The IDs of the balancers, or of address lists.
             scheduler: The name of their scheduler.
             address: The backend's IPv4 address, as an integer in host order.
             position: The backend's index in DNS responses.
         """
         fields = layout.IpvsBalancer.PLACES
-        count = int(layout.balancer_at(self.memory, int(balancers[0])).dest_count)
+        first = layout.balancer_at(self.memory, int(balancers[0]))
+        count, is_address_list = first.dest_count, first.virtual_service_id == NULL_ROW_INDEX
         if count == _round_up_to_power_of_two(count):  # The lists are full.
             self._enlarge_memory_blocks(
                 balancers + fields["backend_id_list_offset"], count, 2 * count
@@ -402,9 +408,12 @@ class FlowTable:
                 state_fields = services + VirtualService.PLACES["sched_data"]
                 self._enlarge_memory_blocks(state_fields, size, new_size)
                 self.memory[services + VirtualService.PLACES["sched_data_size"]] = new_size
-        dest_ids = self._allocate_blocks(len(balancers), Destination.WIDTH)
-        self.memory[dest_ids + Destination.PLACES["number"]] = count
-        self.memory[dest_ids + Destination.PLACES["addr"]] = address
+        if is_address_list:
+            dest_ids = np.full(len(balancers), pack_entry(address, count, ABSENT))
+        else:
+            dest_ids = self._allocate_blocks(len(balancers), Destination.WIDTH)
+            self.memory[dest_ids + Destination.PLACES["number"]] = count
+            self.memory[dest_ids + Destination.PLACES["addr"]] = address
         lists = self.memory[balancers + fields["backend_id_list_offset"]]
         later = lists[:, None] + np.arange(position, count)
         self.memory[later + 1] = self.memory[later]

@@ -4,11 +4,8 @@ Each draw depends only on the request's key, so variants of a scenario see the s
 module is compiled only for scenarios that need it; see `lazy_units`.
 """
 
+from netsim.network.linux.conntrack.address_lists import LISTED, read_entry
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at
-from netsim.network.linux.conntrack.names import (
-    get_backend_at_dns_position,
-    has_dns_record,
-)
 from netsim.simulation.dataplane.handlers.attempt import draw_uniform
 from netsim.simulation.dataplane.handlers.registry import event
 from netsim.simulation.dataplane.handlers.requests import start_downstream_call
@@ -68,17 +65,17 @@ def select_nearest_address(run: RunState, attempt_id: AttemptId, default_index: 
     records = balancer_at(tables, network_row.resolver.dns_address_list_id)
     best_suffix_bits, nearest_count = int(NEVER), 0
     for position in range(records.dest_count):
-        dest = get_backend_at_dns_position(tables, records, position)
-        bits = (dest.addr ^ network_row.socket.source_address).bit_length()
-        if has_dns_record(dest) and bits <= best_suffix_bits:
+        address, _, state = read_entry(tables, records, position)
+        bits = (address ^ network_row.socket.source_address).bit_length()
+        if state == LISTED and bits <= best_suffix_bits:
             nearest_count = nearest_count + 1 if bits == best_suffix_bits else 1
             best_suffix_bits = bits
     draw = draw_uniform_int(run, attempt.entity_key, NEAREST_ADDRESS_RANDOM_KEY)
     to_skip, answer_index = draw * nearest_count // PROBABILITY_FIXED_POINT_SCALE, 0
     for position in range(records.dest_count):
-        dest = get_backend_at_dns_position(tables, records, position)
-        if has_dns_record(dest):
-            if (dest.addr ^ network_row.socket.source_address).bit_length() == best_suffix_bits:
+        address, _, state = read_entry(tables, records, position)
+        if state == LISTED:
+            if (address ^ network_row.socket.source_address).bit_length() == best_suffix_bits:
                 to_skip -= 1
             if to_skip < 0:
                 return answer_index

@@ -7,7 +7,6 @@ from itertools import islice
 from weakref import proxy
 
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.model.mtu_checks import find_routing_mesh_path_mtu_bytes
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
@@ -34,8 +33,6 @@ class TableBuilder(ClientRowBuilder):
 
     def __init__(self, topology: Topology) -> None:
         super().__init__(topology)
-        # By the `id` of a spec, its service or container, and the node group.
-        self._has_connection_cap: dict[tuple[int, str, str], bool] = {}
         self.max_calls_per_request = 1
         self.path_mtu_cache_size = 0
         if find_routing_mesh_path_mtu_bytes(topology.model):
@@ -142,9 +139,6 @@ class TableBuilder(ClientRowBuilder):
                 self.max_calls_per_request,
                 sum(client.calls_per_request for client in server.call_clients),
             )
-        task = server.task
-        if (key := (id(task.spec), task.endpoint, task.node.group)) not in self._has_connection_cap:
-            self._has_connection_cap[key] = bool(find_connection_cap(self.topology.model, task))
-        if self._has_connection_cap[key]:
+        if self._get_max_connections(server.task):
             self._get_or_create_task_limits_row_id(server.name)
         return add_url_route_handler_rows(self, server, first)

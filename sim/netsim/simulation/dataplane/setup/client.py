@@ -2,29 +2,24 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-from weakref import proxy
+from collections.abc import Sequence
 
+from netsim.network.path.attachments import HOST_NETWORK_NAME, reachability_depends_on_source_node
 from netsim.network.path.dns import DnsLookup, plan_dns_lookup
 from netsim.network.path.reachability import Reachability
+from netsim.scenario.call_graph import CallCondition
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target, get_replica_set_name, list_targets
-from netsim.simulation.dataplane.setup.backend_sets import BackendSet, resolve_target
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from netsim.scenario.call_graph import CallCondition
-    from netsim.scenario.schema.work import CallSpec
-    from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.scenario.schema.work import CallSpec
+from netsim.simulation.dataplane.setup.backend_sets import BackendSet, BackendSets, resolve_target
 
 
 class SimulatedClient:
     """One caller's connection pool to one target. The caller is a task, node or external host.
 
     Args:
-        topology: The run's hardware, tasks and callers, to which this client adds itself.
+        backend_sets: The run's lists of backends, and its model.
         name: A unique name, which seeds the client's random numbers.
         source: The task or node that sends, or `OUTSIDE_ENDPOINT` for an external host.
         spec: The destination, sizes, timeouts and retries of its requests.
@@ -32,11 +27,12 @@ class SimulatedClient:
         call: The service-to-service call that it makes. None if it sends a workload's requests or
             delivers queue messages.
         conditions: The random conditions that must all hold for a request to make that call.
+        like: The same client of another replica, if it reaches the target in the same way.
     """
 
     def __init__(
         self,
-        topology: Topology,
+        backend_sets: BackendSets,
         name: str,
         source: str,
         spec: ClientSpec,
@@ -44,8 +40,9 @@ class SimulatedClient:
         pool: int | None = None,
         call: CallSpec | None = None,
         conditions: Sequence[CallCondition] = (),
+        like: SimulatedClient | None = None,
     ) -> None:
-        self.topology: Topology = proxy(topology)  # A proxy avoids a reference cycle.
+        self._backend_sets, self.model, self.like = backend_sets, backend_sets.model, like
         self.name, self.source, self.spec = name, source, spec
         self.is_udp = isinstance(spec, WorkloadSpec) and spec.protocol == "udp"
         #: How often it polls the task list, `DISCOVERY_ONLY_AT_STARTUP`, or None if it uses DNS.
@@ -53,7 +50,7 @@ class SimulatedClient:
         #: The client of an earlier call whose connections it uses, or None if it has its own.
         self.pool_owner: SimulatedClient | None = None
         #: The `to` of the call among whose backends its target is.
-        self.upstream = spec.to.label
+        self.upstream: str = like.upstream if like else spec.to.label
         #: If it balances over several services: one client for each.
         self.members: list[SimulatedClient] = []
         #: One target for each service that can serve its requests.
@@ -61,12 +58,11 @@ class SimulatedClient:
         self.target = self.targets[0]
         #: The task to which it connects, if its target is a replica set.
         self.primary: str | None = None
-        if replica_set := get_replica_set_name(spec.to):
-            topology.clients_by_replica_set.setdefault(replica_set, []).append(self)
-            if first := topology.model.find_initial_replica_set_primary(replica_set):
-                self.primary = first.name
-                self.target = self.get_replica_set_member_target(first.name)
-        self.node = topology.servers[source].node if source in topology.servers else source
+        self.replica_set = replica_set = get_replica_set_name(spec.to)
+        if replica_set and (first := self.model.find_initial_replica_set_primary(replica_set)):
+            self.primary = first.name
+            self.target = self.get_replica_set_member_target(first.name)
+        self.node = self.model.tasks[source].node.name if source in self.model.tasks else source
         self.max_connections, self.call, self.conditions = (
             pool or spec.connection.size,
             call,
@@ -80,15 +76,28 @@ class SimulatedClient:
             or spec.connection.order == "lifo"
         )
         self.delivered_queue: str | None = None  # The queue whose messages it delivers.
-        self.flow_hash_random_seed = topology.make_stream_key(name, "flow")
         #: The networks that it has used so far. It starts on the first one.
         self.networks: list[str] = []
         self._targets: dict[str, tuple[Reachability, BackendSet]] = {}  # By network.
-        reach = self.add_network(None)
         self.dns_lookup: DnsLookup | None = None
+        if like:
+            self.networks, self._targets = like.networks.copy(), like._targets.copy()
+            self.dns_lookup = like.dns_lookup
+            return
+        reach = self.add_network(None)
         if self.discovery_interval_ps is None and not replica_set:
-            self.dns_lookup = plan_dns_lookup(topology.model, reach, source, spec.to)
-        topology.clients.append(self)
+            self.dns_lookup = plan_dns_lookup(self.model, reach, source, spec.to)
+
+    def is_independent_of_replica(self) -> bool:
+        """Return whether every replica of the calling task reaches the target as this one does."""
+        networks, target = self.model.tasks[self.source].networks, self.spec.to
+        return (
+            target.name in self.model.services
+            and not (target.node or target.group)
+            and HOST_NETWORK_NAME not in networks
+            and self.networks[0] in networks
+            and not any(reachability_depends_on_source_node(self.model, x) for x in networks)
+        )
 
     def get_replica_set_member_target(self, task: str) -> Target:
         """Return the destination name with which this caller reaches one task of a replica set.
@@ -96,7 +105,7 @@ class SimulatedClient:
         For a calling container, it is the task's name. For a host, it is the published port of the
         task's service, such as `db:5432`.
         """
-        tasks = self.topology.model.tasks
+        tasks = self.model.tasks
         if self.source in tasks:
             return Target(task)
         return next(each for each in self.targets if each.host == tasks[task].service)
@@ -107,9 +116,9 @@ class SimulatedClient:
         None selects the network that it would use by default.
         """
         source, target = self.source, self.target
-        reach = resolve_target(self.topology.model, source, target, network)
+        reach = resolve_target(self.model, source, target, network)
         self.networks.append(network or reach.network)
-        backends = self.topology.backend_sets.get_or_create(source, target, reach)
+        backends = self._backend_sets.get_or_create(source, target, reach)
         self._targets[self.networks[-1]] = reach, backends
         return reach
 

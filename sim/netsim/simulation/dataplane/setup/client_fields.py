@@ -15,7 +15,7 @@ from netsim.network.path.dns import (
     compute_dns_lookup_cost,
     load_dns_constants,
 )
-from netsim.network.path.reachability import uses_node_address
+from netsim.network.path.reachability import Reachability, uses_node_address
 from netsim.scenario.call_graph import (
     has_custom_backend_selection,
     list_broker_queues,
@@ -31,6 +31,7 @@ from netsim.simulation.dataplane.random_streams import (
     PROBABILITY_FIXED_POINT_SCALE,
     make_random_stream_key,
 )
+from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.table_rows import TableRows
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -91,78 +92,80 @@ def build_outgoing_call_fields(builder: TableRows, client: SimulatedClient) -> d
     return {**columns, "url_route_count": len(works), "url_route_weights_offset": shares}
 
 
-def build_reachability_fields(
+def build_target_fields(
     builder: TableRows, client: SimulatedClient, network: str
 ) -> dict[str, int]:
     """Return the `ClientRow` values that say how a caller reaches its target on a network.
 
-    They cover its DNS mode, IPVS services, ingress nodes and possible backends.
+    They cover its DNS mode, ingress nodes and possible backends.
     """
-    topology, reach = builder.topology, client.get_reachability(network)
-    flow_tables, nodes = topology.flow_tables, reach.entry_nodes or (client.node,)
-    backends = client.get_backends(network)
-    balancers = builder.int_lists.add(
-        flow_tables.get_or_create_ipvs_service_id(name, backends, reach) for name in nodes
-    )
-    destinations = builder.int_lists.add(
-        flow_tables.hash_connection_destination(name, client.target, reach, "") for name in nodes
-    )
-    backend_fields = builder.store_backend_list_and_get_fields(backends)
-    if reach.entry_nodes:
+    model, reach = builder.topology.model, client.get_reachability(network)
+    fields = builder.store_backend_list_and_get_fields(client.get_backends(network))
+    if nodes := reach.entry_nodes:
         start = builder.int_lists.get_length(nodes)
-        backend_fields["ingress_node_list_offset"] = builder.int_lists.store(
+        fields["ingress_node_list_offset"] = builder.int_lists.store(
             nodes, [builder.node_ids[name] for name in nodes[start:]], start
         )
-    balanced, dns_lookup = reach.balancer is not None, client.dns_lookup is not None
-    dns = (
-        tables.DNS_MODE_NONE
-        if not dns_lookup
-        else tables.DNS_MODE_VIP
-        if balanced
-        else tables.DNS_MODE_ROUND_ROBIN
-    )
-    names = (
-        flow_tables.get_or_create_dns_backend_list_id(client.node, backends, reach)
-        if dns_lookup
-        else NULL_ROW_INDEX
-    )
+    balanced, dns_mode = reach.balancer is not None, tables.DNS_MODE_NONE
     if client.discovery_interval_ps is not None and not client.targets[1:]:
-        drawn = make_random_stream_key(
-            topology.seed, topology.replication, client.source, "discovery"
-        )
-        first = (
-            0
-            if client.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
-            else drawn % client.discovery_interval_ps
-        )
-        dns = tables.DNS_MODE_API_DISCOVERY
-        names = flow_tables.get_or_create_api_discovery_list_id(
-            client.source, backends, reach, client.discovery_interval_ps, first
-        )
-    if client.source == OUTSIDE_ENDPOINT:
-        names = flow_tables.get_host_port_backend_list_id(backends, reach)
-    is_mesh = balanced and reach.network == topology.model.ingress_network
-    return {
+        dns_mode = tables.DNS_MODE_API_DISCOVERY
+    elif client.dns_lookup:
+        dns_mode = tables.DNS_MODE_VIP if balanced else tables.DNS_MODE_ROUND_ROBIN
+    is_mesh = balanced and reach.network == model.ingress_network
+    return fields | {
         "ipvs_mode": tables.IPVS_MODE_ROUTING_MESH if is_mesh else balanced,
         "is_backend_chosen_by_sender": not balanced or reach.kind == "vip",
         "ingress_node_count": len(reach.entry_nodes),
+        "dns_mode": dns_mode,
+        "uses_host_port": reach.kind == "host" and not balanced,
+        "disconnect_flags": _DISCONNECT_FLAG_BY_FAILURE[reach.failure],
+        "reuses_time_wait": reuses_time_wait_ports(
+            model.get_namespace_settings(client.source), is_loopback=reach.kind == "loopback"
+        ),
+        "connects_to_node_address": uses_node_address(model, reach),
+    }
+
+
+def build_source_fields(
+    builder: TableRows, client: SimulatedClient, network: str
+) -> dict[str, int]:
+    """Return the `ClientRow` values for a network that differ among the caller's replicas.
+
+    They cover its address, and its node's IPVS services and DNS records.
+    """
+    reach, backends = client.get_reachability(network), client.get_backends(network)
+    flow_tables, nodes = builder.topology.flow_tables, reach.entry_nodes or (client.node,)
+    balancers = [flow_tables.get_or_create_ipvs_service_id(x, backends, reach) for x in nodes]
+    hashes = [flow_tables.hash_connection_destination(x, client.target, reach, "") for x in nodes]
+    return {
         "shared_routes_group_id": builder.templates.get_shared_routes_group_id(
             client.node, reach, udp=client.is_udp
         ),
-        **backend_fields,
-        "ipvs_service_list_offset": balancers,
-        "destination_hashes_offset": destinations,
-        "dns_mode": dns,
+        "ipvs_service_list_offset": builder.int_lists.add(balancers),
+        "destination_hashes_offset": builder.int_lists.add(hashes),
         "source_address": flow_tables.get_source_address(client.source, reach.network),
-        "uses_host_port": reach.kind == "host" and not balanced,
-        "dns_address_list_id": names,
-        "disconnect_flags": _DISCONNECT_FLAG_BY_FAILURE[reach.failure],
-        "reuses_time_wait": reuses_time_wait_ports(
-            topology.model.get_namespace_settings(client.source),
-            is_loopback=reach.kind == "loopback",
-        ),
-        "connects_to_node_address": uses_node_address(topology.model, reach),
+        "dns_address_list_id": _get_address_list_id(builder.topology, client, backends, reach),
     }
+
+
+def _get_address_list_id(
+    topology: Topology, client: SimulatedClient, backends: BackendSet, reach: Reachability
+) -> int:
+    """Return the ID of the list in which a caller finds its target, or `NULL_ROW_INDEX`."""
+    flow_tables, every_ps = topology.flow_tables, client.discovery_interval_ps
+    if client.source == OUTSIDE_ENDPOINT:
+        return flow_tables.get_host_port_backend_list_id(backends, reach)
+    if every_ps is not None and not client.targets[1:]:
+        drawn = make_random_stream_key(
+            topology.seed, topology.replication, client.source, "discovery"
+        )
+        first_ps = 0 if every_ps == DISCOVERY_ONLY_AT_STARTUP else drawn % every_ps
+        return flow_tables.get_or_create_api_discovery_list_id(
+            client.source, backends, reach, every_ps, first_ps
+        )
+    if client.dns_lookup:
+        return flow_tables.get_or_create_dns_backend_list_id(client.node, backends, reach)
+    return NULL_ROW_INDEX
 
 
 def add_backend_policy(builder: TableRows, spec: ClientSpec) -> int:

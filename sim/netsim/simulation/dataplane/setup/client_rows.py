@@ -16,7 +16,8 @@ from netsim.simulation.dataplane.setup.client_fields import (
     add_dns_cost,
     build_outgoing_call_fields,
     build_proxy_session_fields,
-    build_reachability_fields,
+    build_source_fields,
+    build_target_fields,
 )
 from netsim.simulation.dataplane.setup.connection_managers import (
     add_connection_manager,
@@ -37,7 +38,8 @@ class ClientRowBuilder(TableRows):
         self.client_and_network_by_row: list[tuple[SimulatedClient, str]] = []
         self.client_ids_by_network: dict[tuple[SimulatedClient, str], ClientId] = {}
         self.client_ids: dict[SimulatedClient, ClientId] = {}
-        self._client_templates: dict[int, Int64RowValues] = {}  # By the `id` of a call or client.
+        self._client_templates: dict[int, Int64RowValues] = {}  # By the `id` of a spec.
+        self._shared_rows: dict[SimulatedClient, Int64RowValues] = {}  # See `_get_shared_row`.
         self._clients_with_new_shared_names: list[SimulatedClient] = []
 
     def add_client(self, client: SimulatedClient) -> ClientId:
@@ -48,8 +50,6 @@ class ClientRowBuilder(TableRows):
         """
         topology, dns_lookup = self.topology, client.dns_lookup
         source, outside = topology.servers.get(client.source), client.source == OUTSIDE_ENDPOINT
-        if (key := id(client.call or client)) not in self._client_templates:
-            self._client_templates[key] = self._build_client_template(client)
         if (
             source is not None
             and dns_lookup is not None
@@ -63,21 +63,32 @@ class ClientRowBuilder(TableRows):
         namespace = client.node if is_on_host_network else client.source
         row = self.client_ids[client] = self._reserve_client_id(client, client.networks[0])
         return self.clients.add(
-            self._client_templates[key],
+            self._get_shared_row(client.like or client),
             node_id=self.node_ids.get(client.node, NULL_ROW_INDEX),
             server_id=NULL_ROW_INDEX if source is None else self.server_ids[source.name],
             pool_client_id=self.client_ids[client.pool_owner or client],
             connection_manager_id=add_connection_manager(self, client, row),
             ephemeral_port_range_key=NULL_ROW_INDEX if outside else hash_name(namespace),
-            dns_cost_id=NULL_ROW_INDEX if dns_lookup is None else add_dns_cost(self, dns_lookup),
-            flow_hash_random_seed=client.flow_hash_random_seed,
+            flow_hash_random_seed=topology.make_stream_key(client.name, "flow"),
             client_row_id_for_current_network=row,
             client_row_id_after_next_dns_lookup=row,
-            backend_policy_id=add_backend_policy(self, client.spec),
             **build_proxy_fields(self, client),
             **topology.flow_tables.build_client_kernel_fields(namespace),
-            **build_reachability_fields(self, client, client.networks[0]),
+            **build_source_fields(self, client, client.networks[0]),
         )
+
+    def _get_shared_row(self, client: SimulatedClient) -> Int64RowValues:
+        """Return the part of a client's row that the clients `like` it have too."""
+        if client not in self._shared_rows:
+            if (key := id(client.spec)) not in self._client_templates:
+                self._client_templates[key] = self._build_client_template(client)
+            lookup = client.dns_lookup
+            self._shared_rows[client] = self.clients.make_template(
+                self._client_templates[key],
+                dns_cost_id=NULL_ROW_INDEX if lookup is None else add_dns_cost(self, lookup),
+                **build_target_fields(self, client, client.networks[0]),
+            )
+        return self._shared_rows[client]
 
     def _get_or_add_client(self, client: SimulatedClient) -> ClientId:
         return self.client_ids[client] if client in self.client_ids else self.add_client(client)
@@ -108,6 +119,7 @@ class ClientRowBuilder(TableRows):
             server_closes_first_probability=round(
                 (1 - spec.time_wait_share) * PROBABILITY_FIXED_POINT_SCALE
             ),
+            backend_policy_id=add_backend_policy(self, spec),
             uses_tls=policy.tls,
             timeout_ps=encode_none_as_unset(spec.timeout),
             max_retries=spec.retries.max,
@@ -149,7 +161,8 @@ class ClientRowBuilder(TableRows):
         row = self.client_ids[other] = self._reserve_client_id(other, other.networks[0])
         self.clients.add(
             self.clients.rows[self.client_ids[client]],
-            **build_reachability_fields(self, other, other.networks[0]),
+            **build_target_fields(self, other, other.networks[0]),
+            **build_source_fields(self, other, other.networks[0]),
         )
         return row
 
@@ -159,7 +172,8 @@ class ClientRowBuilder(TableRows):
         self._reserve_client_id(client, network)
         self.clients.add(
             self.clients.rows[self.client_ids[client]],
-            **build_reachability_fields(self, client, network),
+            **build_target_fields(self, client, network),
+            **build_source_fields(self, client, network),
         )
 
     def _reserve_client_id(self, client: SimulatedClient, network: str) -> ClientId:

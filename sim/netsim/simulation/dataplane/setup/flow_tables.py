@@ -17,6 +17,11 @@ from netsim.core.time_units import NEVER_PS
 from netsim.network.drivers.ipam import address_to_int
 from netsim.network.linux import sysctl as sysctls
 from netsim.network.linux.conntrack import layout
+from netsim.network.linux.conntrack.address_lists import (
+    ABSENT,
+    LISTED,
+    pack_entry,
+)
 from netsim.network.linux.conntrack.table import FlowTable, PersistenceSettings
 from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.network.linux.ipvs.plugin_abi import collect_plugin_warnings
@@ -120,6 +125,7 @@ class ReplicatedBackendList:
         backends: The tasks that can be in the list.
         reach: How callers reach the service, such as through a VIP.
         scheduler: The IPVS scheduler, or None for lists whose records are allocated on first use.
+        address_list_records: For an address list, the records of a new copy, once they are needed.
         list_ids: The ID of each copy in the `FlowTable`.
         backend_list_id_by_node: The ID of each node's copy, by node index.
         polls: For each copy that a caller polls, by ID: its node's index, the polling interval and
@@ -136,6 +142,7 @@ class ReplicatedBackendList:
     backends: BackendSet
     reach: Reachability
     scheduler: str | None
+    address_list_records: Int64Array | None = None
     list_ids: list[int] = field(default_factory=list)
     backend_list_id_by_node: dict[int, int] = field(default_factory=dict)
     polls: dict[int, tuple[int, int, int]] = field(default_factory=dict)
@@ -187,8 +194,8 @@ class ConntrackAndIpvsRegistry:
         self._time_wait_counter_ids: dict[str, int] = {}  # By task or node.
         # By service, then by kind, backend set and network.
         self._copies: dict[str, dict[tuple[object, ...], ReplicatedBackendList]] = {}
-        # By node: the changes so far, for the lists of callers that start there later.
-        self._past_changes: list[list[BackendChange]] = [[] for _ in model.nodes]
+        # By service and node: the changes so far, for the lists of callers that start later.
+        self._past_changes: dict[str, list[list[BackendChange]]] = {}
 
     def build_client_kernel_fields(self, source: str) -> dict[str, int]:
         """Return the `ClientRow` fields for the network namespace of a task or node, `source`."""
@@ -365,20 +372,25 @@ class ConntrackAndIpvsRegistry:
         key = (owner, backends.target, reach.network)
         if key not in self._balancer_ids:
             copies = self._get_or_create_replicated_list(kind, backends, reach, "rr")
-            row = self.table.add_balancer(
-                hash_name(_make_backend_list_name(owner, backends.target, reach)),
-                "rr",
-                0,
-                0,
-                self._get_initial_destinations(copies),
-                reuse_mode=0,
-                drops_syn_with_reused_port=False,
-                expire_nodest=False,
-                node=self.node_ids.get(owner, 0),
-                order=backends.order if self.runtime_tasks else None,
-            )
+            if copies.address_list_records is None:
+                copies.address_list_records = self._build_address_list(backends, reach)
+            row = self.table.add_address_list(copies.address_list_records)
             self._register_backend_list(key, row, copies, owner)
         return self._balancer_ids[key]
+
+    def _build_address_list(self, backends: BackendSet, reach: Reachability) -> Int64Array:
+        entries = [
+            pack_entry(
+                self.get_source_address(name, reach.network),
+                number,
+                LISTED if self._is_initial_backend(name, reach) else ABSENT,
+            )
+            for number, name in enumerate(backends.names)
+        ]
+        return self.table.build_address_list([entries[number] for number in backends.order])
+
+    def _is_initial_backend(self, name: str, reach: Reachability) -> bool:
+        return name not in self.runtime_tasks and self.can_task_be_backend(name, reach)
 
     def _get_or_create_replicated_list(
         self,
@@ -410,9 +422,7 @@ class ConntrackAndIpvsRegistry:
         """
         names, reach = copies.backends.names, copies.reach
         if copies.backend_addresses_and_weights is None:
-            listed = [
-                n not in self.runtime_tasks and self.can_task_be_backend(n, reach) for n in names
-            ]
+            listed = [self._is_initial_backend(name, reach) for name in names]
             rows = copies.backend_addresses_and_weights = np.zeros((len(names), 2), np.int64)
             if copies.scheduler:
                 rows[:, 0] = [self.get_source_address(name, reach.network) for name in names]
@@ -436,11 +446,14 @@ class ConntrackAndIpvsRegistry:
         self._balancer_ids[key] = row
         copies.list_ids.append(row)
         copies.backend_list_id_by_node[index] = row
-        if changes := [
-            (copies.backends.numbers[change.task], change.change, change.weight)
-            for change in self._past_changes[index]
-            if self._does_change_apply_to_list(copies, change)
-        ]:
+        past = self._past_changes.get(copies.backends.endpoint)
+        if past and (
+            changes := [
+                (copies.backends.numbers[change.task], change.change, change.weight)
+                for change in past[index]
+                if self._does_change_apply_to_list(copies, change)
+            ]
+        ):
             self.table.change_backends(np.array([row]), changes)
 
     def add_task(self, task: Task, grown_sets: Sequence[BackendSet]) -> None:
@@ -452,7 +465,7 @@ class ConntrackAndIpvsRegistry:
         self.table.grow_ephemeral_port_cursors(self.model.outside.clients + len(self.model.tasks))
         for copies in self._copies.get(task.endpoint, {}).values():
             if copies.scheduler is not None and copies.backends in grown_sets:
-                copies.backend_addresses_and_weights = None
+                copies.backend_addresses_and_weights = copies.address_list_records = None
                 self.table.append_destination(
                     np.array(copies.list_ids, np.int64),
                     copies.scheduler,
@@ -469,9 +482,11 @@ class ConntrackAndIpvsRegistry:
         weight = command.value * self.model.tasks[command.subject].ipvs_weight
         change = BackendChange(kind, operation, command.subject, weight, command.network)
         nodes = range(len(self.model.nodes)) if command.nodes is None else command.nodes.tolist()
+        if (endpoint := self.model.tasks[change.task].endpoint) not in self._past_changes:
+            self._past_changes[endpoint] = [[] for _ in self.model.nodes]
         for node in nodes:
-            self._past_changes[node].append(change)
-        for copies in self._copies.get(self.model.tasks[change.task].endpoint, {}).values():
+            self._past_changes[endpoint][node].append(change)
+        for copies in self._copies.get(endpoint, {}).values():
             if not self._does_change_apply_to_list(copies, change):
                 continue
             number, ids = copies.backends.numbers[change.task], copies.list_ids

@@ -68,7 +68,7 @@ def _get_backend_id(builder: TableRows, client: SimulatedClient, spec: CallSpec)
         builder.backends.set(row, **_build_passive_fields(spec.passive_check))
     if check := spec.active_check:
         first_row = builder.backend_ids.setdefault((*checks, client.upstream), row)
-        fields = _build_active_fields(client, check)
+        fields = _build_active_fields(builder, client, check)
         builder.backends.set(row, queue_owner_id=first_row if check.sequential else row, **fields)
         builder.unprobed_backends.append((row, client, check))
     return row
@@ -84,7 +84,9 @@ def _build_passive_fields(check: PassiveCheck) -> dict[str, int]:
     }
 
 
-def _build_active_fields(client: SimulatedClient, check: ActiveCheck) -> dict[str, int]:
+def _build_active_fields(
+    builder: TableRows, client: SimulatedClient, check: ActiveCheck
+) -> dict[str, int]:
     name, interval_ps = f"{client.source}>{client.target.host}", min(check.interval, MAX_WAIT_PS)
     timer = f"{client.source}>{client.upstream}" if check.sequential else name
     return {
@@ -95,6 +97,6 @@ def _build_active_fields(client: SimulatedClient, check: ActiveCheck) -> dict[st
         "failures": check.failures,
         "streak": check.failures - 1,  # See `proxy_checks.send_probe`.
         "successes": check.successes,
-        "due_ps": client.topology.make_stream_key(timer, "probe phase") % interval_ps,
+        "due_ps": builder.topology.make_stream_key(timer, "probe phase") % interval_ps,
         "due_backends": NULL_ROW_INDEX,
     }

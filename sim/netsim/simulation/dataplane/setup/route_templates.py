@@ -67,18 +67,21 @@ def _get_route_kind(reach: Reachability) -> tuple[object, ...]:
 
 def _describe_route_ends(model: Model, names: SourceIngressTargetNodes) -> tuple[object, ...]:
     """Return the properties of a connection's nodes that determine its packet routes."""
+    nodes, wan = [model.nodes.get(name or "") for name in names], model.fabric.wan
+    racks = [node and model.switch.rack_of(node) for node in nodes]
+    sites = [node and model.switch.site_of(node) for node in nodes]
     return tuple(
         name
-        if name is None or (node := model.nodes.get(name)) is None
+        if node is None
         else (
-            names.index(name),  # Says which roles have the same node.
+            names.index(name),  # Says which roles have the same node, like the next two values.
+            racks.index(rack),
+            site if wan and wan.between else sites.index(site),
             node.group,
             node.is_virtual_machine and node.machine,
-            model.switch.rack_of(node),
-            model.switch.site_of(node),
             is_node_forwarding_packets(model, node),
         )
-        for name in names
+        for name, node, rack, site in zip(names, nodes, racks, sites, strict=True)
     )
 
 

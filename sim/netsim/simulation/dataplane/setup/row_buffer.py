@@ -77,9 +77,11 @@ class RowBuffer(Generic[IdT]):
             block[:, self._offsets[name]] = values
         self.rows.extend(block)
 
-    def make_template(self, /, **values: int) -> Int64RowValues:
+    def make_template(
+        self, template: Int64RowValues | None = None, /, **values: int
+    ) -> Int64RowValues:
         """Return a row with these field values, to copy other rows from. It is not appended."""
-        self.add(**values)
+        self.add(template, **values)
         return self.rows.pop()
 
     def set(self, row_id: int, /, **values: int) -> None:

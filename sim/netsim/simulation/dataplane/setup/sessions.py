@@ -5,7 +5,6 @@ from __future__ import annotations
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.scenario.schema.connection import ReconnectSpec
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.client_rows import ClientRowBuilder
 from netsim.simulation.dataplane.tables import NEVER, UNSET
 
@@ -41,7 +40,7 @@ def add_sessions(builder: ClientRowBuilder) -> None:
 def _add_session_group(builder: ClientRowBuilder, name: str, load: WorkloadSpec) -> int:
     """Add the row with a session workload's ping and reconnect settings, and return its ID."""
     spec = load.replace(connection=load.connection.without_reuse())
-    client_id = builder.add_client(SimulatedClient(builder.topology, name, load.from_, spec))
+    client_id = builder.add_client(builder.topology.add_client(name, load.from_, spec))
     builder.clients.set(client_id, opens_or_proxies_sessions=1)
     keepalive, reconnect = load.connection.keepalive, load.connection.reconnect or ReconnectSpec()
     delay = builder.add_distribution(reconnect.delay)

@@ -6,6 +6,7 @@ from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.limits.max_connections import find_connection_cap
+from netsim.network.model.entities import Task
 from netsim.scenario.schema.call_limits import CallLimit
 from netsim.scenario.schema.distributions import ZERO_DURATION, Distribution
 from netsim.scenario.schema.work import ActiveCheck
@@ -85,6 +86,8 @@ class TableRows:
         self.servers = RowBuffer[ServerId](tables.ServerRow)
         self.task_limits = RowBuffer[TaskLimitsId](tables.TaskConnectionAndDnsLimits)
         self.task_limit_ids: dict[str, TaskLimitsId] = {}  # By task.
+        # By the `id` of a spec, its service or container, and the node group.
+        self._max_connections: dict[tuple[int, str, str], int] = {}
         self.health_checks = RowBuffer[HealthCheckId](tables.HealthCheckRow)
         self.health_check_ids: dict[str, HealthCheckId] = {}  # By task.
         self.message_queues = RowBuffer[QueueId](tables.MessageQueue)
@@ -149,14 +152,20 @@ class TableRows:
             self.floats += map(float, values)
         return self._distribution_indexes[values]
 
+    def _get_max_connections(self, task: Task) -> int:
+        """Return how many connections a task accepts, or 0 if there is no limit."""
+        if (key := (id(task.spec), task.endpoint, task.node.group)) not in self._max_connections:
+            cap = find_connection_cap(self.topology.model, task)
+            self._max_connections[key] = cap.connections if cap else 0
+        return self._max_connections[key]
+
     def _get_or_create_task_limits_row_id(self, task: str) -> int:
         """Return the ID of the row that tracks a task's connection and DNS query limits.
 
         The row is created on first use.
         """
         if task not in self.task_limit_ids:
-            cap = find_connection_cap(self.topology.model, self.topology.servers[task].task)
-            max_connections = cap.connections if cap else 0
+            max_connections = self._get_max_connections(self.topology.servers[task].task)
             self.task_limit_ids[task] = self.task_limits.add(max_open_connections=max_connections)
             if self.server_ids[task] < len(self.servers.rows):
                 self.servers.set(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import insort
 from functools import partial
+from typing import Any
 
 from netsim.network.build import TaskAddedDuringRun, add_runtime_task, copy_model_with_runtime_tasks
 from netsim.network.model.entities import Model, Task
@@ -84,6 +85,8 @@ class Topology:
         self.backend_sets = BackendSets(model, self.runtime_tasks)
         #: All clients, in order of creation.
         self.clients: list[SimulatedClient] = []
+        # The first of the clients that differ only in their replica, by their spec and node group.
+        self._first_clients: dict[tuple[object, ...], SimulatedClient] = {}
         self.clients_by_replica_set: dict[str, list[SimulatedClient]] = {}
         #: The task that is the primary of each replica set, or None while it has none.
         self.primaries = {
@@ -140,6 +143,22 @@ class Topology:
         self._add_queue_delivery_clients(server)
         return server, grown_sets
 
+    def add_client(
+        self, name: str, source: str, spec: ClientSpec, **options: Any
+    ) -> SimulatedClient:
+        """Create and register a `SimulatedClient`, which describes the arguments."""
+        task, key = self.model.tasks.get(source), None
+        if task and task.service and not self.runtime_tasks:  # New tasks can change the networks.
+            key = id(spec), task.service, task.node.group
+        like = self._first_clients.get(key or ())
+        client = SimulatedClient(self.backend_sets, name, source, spec, like=like, **options)
+        if key and not like and client.is_independent_of_replica():
+            self._first_clients[key] = client
+        if client.replica_set:
+            self.clients_by_replica_set.setdefault(client.replica_set, []).append(client)
+        self.clients.append(client)
+        return client
+
     def get_consumer_queue_spec(self, client: SimulatedClient) -> QueueSpec:
         """Return a consumer's queue settings, given the broker's connection pool to it."""
         return self._delivery_by_consumer[self.servers[client.target.name].task.endpoint]
@@ -150,7 +169,7 @@ class Topology:
         The copy is used only to work out how that destination is reached. It has no pool of its
         own.
         """
-        other = SimulatedClient(self, client.name, client.source, client.spec.replace(to=target))
+        other = self.add_client(client.name, client.source, client.spec.replace(to=target))
         other.dns_lookup = client.dns_lookup and other.dns_lookup
         return other
 
@@ -165,9 +184,7 @@ class Topology:
     def _add_downstream_call_clients(self, server: SimulatedServer) -> None:
         for index, (call, conditions, owner) in enumerate(self._resolve_calls(server.task)):
             name = f"{server.name}/{index}"
-            client = SimulatedClient(
-                self, name, server.name, call, call=call, conditions=conditions
-            )
+            client = self.add_client(name, server.name, call, call=call, conditions=conditions)
             client.pool_owner = server.call_clients[owner] if owner < index else None
             server.call_clients.append(client)
         for client in server.call_clients:
@@ -193,7 +210,7 @@ class Topology:
 
     def _create_backend_client(self, client: SimulatedClient, target: Target) -> SimulatedClient:
         spec = client.spec.replace(to=target)
-        other = SimulatedClient(self, f"{client.name}>{target}", client.source, spec)
+        other = self.add_client(f"{client.name}>{target}", client.source, spec)
         other.dns_lookup, other.opens_on_demand, other.upstream = None, True, client.upstream
         self.servers[client.source].other_clients.append(other)
         return other
@@ -203,7 +220,7 @@ class Topology:
         spec = ClientSpec.model_construct(
             to=client.spec.to, dns=client.spec.dns, timeout=check.timeout, response_size=0
         )
-        probe = SimulatedClient(self, f"{client.name}/probe", client.source, spec)
+        probe = self.add_client(f"{client.name}/probe", client.source, spec)
         probe.dns_lookup = client.dns_lookup
         self.servers[client.source].other_clients.append(probe)
         return probe
@@ -278,7 +295,7 @@ class Topology:
             response_size=AMQP_ACK_BYTES,
             connection=ConnectionPolicy.model_construct(pool=consumer.work.workers),
         )
-        client = SimulatedClient(self, f"{queue}@{broker.name}/{consumer.name}", broker.name, spec)
+        client = self.add_client(f"{queue}@{broker.name}/{consumer.name}", broker.name, spec)
         client.delivered_queue, client.dns_lookup = queue, None
         client.opens_on_demand = True  # Otherwise each job would open one more connection.
         broker.other_clients.append(client)

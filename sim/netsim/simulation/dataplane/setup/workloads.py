@@ -102,7 +102,7 @@ class WorkloadSenders:
         """Create the connection pool with which one task or host sends a workload's requests."""
         load = self.topology.scenario.load[workload]
         name = workload if source == OUTSIDE_ENDPOINT else f"{workload}@{source}"
-        client = SimulatedClient(self.topology, name, source, load, pool=self._pool_sizes[workload])
+        client = self.topology.add_client(name, source, load, pool=self._pool_sizes[workload])
         client.opens_on_demand |= load.client is not None
         if source in self.topology.servers:
             self.topology.servers[source].other_clients.append(client)
