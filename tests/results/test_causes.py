@@ -84,6 +84,21 @@ def test_timeouts_at_a_frozen_node_are_blamed_on_its_cpu(
     assert event.cause.message.code == "impact.frozen"
 
 
+def test_causes_that_differ_only_by_node_are_merged() -> None:
+    overload = {
+        "nodes.back": "{count: 3, cores: 1}",
+        f"{DB}.replicas": 3,
+        f"{DB}.work.cpu": "150ms",
+    }
+
+    cause = run_chain(
+        overload | {f"{CALL}.connection": "new", "services.web.work.workers": 500}
+    ).summary.causes[0]
+
+    assert (cause.code, cause.share) == ("cpu", pytest.approx(1, abs=0.05))
+    assert {cause.where, *cause.message.params["nodes"]} == {"back-1", "back-2", "back-3"}
+
+
 def test_cpu_shortage_names_the_stolen_share() -> None:
     steal = {"faults": "[{at: 2s, steal: back-1, share: 90%}]", "nodes.back.cores": 1}
 

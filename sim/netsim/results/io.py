@@ -107,7 +107,7 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     The files may come from anywhere, so control characters in all their strings are escaped.
     """
     file = Path(path) / RESULT_FILE if Path(path).is_dir() else Path(path)
-    document = sanitize_strings(_read_json(file))
+    document = sanitize_strings(_read_json(file), multiline_key="diff")
     if not isinstance(document, dict) or not {"schema", "manifest"} <= document.keys():
         raise ResultError(f"{file} is not a result of `netsim run`")
     if document["schema"] != SCHEMA_VERSION:

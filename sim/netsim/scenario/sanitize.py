@@ -18,15 +18,21 @@ def escape_control_characters(text: str) -> str:
     return text if text.isprintable() else text.translate(_ESCAPE_BY_CODE_POINT)
 
 
-def sanitize_strings(value: Any) -> Any:
+def sanitize_strings(value: Any, multiline_key: str | None = None) -> Any:
     """Escape control characters in all strings and keys of JSON-like data.
 
-    Tabs and newlines become spaces, so that an input cannot add lines to netsim's output.
+    Tabs and newlines become spaces, so that an input cannot add lines to netsim's output. They
+    are kept in the strings under `multiline_key`.
     """
     if isinstance(value, str):
         return value if value.isprintable() else value.translate(_SINGLE_LINE_ESCAPES)
     if isinstance(value, dict):
-        return {sanitize_strings(key): sanitize_strings(item) for key, item in value.items()}
+        return {
+            sanitize_strings(key): escape_control_characters(item)
+            if multiline_key and key == multiline_key and isinstance(item, str)
+            else sanitize_strings(item, multiline_key)
+            for key, item in value.items()
+        }
     if isinstance(value, list):
-        return [sanitize_strings(item) for item in value]
+        return [sanitize_strings(item, multiline_key) for item in value]
     return value

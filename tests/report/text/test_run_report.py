@@ -52,6 +52,43 @@ def test_report_like_the_quickstart_fits_40_lines_of_100_columns() -> None:
     assert max(map(len, lines)) <= 100
 
 
+@pytest.mark.parametrize("columns", ["80", "100"])
+@pytest.mark.parametrize(("workloads", "max_lines"), [(1, 36), (30, 45)])
+def test_output_does_not_grow_with_the_swarm(
+    monkeypatch: pytest.MonkeyPatch, columns: str, workloads: int, max_lines: int
+) -> None:
+    monkeypatch.setenv("COLUMNS", columns)
+    small, long = samples.make_near_capacity().summary, samples.fixed_text("word " * 40)
+    rows = [small.failure_matrix[0].model_copy(update={"target": f"n-{i}"}) for i in range(100)]
+    result = make_result(
+        dict(small)
+        | {
+            "failure_matrix": rows,
+            "notes": [long] * 9,
+            "recommendations": small.recommendations * 5,
+        },
+        thresholds=[make_threshold(f"w{i}.errors < 1%", "pass", 0) for i in range(30)]
+        + [make_threshold("last.errors < 1%", "fail", 0.5)],
+        workloads={f"w{i}" if i else "users": samples.make_workload() for i in range(workloads)},
+    )
+
+    text = render_run(result, "out/report.html")
+
+    assert len(text.splitlines()) <= max_lines
+    assert "last.errors" in text
+    assert "n-99" in render_run(result, verbose=True)
+
+
+@pytest.mark.parametrize(("kind", "target"), [("zone", "rack=a"), ("update", "db")])
+def test_last_line_names_the_first_row_of_the_matrix(kind: str, target: str) -> None:
+    rows = [
+        samples.make_matrix_row(target, 9, 900, kind=kind),
+        samples.make_matrix_row("n-1", 1, 5),
+    ]
+
+    assert target in render_run(make_result({"failure_matrix": rows})).splitlines()[-1]
+
+
 def test_request_rates_add_up_under_overload() -> None:
     lines = render_run(samples.make_overloaded()).splitlines()
     (row,) = (line for line in lines if line.startswith("  users "))

@@ -1,5 +1,7 @@
 # Why requests failed. Each entry is a clause without a final period.
 both: "{{ first }}, and {{ second }}"
+other_nodes: >-
+  {{ cause }}, and likewise for {{ nodes | length | plural("other node") if nodes[2:] else nodes | listed }}
 tied_up: "{{ cause }}, which tied up {{ queue }}"
 workers_of: the workers of {{ service }}
 pool_of: the connection pool of {{ caller }}

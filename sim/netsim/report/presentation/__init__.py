@@ -44,6 +44,8 @@ def build_run_view(result: ResultData) -> RunView:
     if sessions := sum(each.sessions for each in result.sessions.values()):
         size.append(format_count(sessions, "session"))
     load_label = "Assumed load" if summary.is_load_assumed else "Current load"
+    if any(note.code == "summary.at_peak" for note in summary.notes):
+        load_label = "Peak load"
     return RunView(
         name=result.name,
         header=", ".join(size),

@@ -25,7 +25,7 @@ from netsim.report.presentation.phrases import (
     join_range,
     to_sentence,
 )
-from netsim.report.presentation.view import AssumptionRow, KeyFigure
+from netsim.report.presentation.view import AssumptionRow, Detail, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
 from netsim.results.schema.workloads import WorkloadMetrics
@@ -38,6 +38,8 @@ MAX_NETWORK_RANGES_SHOWN = 8
 MAX_SLOWDOWNS_PER_KIND = 2
 MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
+_SATURATED_TEXT = "the bottleneck is saturated, so requests queue up"
+_METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
     "bottleneck.conntrack": "the conntrack table fills up and new connections are dropped",
@@ -85,6 +87,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     elif not math.isclose(rps.value or 0.0, factor * summary.load_rps, rel_tol=0.1):
         # The request rate of closed-loop users is not proportional to their number.
         headroom = f"reached with {format_number(factor, 2)} times as many users"
+    elif round(factor, 2) == 1:
+        headroom = "no headroom"
     elif factor < 1:
         headroom = f"only {format_percent(factor, 2)} of the current load"
     elif factor < 2:
@@ -200,7 +204,8 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         if capacity.cause and capacity.cause.message.code == "bottleneck.together":
             yield "The bottlenecks appear at about the same load, so you need to fix each of them."
         if capacity.factor.value and (effect := _describe_excess_load(capacity)):
-            yield _state_effect("Above the max load", effect)
+            sentence = _state_effect("Above the max load", effect)
+            yield Detail(sentence) if effect == _SATURATED_TEXT else sentence
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
         for cause in summary.causes:
             is_resource = cause.message.code.startswith(("bottleneck.", "resource."))
@@ -219,8 +224,9 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         yield f"With {_quote_all(summary.failing_workloads)}, requests fail at any load."
     elif summary.load_rps and len(result.workload_metrics) > 1:
         names = _quote_all(summary.load_workloads)
-        yield f"These loads count the requests of {names}. All request rates scale together."
-    yield from map(render, summary.notes)
+        yield Detail(f"These loads count the requests of {names}. All rates scale together.")
+    for note in summary.notes:
+        yield Detail(render(note)) if note.code in _METHOD_NOTE_CODES else render(note)
 
 
 def _state_effect(load: str, effect: str) -> str:
@@ -242,7 +248,7 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     if limit.code == "implicit.piles_up" and limit.params["kind"] == "queue":
         return f'the backlog in the "{limit.params["name"]}" queue keeps growing'
     if limit.code in ("implicit.saturated", "implicit.excess_demand", "overload.saturated"):
-        return "the bottleneck is saturated, so requests queue up"
+        return _SATURATED_TEXT
     if limit.code == "implicit.piles_up":
         return "requests queue up and latency keeps rising"
     return render(limit)

@@ -17,6 +17,7 @@ from netsim.report.presentation.events import describe_job_and_session_effects
 from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds, to_sentence
 from netsim.report.presentation.view import (
+    Detail,
     FailureMatrixRow,
     FailureMatrixView,
     ImpactFigure,
@@ -121,26 +122,28 @@ def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
 
 
 def describe_worst_case(result: ResultData) -> str | None:
-    """Return a sentence on the node failure or update that harms clients most, if any does."""
-    known = _list_rows_with_known_impact(result)
-    rows = [each for each in known if each.kind in ("node", "update")]
-    # A zone or a drain adds up many nodes, so it is named only for an outage that no node causes.
-    if not any(each.is_ongoing for each in rows):
-        rows += (each for each in known if each.is_ongoing)
-    row = max(rows, key=lambda row: row.harm_to_clients, default=None)
-    for each in rows if row and not row.is_ongoing else ():
-        if each.outcome == "not_recovered" and each.sessions and each.sessions.still_disconnected:
-            return to_sentence(f"{format_failure_condition(each)}, sessions stay disconnected")
-    if row is None or not round(row.failed_requests.value or 0):
-        for each in rows:
-            if each.cause and (effects := describe_job_and_session_effects(each)):
-                return to_sentence(f"{format_failure_condition(each, in_past=True)}, {effects}")
-        return None
-    sentence = ", ".join(describe_consequence(result, row))
-    has_duration = row.kind == "node" and row.errors_for_s.value and not row.is_ongoing
-    return to_sentence(
-        f"{sentence} in {format_seconds(row.errors_for_s.value)}" if has_duration else sentence
-    )
+    """Return a sentence on the worst row of the failure matrix, unless no row does any harm."""
+    rows = sorted(list_distinct_rows(result.summary.failure_matrix), key=lambda x: not x.is_ongoing)
+    clause = next(filter(None, (_describe_harm(result, row) for row in rows)), None)
+    return clause and to_sentence(clause)
+
+
+def _describe_harm(result: ResultData, row: FailureImpact) -> str:
+    condition, effect = describe_consequence(result, row)
+    if row.is_ongoing:
+        return f"{condition}, {effect}"
+    if row.outcome == "not_recovered" and row.sessions and row.sessions.still_disconnected:
+        return f"{condition}, sessions stay disconnected"
+    effects, (outcome, tone) = [], describe_outcome(row)
+    if round(row.failed_requests.value or 0):
+        duration_s = row.errors_for_s.value if row.kind == "node" else None
+        effects.append(f"{effect} in {format_seconds(duration_s)}" if duration_s else effect)
+    elif row.cause and (others := describe_job_and_session_effects(row)):
+        return f"{format_failure_condition(row, in_past=True)}, {others}"
+    if tone in ("warning", "bad"):
+        subject = "update" if outcome in ("update gets stuck", "is rolled back") else "swarm"
+        effects.append(f"the {subject} {outcome.removeprefix('update ')}")
+    return f"{condition}, {' and '.join(effects)}" if effects else ""
 
 
 def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, str]:
@@ -240,23 +243,6 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             f"The load comes from {names}, which also stops when its node crashes. "
             "The real outage is therefore larger than these figures."
         )
-    if _has_followers(result) and any(row.target == LEADER_TARGET for row in distinct):
-        notes.append(
-            "A crash of the swarm leader does more harm, because a new one must be elected first."
-        )
-    if any(row.kind == "node" and row.outcome == "recovered" for row in distinct):
-        notes += (render(x) for x in result.setup.assumptions if x.code == "modeling.call_pools")
-    if any(row.equivalent for row in rows):
-        notes.append(
-            "Nodes with the same services and traffic give the same result, so only one is listed."
-        )
-    if any(row.errors_for_s.value for row in distinct):
-        notes.append("Error duration is the total time with an error rate above 1%.")
-    if reduced := [row for row in distinct if row.workloads_left_out]:
-        notes.append(
-            f"To save time, {format_count(len(reduced), 'case')} ran only with the workloads that "
-            "they affect."
-        )
     recovered = [row for row in distinct if row.outcome in ("recovered", "unaffected")]
     unjudged = [
         row
@@ -278,10 +264,26 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     elif reason:
         cases = map(format_failure_case_name, summary.failure_matrix_skipped)
         notes.append(
-            f"{to_sentence(reason)} Only screened, with the most requests at risk first: "
-            f"{join_with_conjunction(cases, limit=MAX_SKIPPED_CASES_NAMED)}."
+            Detail(
+                f"{to_sentence(reason)} Only screened, with the most requests at risk first: "
+                f"{join_with_conjunction(cases, limit=MAX_SKIPPED_CASES_NAMED)}."
+            )
         )
-    return FailureMatrixView(rows, notes)
+    return FailureMatrixView(rows, [*notes, *map(Detail, _list_methods(result, distinct))])
+
+
+def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator[str]:
+    if _has_followers(result) and any(row.target == LEADER_TARGET for row in rows):
+        yield "A crash of the swarm leader does more harm, because a new one must be elected first."
+    if any(row.kind == "node" and row.outcome == "recovered" for row in rows):
+        yield from (render(x) for x in result.setup.assumptions if x.code == "modeling.call_pools")
+    if any(row.equivalent[row.target == LEADER_TARGET :] for row in rows):
+        yield "Nodes with the same services and traffic give the same result, so one is listed."
+    if any(row.errors_for_s.value for row in rows):
+        yield "Error duration is the total time with an error rate above 1%."
+    if reduced := [row for row in rows if row.workloads_left_out]:
+        cases = format_count(len(reduced), "case")
+        yield f"To save time, {cases} ran only with the workloads that they affect."
 
 
 def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) -> str:
@@ -336,13 +338,6 @@ def _mentions(param: Param, code: str) -> bool:
     if isinstance(param, Message):
         return param.code == code or _mentions(tuple(param.params.values()), code)
     return isinstance(param, tuple) and any(_mentions(each, code) for each in param)
-
-
-def _identify_cause(row: FailureImpact) -> tuple[str | None, ...]:
-    if row.cause is None:
-        return (row.kind, row.method) if _describe_screening(row) else ()
-    service = row.cause.where if row.cause.code == "single_replica" and row.kind == "node" else ""
-    return row.kind, row.outcome, row.cause.message.code, service
 
 
 def _describe_screening(row: FailureImpact) -> str:
@@ -421,7 +416,6 @@ def _describe_row(
         errors_for=_format_impact(row, row.errors_for_s, " s"),
         failed_requests=_format_impact(row, row.failed_requests, ""),
         result=outcome,
-        cause_key=_identify_cause(row),
         cause=add_longest_phase(
             _describe_cause(row), None if row.is_ongoing else row.longest_phase
         ),

@@ -30,9 +30,9 @@ def add_longest_phase(sentence: str, phase: LongestPhase | None) -> str:
         return sentence
     if phase.kind in ("fault", "backlog", "unrecovered", "other"):  # The cause says more.
         return sentence
-    setting = f", depends on {phase.setting}" if phase.setting else ""
+    setting = f" ({phase.setting})" if phase.setting else ""
     setting += "; pulling it in advance avoids that" * (phase.kind == "image_pull")
     return (
-        f"{sentence.removesuffix('.')}; the longest phase was the {PHASE_LABELS[phase.kind]} "
-        f"({format_seconds(phase.duration_s)}{setting})."
+        f"{sentence.removesuffix('.')}; {format_seconds(phase.duration_s)} of the error duration "
+        f"fell in the {PHASE_LABELS[phase.kind]}{setting}."
     )

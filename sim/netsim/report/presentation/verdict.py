@@ -137,10 +137,10 @@ def describe_verdict(result: ResultData) -> Verdict:
     counts = Counter(threshold.status for threshold in result.thresholds)
     total = format_count(len(result.thresholds), "threshold")
     problem = next(_iter_run_problem_sentences(result), None)
+    warning = problem or describe_worst_case(result)
     if result.status == "fail":
         sentence = f"{counts['fail']} of {total} failed."
-        return Verdict("FAIL", f"{sentence} {problem}" if problem else sentence, "bad")
-    warning = problem or describe_worst_case(result)
+        return Verdict("FAIL", f"{sentence} {warning}" if warning else sentence, "bad")
     is_alarming = problem or any(row.is_ongoing for row in result.summary.failure_matrix)
     suffix = f" {'Warning: ' if is_alarming else ''}{warning}" if warning else ""
     if result.status == "inconclusive":

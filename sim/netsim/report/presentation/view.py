@@ -11,6 +11,12 @@ from netsim.scenario.findings import Severity
 Tone = Literal["good", "warning", "bad", "neutral"]
 
 
+class Detail(str):
+    """A sentence on a method or a further cause, which a short report leaves out."""
+
+    __slots__ = ()
+
+
 class Verdict(NamedTuple):
     """The overall result, which matches the exit code.
 
@@ -110,7 +116,6 @@ class FailureMatrixRow(NamedTuple):
         errors_for: How long clients saw errors.
         failed_requests: The number of failed requests.
         result: The outcome, such as "recovers".
-        cause_key: Equal for rows that have the same explanation, so that one can stand for all.
         cause: The cause as a sentence, or an empty string.
         equivalent: The other nodes that the row stands for.
         tone: How to color the result.
@@ -123,7 +128,6 @@ class FailureMatrixRow(NamedTuple):
     errors_for: ImpactFigure
     failed_requests: ImpactFigure
     result: str
-    cause_key: tuple[str | None, ...]
     cause: str
     equivalent: str
     tone: Tone

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.analysis.first_estimate import FirstEstimate
-from netsim.core.formatting import format_percent, format_rps
+from netsim.core.formatting import format_rps
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.text.layout import wrap
@@ -14,15 +14,11 @@ def render_estimate(estimate: FirstEstimate) -> str:
     name = "/".join(estimate.hostnames.get(x, x) for x in estimate.busiest.name.split("/"))
     if estimate.group:
         name = f"the busiest {estimate.group} node/{name.partition('/')[2]}"
-    text = (
-        f"at {format_rps(estimate.load_rps)}, the busiest resource is the "
-        f"{render(resource_label(name))}, about {format_percent(estimate.busiest.utilization, 2)} "
-        "utilized if requests are balanced evenly."
-    )
     full_rps = estimate.load_rps / estimate.busiest.utilization
-    # The bound leaves out all work that a lucky balance could avoid, so it can be loose.
-    if format_rps(full_rps) != format_rps(estimate.bound_rps or 0):
-        text += f" It would saturate at about {format_rps(full_rps)}."
+    text = (
+        f"with even balancing, the {render(resource_label(name))} is full at about "
+        f"{format_rps(full_rps)}."
+    )
     if estimate.bound_rps:
         text += f" The max load is at most {format_rps(estimate.bound_rps)}."
     return wrap(f"Estimate before simulating: {text}", "")

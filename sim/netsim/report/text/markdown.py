@@ -9,13 +9,14 @@ from collections.abc import Collection, Sequence
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.messages import render
 from netsim.report.presentation import build_run_view
-from netsim.report.text.run_sections import (
+from netsim.report.text.run_sections import build_sections
+from netsim.report.text.sections import (
+    LENGTHS,
     DiffText,
     ListEntry,
     SectionContentBlock,
     TextTable,
     UnwrappedCommandText,
-    build_sections,
 )
 from netsim.results.result import ResultData
 
@@ -37,7 +38,8 @@ def render_run_markdown(result: ResultData) -> str:
         f"{_ICON_BY_TONE[tone]} **{word}** {escape_markdown(sentence)}",
         f"{view.header} ({view.runs})",
     ]
-    for title, scope, blocks in build_sections(result, view, verbose=False):
+    sections = (each.shorten(LENGTHS[0]) for each in build_sections(result, view, verbose=False))
+    for title, scope, blocks in (each for each in sections if each.blocks):
         paragraphs.append(f"### {title} ({escape_markdown(scope)})" if scope else f"### {title}")
         paragraphs += map(_format_block, blocks)
     notes = [("Warning", render(warning)) for warning in result.warnings]

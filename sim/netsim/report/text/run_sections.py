@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
-from typing import NamedTuple
 
 from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.formatting import (
@@ -26,10 +25,19 @@ from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
 from netsim.report.presentation.view import (
     AssumptionRow,
+    Detail,
     EventsView,
     FailureMatrixView,
     FindingRow,
     RunView,
+)
+from netsim.report.text.sections import (
+    DiffText,
+    ListEntry,
+    SectionContentBlock,
+    TextSection,
+    TextTable,
+    UnwrappedCommandText,
 )
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
@@ -37,11 +45,8 @@ from netsim.results.schema.services import AutoscalingMetrics, JobMetrics
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
-# Without `verbose`, longer lists are cut off.
-MAX_TABLE_ROWS_SHOWN = 8
-MAX_RECOMMENDATIONS_SHOWN = 3
-MAX_FINDINGS_SHOWN = 4
-MAX_CAUSES_SHOWN = 6
+MAX_TASKS_LISTED = 8
+MAX_FAILED_THRESHOLDS_KEPT = 8
 # Unfinished requests get a column if they are at least this fraction of a workload.
 MIN_UNFINISHED_FRACTION_SHOWN = 0.005
 HEADLINE_LATENCY_PERCENTILES = ("p50", "p95", "p99")
@@ -59,49 +64,6 @@ RECOVERY_MILESTONE_LABELS = {
 MIN_BUSIEST_TASK_SHARE_SHOWN = 0.9
 
 
-class TextTable(NamedTuple):
-    """Rows of cells. `right` has the indexes of the right-aligned columns."""
-
-    header: Sequence[str]
-    rows: Sequence[Sequence[str]]
-    right: Collection[int] = ()
-
-
-class UnwrappedCommandText(NamedTuple):
-    """Command-line text, which is never wrapped."""
-
-    text: str
-
-
-class DiffText(NamedTuple):
-    """The lines of a diff."""
-
-    text: str
-
-
-class ListEntry(NamedTuple):
-    """A line that starts with a marker such as `1.`, with details indented below it."""
-
-    marker: str
-    text: str
-    details: Sequence[str | UnwrappedCommandText | DiffText]
-
-
-SectionContentBlock = str | TextTable | UnwrappedCommandText | DiffText | ListEntry
-
-
-class TextSection(NamedTuple):
-    """A section of a text report, with a title and blocks of content.
-
-    `scope` is shown in parentheses after the title, unless it is empty. A block that is a plain
-    string is a paragraph.
-    """
-
-    title: str
-    scope: str
-    blocks: list[SectionContentBlock]
-
-
 def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[TextSection]:
     """Build the sections of a run's text report, such as Thresholds, Capacity and Workloads.
 
@@ -110,26 +72,24 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     Args:
         result: The result of the run, with the user's hostnames.
         view: The formatted text for that result, from `build_run_view`.
-        verbose: Whether to include all rows and details.
+        verbose: Whether to include further columns and tables.
     """
     has_events = bool(result.failovers)
-    limit = None if verbose else MAX_TABLE_ROWS_SHOWN
-    workloads = list(_iter_workload_tables(result, limit))
+    workloads = list(_iter_workload_tables(result))
     main = result.workload_metrics.get(result.summary.workload or "")
     is_single = len(result.workload_metrics) == 1
     if main and is_single and _can_omit_workload_table(main) and not (has_events or verbose):
         workloads = []  # The line with the current load says it all.
     assumptions = [row for row in view.assumptions if verbose or row.is_prominent]
     service_tables = list(list_service_tables(result))
-    thresholds = view.thresholds
-    if limit and len(thresholds) > limit:
-        thresholds = sorted(thresholds, key=lambda row: row.status)  # FAIL comes first.
+    thresholds = sorted(view.thresholds, key=lambda row: row.status)  # FAIL comes first.
+    failed = sum(row.status == "FAIL" for row in thresholds)
     sections = [
         TextSection(
             "Assumptions",
             "values that you did not specify",
             [
-                *_truncate_table(
+                *_list_table(
                     ("Input", "Assumed", "Possible max load", "Set it with"),
                     [
                         (
@@ -140,15 +100,15 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
                         )
                         for row in assumptions
                     ],
-                    hidden=len(view.assumptions) - len(assumptions),
                 ),
+                *_mention_hidden(len(view.assumptions) - len(assumptions)),
                 *view.assumption_notes,
             ],
         ),
         TextSection(
             "Thresholds",
             view.threshold_scope,
-            _truncate_table((), thresholds, limit),
+            _list_table((), thresholds, min_rows=min(failed, MAX_FAILED_THRESHOLDS_KEPT)),
         ),
         TextSection(
             "Capacity",
@@ -167,11 +127,11 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
         TextSection("Requests by task", "in all runs", _list_unbalanced_services(result)),
         TextSection(_name_service_tables(service_tables), "mean per run", service_tables),
-        *([_build_events_section(view.events, limit)] if view.events else []),
+        *([_build_events_section(view.events)] if view.events else []),
         TextSection(
             "Recovery timeline",
             "time after the event",
-            list(_list_recovery_milestones(result, limit))
+            list(_list_recovery_milestones(result))
             if verbose or not result.workload_metrics
             else [],
         ),
@@ -211,22 +171,17 @@ def _has_unfinished_requests(workload: WorkloadMetrics) -> bool:
     )
 
 
-def _truncate_table(
+def _list_table(
     header: Sequence[str],
     rows: Sequence[Sequence[str]],
-    limit: int | None = None,
     right: Collection[int] = (),
-    hidden: int = 0,
+    min_rows: int = 0,
 ) -> list[SectionContentBlock]:
-    """Return a table of the first `limit` rows, and a line that says how many were left out.
+    return [TextTable(header, rows, right, min_rows)] if rows else []
 
-    `hidden` is the number of rows that the caller has already left out. `right` holds the indexes
-    of the right-aligned columns.
-    """
-    hidden += len(rows) - len(rows[:limit])
-    blocks: list[SectionContentBlock] = [TextTable(header, rows[:limit], right)] if rows else []
-    hint = f"Use -v to see {hidden} more." if rows else "Use -v to list them."
-    return [*blocks, hint] if hidden else blocks
+
+def _mention_hidden(count: int) -> list[str]:
+    return [f"Use -v to see {count} more."] if count else []
 
 
 def _list_capacity_section_content(
@@ -245,21 +200,21 @@ def _list_capacity_section_content(
     rows = [(each.label, f"{each.value:{width}}   {each.detail}") for each in figures if each]
     if view.bottleneck:
         rows.append((view.bottleneck.label, ", ".join(filter(None, view.bottleneck[1:]))))
-    yield from _truncate_table((), rows)
+    yield from _list_table((), rows, min_rows=len(rows))
     yield from view.capacity_notes
     yield from view.slowdowns
 
 
-def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[SectionContentBlock]:
+def _iter_workload_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     """Yield the result tables of request workloads and bulk transfers, and notes on them.
 
-    Each table has at most `limit` rows, or all rows if `limit` is None. Requests are counted by
-    their start time, so the succeeded, failed and unfinished rates add up to the rate sent.
+    Requests are counted by their start time, so the succeeded, failed and unfinished rates add up
+    to the rate sent. Workloads with errors come first.
     """
     measured_s = result.manifest.runs * result.setup.duration_s
     requests: list[tuple[str, WorkloadMetrics]] = []
     transfers = []
-    for name, workload in result.workload_metrics.items():
+    for name, workload in sorted(result.workload_metrics.items(), key=lambda x: not x[1].failed):
         if workload.speed_bps is None or workload.transfer_time_s is None:
             requests.append((name, workload))
             if len(workload.routes) > 1:
@@ -278,9 +233,9 @@ def _iter_workload_tables(result: ResultData, limit: int | None) -> Iterator[Sec
         error_rate = format_percent(each.error_rate.value)
         rows.append((name, *rates[: len(rate_titles)], error_rate, *latencies))
     header = ("Workload", *rate_titles, "Error rate", "p50", "p99")
-    yield from _truncate_table(header, rows, limit, range(1, len(header)))
-    yield from _truncate_table(("Transfer", "Speed", "Duration"), transfers, limit, (1, 2))
-    for name, workload in list(result.workload_metrics.items())[:limit]:
+    yield from _list_table(header, rows, range(1, len(header)))
+    yield from _list_table(("Transfer", "Speed", "Duration"), transfers, (1, 2))
+    for name, workload in result.workload_metrics.items():
         if workload.errors:
             errors = Counter(workload.errors).most_common(3)
             shares = (f"{error} ({format_percent(n / workload.failed, 2)})" for error, n in errors)
@@ -324,7 +279,7 @@ def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[Secti
         if service.rps.value and name in shown
     ]
     header = ("Service", "Requests", "p99", "CPUs used", "Throttled periods")
-    return _truncate_table(header, rows, None if verbose else MAX_TABLE_ROWS_SHOWN, (1, 2, 3, 4))
+    return _list_table(header, rows, (1, 2, 3, 4))
 
 
 def _list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:
@@ -344,10 +299,9 @@ def _list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:
         for name, service in sorted(result.services.items(), key=lambda x: -(x[1].cpu.value or 0))
         if service.replicas > 1 and service.busiest_task_share >= MIN_BUSIEST_TASK_SHARE_SHOWN
     ]
-    return _truncate_table(
+    return _list_table(
         ("Service", "Share of the busiest task", "Requests per task"),
         rows,
-        MAX_TABLE_ROWS_SHOWN,
         (1,),
     )
 
@@ -368,11 +322,9 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         elif isinstance(service, AutoscalingMetrics):
             figures = (service.replicas_mean, service.replicas_max, service.decisions)
             scaled.append((name, *(format_number(each.value) for each in figures)))
-    yield from _truncate_table(
-        ("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, None, (1, 2)
-    )
+    yield from _list_table(("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, (1, 2))
     header = ("Autoscaled service", "Mean replicas", "Max replicas", "Scaling steps")
-    yield from _truncate_table(header, scaled, None, (1, 2, 3))
+    yield from _list_table(header, scaled, (1, 2, 3))
     queues, redeliveries = [], []
     for name, queue in result.queues.items():
         if not (queue.published.value or queue.rejected.value or queue.depth["max"].value):
@@ -394,9 +346,9 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         "Max backlog",
         "Longest wait",
     )
-    yield from _truncate_table(queue_header, queues, None, range(1, 7))
+    yield from _list_table(queue_header, queues, range(1, 7))
     redelivery_header = ("Queue", "Redelivered", "Longest redelivery")
-    yield from _truncate_table(redelivery_header, redeliveries, None, (1, 2))
+    yield from _list_table(redelivery_header, redeliveries, (1, 2))
 
 
 def _name_service_tables(tables: Sequence[SectionContentBlock]) -> str:
@@ -424,7 +376,7 @@ def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         for service, counts in by_service.items():
             counts.sort(reverse=True)
             text = " / ".join(f"{count:,}" for count in counts)
-            is_long = len(counts) > MAX_TABLE_ROWS_SHOWN
+            is_long = len(counts) > MAX_TASKS_LISTED
             tasks.append((name, service, f"{counts[-1]:,} to {counts[0]:,}" if is_long else text))
     header = (
         "Workload",
@@ -435,26 +387,23 @@ def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         "Longest gap",
         "Peak reconnects",
     )
-    yield from _truncate_table(header, rows, None, range(1, len(header)))
-    yield from _truncate_table(
+    yield from _list_table(header, rows, range(1, len(header)))
+    yield from _list_table(
         ("Workload", "Service", "Connections per task at the end (first run)"), tasks
     )
 
 
-def _build_events_section(events: EventsView, limit: int | None) -> TextSection:
+def _build_events_section(events: EventsView) -> TextSection:
     rows = [(row.event, row.errors_for, row.failed_requests, row.result) for row in events.rows]
-    blocks = _truncate_table(
-        ("Event", "Error duration", "Failed requests", "Result"), rows, limit, (1, 2)
-    )
+    blocks = _list_table(("Event", "Error duration", "Failed requests", "Result"), rows, (1, 2))
     if all(row.failed_requests == MISSING_VALUE_TEXT for row in events.rows):  # There is no load.
-        blocks = _truncate_table(("Event", "Result"), [row[:2] for row in events.rows], limit)
-    blocks += [row.cause for row in events.rows[:limit] if row.cause]
+        blocks = _list_table(("Event", "Result"), [row[:2] for row in events.rows])
+    blocks += [row.cause for row in events.rows if row.cause]
     return TextSection("Events in the scenario", events.scope, [*blocks, *events.notes])
 
 
 def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
     header = ("Event", "Error duration", "Failed requests", "Result")
-    limit = None if verbose else MAX_TABLE_ROWS_SHOWN
     cells = slice(None if verbose else 1)  # The confidence intervals are details.
     rows = [
         (
@@ -465,28 +414,28 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
         )
         for row in matrix.rows
     ]
-    blocks = _truncate_table(header, rows, limit, () if verbose else (1, 2))
-    worst_by_cause = {row.cause_key: row for row in matrix.rows[:limit][::-1]}
-    explained = [row for row in matrix.rows if verbose or row in worst_by_cause.values()]
-    causes = [ListEntry("-", row.cause, ()) for row in explained if row.cause]
-    blocks += causes[: None if verbose else MAX_CAUSES_SHOWN]
-    effects = [ListEntry("-", row.other_effects, ()) for row in matrix.rows if row.other_effects]
-    blocks += [*effects[:limit], *matrix.notes]
+    blocks = _list_table(header, rows, () if verbose else (1, 2))
+    causes = [row.cause for row in matrix.rows if row.cause]
+    # Each kind of result is explained by its worst row, and further causes are details.
+    by_result = group_by_key((row.result, row.cause) for row in matrix.rows if row.cause)
+    main = [texts[0] for texts in by_result.values()]
+    effects = [row.other_effects for row in matrix.rows if row.other_effects]
+    blocks += dict.fromkeys([*main[:2], *matrix.notes, *effects, *main, *map(Detail, causes)])
     alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent and verbose]
-    blocks += _truncate_table(("Event", "Same result for"), alike)
+    blocks += _list_table(("Event", "Same result for"), alike)
     for row in matrix.rows if verbose else ():
         if row.reproduction:
             title = f'To reproduce "{row.label}" ({row.reproduction.expected}):'
             blocks.append(ListEntry("", title, [UnwrappedCommandText(row.reproduction.command)]))
-    intervals = "ranges are 95% confidence intervals" if verbose else "-v adds confidence intervals"
-    return TextSection("Failure matrix", f"worst first; {intervals}" if rows else "", blocks)
+    simulated = sum(row.impact.method == "simulated" for row in matrix.rows)
+    scope = "worst first" + f"; {simulated} of {len(rows):,} simulated" * (simulated < len(rows))
+    scope += "; ranges are 95% confidence intervals" * verbose
+    return TextSection("Failure matrix", scope if rows else "", blocks)
 
 
-def _list_recovery_milestones(
-    result: ResultData, limit: int | None
-) -> Iterator[SectionContentBlock]:
+def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBlock]:
     rows = []
-    for event in result.failovers[:limit]:
+    for event in result.failovers:
         name = format_event(event, in_sentence=False)
         times = (
             (label, getattr(event, field)) for field, label in RECOVERY_MILESTONE_LABELS.items()
@@ -495,7 +444,7 @@ def _list_recovery_milestones(
         for label, time in sorted(reached, key=lambda milestone: milestone[1].value):
             rows.append((name, label, _format_recovery_milestone_time(time)))
             name = ""
-    yield from _truncate_table(("Event", "Milestone", "Mean (range)"), rows)
+    yield from _list_table(("Event", "Milestone", "Mean (range)"), rows)
 
 
 def _format_recovery_milestone_time(time_s: SampledEstimate) -> str:
@@ -515,7 +464,7 @@ def _format_recovery_milestone_time(time_s: SampledEstimate) -> str:
 def _list_recommendations(
     view: RunView, summary: Summary, *, verbose: bool
 ) -> Iterator[SectionContentBlock]:
-    shown = view.recommendations[: None if verbose else MAX_RECOMMENDATIONS_SHOWN]
+    shown = view.recommendations
     for number, each in enumerate(shown, 1):
         effects = [
             f"{effect.label}: {effect.before} -> {effect.after}{' (worse)' * effect.is_trade_off}"
@@ -523,8 +472,8 @@ def _list_recommendations(
         ]
         details: list[str | UnwrappedCommandText | DiffText] = [
             *filter(None, [each.warning, each.note]),
-            *effects,
-            *[DiffText(each.diff)] * bool(each.diff),
+            *(effects if verbose else filter(None, ["; ".join(effects)])),
+            *[DiffText(each.diff, each.flags)] * bool(each.diff),
             *[UnwrappedCommandText(each.flags)] * (verbose or each.is_manual or not each.diff),
         ]
         yield ListEntry(f"{number}.", each.title, details)
@@ -541,7 +490,6 @@ def _list_recommendations(
             and summary.result == "inconclusive"
             else "Capacity is sufficient for the current load."
         )
-    yield from _truncate_table((), [], hidden=len(view.recommendations) - len(shown))
 
 
 def _list_findings(
@@ -553,7 +501,6 @@ def _list_findings(
     """
     first_by_code = {row.code: row for row in reversed(findings) if row.is_prominent}
     shown = [row for row in findings if verbose or first_by_code.get(row.code) is row]
-    shown = shown[: None if verbose else MAX_FINDINGS_SHOWN]
     for row in shown:
         details = [row.problem, *([f"Fix: {row.fix}"] if row.fix else [])]
         similar = 0 if verbose else sum(each.code == row.code for each in findings) - 1
@@ -563,7 +510,7 @@ def _list_findings(
             f"(+{similar} similar)" if similar else "",
         )
         yield ListEntry("", " ".join(filter(None, parts)), details)
-    yield from _truncate_table((), [], hidden=len(findings) - len(shown) if shown else 0)
+    yield from _mention_hidden(len(findings) - len(shown) if shown else 0)
 
 
 def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:
@@ -583,8 +530,10 @@ def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[SectionC
             "max_runs": f"The maximum number of runs did not reach ±{target}. {worst}",
             "max_time": f"The time limit ended the runs before they reached ±{target}. {worst}",
             "no_data": f"The precision of ±{target} cannot be checked: a run measured nothing.",
-            "decided": f"The simulation stopped early because all thresholds were decided. {worst} "
-            "Pass --runs to simulate the scenario in full.",
+            "decided": Detail(
+                f"The simulation stopped early because all thresholds were decided. {worst} "
+                "Pass --runs to simulate the scenario in full."
+            ),
         }[precision.stopped_by]
     if verbose:
         yield (

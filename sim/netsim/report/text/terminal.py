@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from itertools import takewhile
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
@@ -15,13 +15,15 @@ from netsim.report.text.layout import (
     join_sections,
     wrap,
 )
-from netsim.report.text.run_sections import (
+from netsim.report.text.run_sections import build_sections
+from netsim.report.text.sections import (
+    LENGTHS,
     DiffText,
     ListEntry,
     SectionContentBlock,
+    TextSection,
     TextTable,
     UnwrappedCommandText,
-    build_sections,
 )
 from netsim.results.result import ResultData
 
@@ -33,6 +35,13 @@ SECTIONS_KNOWN_WITH_CAPACITY = (
     "Workloads",
     "Services",
 )
+#: What the user has not specified, or netsim ignores, is not shortened further and not counted.
+SECTIONS_ON_INPUTS = ("Assumptions", "Not modeled", "Next")
+#: The lines for a report of up to `USUAL_SECTIONS` and for a longer one. With the estimate and a
+#: warning on standard error, they fit screens of 40 and 50 lines.
+USUAL_SECTIONS, USUAL_LINES, MAX_LINES = 4, 36, 45
+#: How many of them may be used by the time that the runs, and the search for the max load, end.
+LINES_AFTER_RUNS, LINES_WITH_CAPACITY = 9, 23
 
 
 def render_run(result: ResultData, report_path: str | None = None, *, verbose: bool = False) -> str:
@@ -99,19 +108,38 @@ def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool)
     """Return the text of each part of the output by its title, in order. Some can be empty."""
     view = build_run_view(result)
     sections = build_sections(copy_result_with_node_hostnames(result), view, verbose=verbose)
-    return {
-        "Header": f"{view.name}: {view.header} ({view.runs})",
+    forms = {
+        "Header": [f"{view.name}: {view.header} ({view.runs})"],
         **{
-            title: format_section(
-                f"{title.upper()} ({scope})" if scope else title.upper(),
-                *_format_blocks(blocks),
-            )
-            for title, scope, blocks in sections
+            each.title: [*map(_format_section, [each] if verbose else map(each.shorten, LENGTHS))]
+            for each in sections
         },
-        "Next": wrap(view.next_step, "Next: ") if view.next_step else "",
-        "Report": f"Report: {report_path}" if report_path else "",
-        "Verdict": f"{view.verdict.word}  {view.verdict.sentence}",
+        "Next": [wrap(view.next_step, "Next: ") if view.next_step else ""],
+        "Verdict": [f"{view.verdict.word}  {view.verdict.sentence}"],
     }
+    total = USUAL_LINES if len(sections) <= USUAL_SECTIONS else MAX_LINES
+    _fit(forms, SECTIONS_KNOWN_AFTER_RUNS, LINES_AFTER_RUNS)
+    _fit(forms, SECTIONS_KNOWN_WITH_CAPACITY, LINES_WITH_CAPACITY)
+    _fit(forms, forms, total - 1)  # The report's path does not change what else is shown.
+    parts = {title: texts[0] for title, texts in forms.items()}
+    return parts | {"Verdict": f"Report: {report_path}\n" * bool(report_path) + parts["Verdict"]}
+
+
+def _fit(forms: dict[str, list[str]], titles: Collection[str], max_lines: int) -> None:
+    """Leave each of some parts only one form, by shortening the longest part until they all fit."""
+    parts = [x for title, x in forms.items() if title in titles and title not in SECTIONS_ON_INPUTS]
+    while len(join_sections(*(texts[0] for texts in parts)).splitlines()) > max_lines:
+        if not (shrinkable := [texts for texts in parts if texts[1:]]):
+            break
+        # A part loses its last explanation only when no other can be shortened.
+        del max(shrinkable, key=lambda texts: (len(texts) > 2, texts[0].count("\n")))[0]
+    for texts in parts:
+        del texts[1:]
+
+
+def _format_section(section: TextSection) -> str:
+    title, scope, blocks = section
+    return format_section(title.upper() + f" ({scope})" * bool(scope), *_format_blocks(blocks))
 
 
 def _format_blocks(blocks: Iterable[SectionContentBlock]) -> Iterator[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 import numpy as np
@@ -76,14 +77,30 @@ def list_losses(
 
 
 def rank_causes(losses: Iterable[Loss]) -> dict[Cause, list[Loss]]:
-    """Group losses by code and location into causes with shares. The largest come first."""
+    """Group losses by code and location into causes with shares. The largest come first.
+
+    Causes that differ only by node are merged. Their location is the node with the most losses.
+    """
     ordered = sorted(losses, key=lambda each: -each.total)
     groups = group_by_key(((x.failure.cause.code, x.failure.cause.where), x) for x in ordered)
-    total = _sum(ordered)
-    return {
-        Cause(code=code, where=where, share=_sum(group) / total, message=_describe(group)): group
-        for (code, where), group in sorted(groups.items(), key=lambda item: -_sum(item[1]))
-    }
+    alike = group_by_key(
+        (_identify_apart_from_node(group[0].failure.cause), group)
+        for group in sorted(groups.values(), key=_sum, reverse=True)
+    )
+    total, causes = _sum(ordered), {}
+    for first, *others in alike.values():
+        text, merged = _describe(first), [*first, *chain.from_iterable(others)]
+        if nodes := [group[0].failure.cause.where for group in others]:
+            text = message("impact.other_nodes", cause=text, nodes=nodes)
+        update = {"share": _sum(merged) / total, "message": text}
+        causes[first[0].failure.cause.model_copy(update=update)] = merged
+    return dict(sorted(causes.items(), key=lambda item: -_sum(item[1])))
+
+
+def _identify_apart_from_node(cause: Cause) -> tuple[str, str]:
+    params = cause.message.params
+    is_on_node = cause.where in (params.get("node"), *str(params.get("link")).split("/"))
+    return cause.code, cause.message.code if is_on_node else cause.where
 
 
 def measure_causes(records: Sequence[RunRecord]) -> list[Cause]:

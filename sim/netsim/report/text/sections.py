@@ -1,0 +1,98 @@
+"""The sections of a text report, and their shorter forms."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from netsim.report.presentation.view import Detail
+
+
+class TextTable(NamedTuple):
+    """Rows of cells, of which a short report shows at least `min_rows`.
+
+    `right` has the indexes of the right-aligned columns.
+    """
+
+    header: Sequence[str]
+    rows: Sequence[Sequence[str]]
+    right: Collection[int] = ()
+    min_rows: int = 0
+
+
+class UnwrappedCommandText(NamedTuple):
+    """Command-line text, which is never wrapped."""
+
+    text: str
+
+
+class DiffText(NamedTuple):
+    """The lines of a diff, and the options that say the same in one line."""
+
+    text: str
+    flags: str
+
+
+class ListEntry(NamedTuple):
+    """A line that starts with a marker such as `1.`, with details indented below it."""
+
+    marker: str
+    text: str
+    details: Sequence[str | UnwrappedCommandText | DiffText]
+
+
+SectionContentBlock = str | TextTable | UnwrappedCommandText | DiffText | ListEntry
+
+
+class Length(NamedTuple):
+    """How much of a section is shown: the rows of each table, and the other blocks."""
+
+    rows: int
+    paragraphs: int
+    has_diffs: bool = False
+
+
+#: The forms of a section without `--verbose`, from the longest to the shortest.
+LENGTHS = (
+    Length(8, 4, has_diffs=True),
+    Length(6, 3, has_diffs=True),
+    Length(5, 2),
+    Length(4, 2),
+    Length(3, 1),
+    Length(2, 0),
+)
+
+
+class TextSection(NamedTuple):
+    """A section of a text report. Its most important rows and paragraphs come first.
+
+    `scope` is shown in parentheses after the title, unless it is empty. A block that is a plain
+    string is a paragraph.
+    """
+
+    title: str
+    scope: str
+    blocks: list[SectionContentBlock]
+
+    def shorten(self, length: Length) -> TextSection:
+        """Return the start of the section, without details. Its scope says what else is missing."""
+        kept, hidden, paragraphs = list[SectionContentBlock](), 0, 0
+        for block in (each for each in self.blocks if not isinstance(each, Detail)):
+            if isinstance(block, TextTable):
+                rows = block.rows[: max(length.rows, block.min_rows)]
+                hidden += len(block.rows) - len(rows)
+                kept.append(block._replace(rows=rows))
+            elif paragraphs < length.paragraphs or not kept:
+                paragraphs += 1
+                kept.append(block if length.has_diffs else _replace_diffs(block))
+            else:
+                hidden += 1
+        scope = "; ".join(filter(None, [self.scope, f"{hidden:,} more with -v" * bool(hidden)]))
+        return TextSection(self.title, scope, kept)
+
+
+def _replace_diffs(block: SectionContentBlock) -> SectionContentBlock:
+    if not isinstance(block, ListEntry):
+        return block
+    short = (UnwrappedCommandText(x.flags) if isinstance(x, DiffText) else x for x in block.details)
+    return block._replace(details=list(dict.fromkeys(short)))
