@@ -22,6 +22,7 @@ from netsim.analysis.calibration import simulate_imported_scenario
 from netsim.analysis.loading import loads
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
+from netsim.network.build import build_model
 from netsim.results.measured_load import get_client_network_time_s
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
@@ -101,9 +102,11 @@ def check_predictions(folder: Path) -> Iterator[PredictionCheck]:
 
     trials = measured["deaths"]
     load_factor = trials[0]["rate_per_s"] / base_rate_per_s
+    nodes = build_model(load_recorded_scenario(folder, load_factor)).nodes
+    (worker,) = (name for name, node in nodes.items() if node.role == "worker")
     failed_per_run = []
     for crash_time in CRASH_TIMES:
-        faults = f"[{{at: {crash_time}, crash: worker-1}}]"
+        faults = f"[{{at: {crash_time}, crash: {worker}}}]"
         scenario = load_recorded_scenario(folder, load_factor, faults=faults)
         result = netsim.run(scenario, advice="none")
         failed_per_run.append(result.workload_metrics["users"].failed / scenario.runs)

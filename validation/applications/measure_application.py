@@ -3,8 +3,8 @@
 Usage: `python -m validation.applications.measure_application FOLDER [--stack forum.yml]`
 
 FOLDER receives the output of `netsim record` and the measurements (`happened.json`), which are the
-inputs of `compare_predictions`. The script has the requirements of `local_swarm` and needs a quiet
-machine for several minutes.
+inputs of `compare_predictions`. The script uses the native nodes of the swarm lab, and needs a
+quiet machine for several minutes.
 
 A probe thread computes for 3 ms at random times to detect interference from other processes.
 `late_s` in the output is the p50, p90 and p99 of its delay, about 0.1 ms on an idle machine.
@@ -13,11 +13,13 @@ A probe thread computes for 3 ms at random times to detect interference from oth
 from __future__ import annotations
 
 import argparse
+import ctypes
 import io
 import json
 import multiprocessing
 import os
 import random
+import struct
 import subprocess
 import sys
 import tarfile
@@ -27,28 +29,48 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+import docker
 import numpy as np
 
 from validation.applications.compare_predictions import print_comparison
 from validation.applications.shop import LOG_FORMAT
 from validation.swarm_lab import load as load_generator
-from validation.swarm_lab.local_swarm import (
-    SWITCH_NAMESPACE,
-    LocalSwarm,
-    join_lab_cgroup,
-    start_swarm,
-)
+from validation.swarm_lab.lab import NAMESPACE, get_address, get_docker_url, run_script, start_swarm
 
 LAB_DIR = Path(__file__).resolve().parent
-NODES = ["manager-1", "worker-1"]
-DOCKER_PATH = "/usr/bin/docker"
+NODES = (1, 2)
+#: The shortest time slice (Linux 6.12), with which a waking thread runs immediately.
+SLICE_NS = 100_000
 LIGHT_RATE_PER_S, RECORDING_DURATION_S, WARMUP_S = 10.0, 60, 5
 #: A measurement is repeated if the p90 of the probe's delay exceeds this.
 MAX_PROBE_DELAY_S = 0.008
-CPU_USAGE_PATH = "/sys/fs/cgroup/cpuacct/netsim-lab/{node}/boxes/{container_id}/cpuacct.usage"
+CPU_USAGE_PATH = "/sys/fs/cgroup/cpuacct/{}/node-{}/containers/{}/cpuacct.usage"
 
 
-def deploy_stack(lab: LocalSwarm, stack: str, task_count: int) -> None:
+def shorten_time_slice() -> None:
+    """Give this process and its later children the shortest time slice."""
+    sched_attr = struct.pack("IIQiIQQQ", 48, 0, 0, 0, 0, SLICE_NS, 0, 0)
+    ctypes.CDLL(None).syscall(314, 0, sched_attr, 0)  # sched_setattr
+
+
+def join_lab_cgroup(subgroup: str) -> None:
+    """Move this process into the lab's cgroup, whose weight shields it from other work."""
+    directory = Path("/sys/fs/cgroup/cpu", NAMESPACE, subgroup)
+    directory.mkdir(exist_ok=True)
+    (directory / "cgroup.procs").write_text(str(os.getpid()))
+
+
+def connect(node: int) -> docker.DockerClient:
+    """Return an API client for a node."""
+    return docker.DockerClient(get_docker_url(node))
+
+
+def set_link_state(node: int, state: str) -> None:
+    """Set a node's link to the switch `up` or `down`."""
+    run_script("run", "ip", "link", "set", f"tap{node}", state)
+
+
+def deploy_stack(stack: str, task_count: int) -> None:
     """Deploy a stack and wait until its tasks are running.
 
     The image contains only mount points, because the containers use the host's Python.
@@ -59,31 +81,16 @@ def deploy_stack(lab: LocalSwarm, stack: str, task_count: int) -> None:
             folder = tarfile.TarInfo(name)
             folder.type, folder.mode = tarfile.DIRTYPE, 0o755
             tar.addfile(folder)
-    for node in lab.nodes:
-        lab.connect(node).api.import_image_from_data(
-            archive.getvalue(), repository="shop/app", tag="1"
-        )
-    command = [
-        DOCKER_PATH,
-        "-H",
-        lab.get_socket_url(lab.nodes[0]),
-        "stack",
-        "deploy",
-        "--resolve-image",
-        "never",
-    ]
-    subprocess.run(
-        [*command, "-c", str(LAB_DIR / stack), "shop"],
-        check=True,
-        capture_output=True,
-        env={**os.environ, "APP": str(LAB_DIR)},
-    )
-    wait_for_tasks(lab, task_count)
+    for node in NODES:
+        connect(node).api.import_image_from_data(archive.getvalue(), repository="shop/app", tag="1")
+    options = "--resolve-image=never", "-c", LAB_DIR / stack
+    run_script("docker", 1, "stack", "deploy", *options, "shop", APP=str(LAB_DIR))
+    wait_for_tasks(task_count)
 
 
-def wait_for_tasks(lab: LocalSwarm, task_count: int, timeout_s: float = 120) -> None:
+def wait_for_tasks(task_count: int, timeout_s: float = 120) -> None:
     """Wait until `task_count` tasks are running and have had time to start listening."""
-    manager, deadline_s = lab.connect(lab.nodes[0]), time.monotonic() + timeout_s
+    manager, deadline_s = connect(NODES[0]), time.monotonic() + timeout_s
     while sum(task["Status"]["State"] == "running" for task in manager.api.tasks()) != task_count:
         if time.monotonic() > deadline_s:
             raise TimeoutError("not all tasks started in time")
@@ -92,20 +99,16 @@ def wait_for_tasks(lab: LocalSwarm, task_count: int, timeout_s: float = 120) -> 
 
 
 def start_load_generator(
-    lab: LocalSwarm, rate_per_s: float, duration_s: float, seed: int, *extra_arguments: str
+    rate_per_s: float, duration_s: float, seed: int, *extra_arguments: str
 ) -> subprocess.Popen[str]:
     """Start the load generator in the namespace of the switch."""
     command = [
-        "ip",
-        "netns",
-        "exec",
-        SWITCH_NAMESPACE,
         sys.executable,
         load_generator.__file__,
         "--nodes",
     ]
     command += [
-        *map(lab.get_address, lab.nodes),
+        *map(get_address, NODES),
         "--rate",
         str(rate_per_s),
         "--seconds",
@@ -145,21 +148,19 @@ def measure_interference(duration_s: float, measurement: dict[str, Any]) -> Any:
     probe.join()
 
 
-def read_task_cpu_times(lab: LocalSwarm) -> dict[str, tuple[float, float]]:
-    """Return the total CPU time of each task and the Unix time of the reading."""
+def read_task_cpu_times(nodes: Sequence[int]) -> dict[str, tuple[float, float]]:
+    """Return the total CPU time of each task on the nodes, and the Unix time of the reading."""
     results = {}
-    for node in lab.nodes:
-        for container in lab.connect(node).containers.list():
-            usage = CPU_USAGE_PATH.format(node=node, container_id=container.id)
-            results[f"{container.name.split('.')[0].removeprefix('shop_')} {node}"] = (
-                int(Path(usage).read_text()) / 1e9,
-                time.time(),
-            )
+    for node in nodes:
+        for container in connect(node).containers.list():
+            usage = Path(CPU_USAGE_PATH.format(NAMESPACE, node, container.id))
+            service = container.name.split(".")[0].removeprefix("shop_")
+            results[f"{service} node-{node}"] = int(usage.read_text()) / 1e9, time.time()
     return results
 
 
 def measure_constant_load(
-    lab: LocalSwarm, rate_per_s: float, duration_s: float, seed: int, failing_node: str = ""
+    rate_per_s: float, duration_s: float, seed: int, failing_node: int = 0
 ) -> dict[str, Any]:
     """Measure latency, throughput and CPU usage at a constant request rate.
 
@@ -167,13 +168,14 @@ def measure_constant_load(
     """
     measurement: dict[str, Any] = {"rate_per_s": rate_per_s, "seconds": duration_s}
     with measure_interference(duration_s, measurement):
-        load = start_load_generator(lab, rate_per_s, duration_s, seed)
+        load = start_load_generator(rate_per_s, duration_s, seed)
         time.sleep(WARMUP_S if not failing_node else 10)
         if failing_node:
-            lab.set_link_state(failing_node, "down")
-        before = read_task_cpu_times(lab)
+            set_link_state(failing_node, "down")
+        reachable = [node for node in NODES if node != failing_node]
+        before = read_task_cpu_times(reachable)
         time.sleep(max(0.0, duration_s - WARMUP_S - (10 if failing_node else 0)))
-        after = read_task_cpu_times(lab)
+        after = read_task_cpu_times(reachable)
         requests = json.loads(load.communicate()[0])
     after_warmup = [request for request in requests if request[0] >= requests[0][0] + WARMUP_S]
     latencies_s = np.array([latency_s for _, latency_s, succeeded in after_warmup if succeeded])
@@ -202,9 +204,7 @@ def measure_constant_load(
     return measurement
 
 
-def measure_overload(
-    lab: LocalSwarm, first_per_s: float, last_per_s: float, duration_s: float
-) -> dict[str, Any]:
+def measure_overload(first_per_s: float, last_per_s: float, duration_s: float) -> dict[str, Any]:
     """Ramp up the load and measure the highest throughput in any five-second window."""
     measurement: dict[str, Any] = {
         "first_per_s": first_per_s,
@@ -214,7 +214,7 @@ def measure_overload(
     with measure_interference(duration_s, measurement):
         requests = json.loads(
             start_load_generator(
-                lab, first_per_s, duration_s, 40, "--last-rate", str(last_per_s)
+                first_per_s, duration_s, 40, "--last-rate", str(last_per_s)
             ).communicate()[0]
         )
     ends = np.sort([time_s + latency_s for time_s, latency_s, succeeded in requests if succeeded])
@@ -223,17 +223,17 @@ def measure_overload(
     return measurement
 
 
-def record_light_load(lab: LocalSwarm, folder: Path) -> dict[str, Any]:
+def record_light_load(folder: Path) -> dict[str, Any]:
     """Run `netsim record` at the light load."""
     log = folder / "access.log"
     measurement = {"rate_per_s": LIGHT_RATE_PER_S, "seconds": RECORDING_DURATION_S}
     # This outlasts the recording, even on a busy machine.
-    load = start_load_generator(lab, LIGHT_RATE_PER_S, 10 * RECORDING_DURATION_S, 1)
+    load = start_load_generator(LIGHT_RATE_PER_S, 10 * RECORDING_DURATION_S, 1)
     with log.open("w") as file:
         command = [
-            DOCKER_PATH,
+            "docker",
             "-H",
-            lab.get_socket_url(lab.nodes[0]),
+            get_docker_url(NODES[0]),
             "service",
             "logs",
             "--raw",
@@ -242,7 +242,7 @@ def record_light_load(lab: LocalSwarm, folder: Path) -> dict[str, Any]:
         ]
         follow = subprocess.Popen(command, stdout=file)
     time.sleep(WARMUP_S)
-    hosts = [argument for node in lab.nodes for argument in ("--host", lab.get_socket_url(node))]
+    hosts = [argument for node in NODES for argument in ("--host", get_docker_url(node))]
     with measure_interference(RECORDING_DURATION_S, measurement):
         command = [
             sys.executable,
@@ -274,7 +274,6 @@ def repeat_until_undisturbed(measure_once: Callable[[], dict[str, Any]]) -> dict
 
 
 def run_experiments(
-    lab: LocalSwarm,
     folder: Path,
     load_factors: Sequence[float],
     node_failure_count: int,
@@ -282,25 +281,23 @@ def run_experiments(
 ) -> dict[str, Any]:
     """Record the swarm, then measure it under higher loads, overload and node failures."""
     results: dict[str, Any] = {
-        "light": repeat_until_undisturbed(lambda: record_light_load(lab, folder)),
+        "light": repeat_until_undisturbed(lambda: record_light_load(folder)),
         "loads": [],
         "deaths": [],
     }
     for seed, factor in enumerate(load_factors, 2):
         measurement = repeat_until_undisturbed(
-            lambda rate=factor * LIGHT_RATE_PER_S, seed=seed: measure_constant_load(
-                lab, rate, 40, seed
-            )
+            lambda rate=factor * LIGHT_RATE_PER_S, seed=seed: measure_constant_load(rate, 40, seed)
         )
         results["loads"].append({"factor": factor, **measurement})
-    results["overload"] = measure_overload(lab, 5 * LIGHT_RATE_PER_S, 15 * LIGHT_RATE_PER_S, 50)
+    results["overload"] = measure_overload(5 * LIGHT_RATE_PER_S, 15 * LIGHT_RATE_PER_S, 50)
     time.sleep(3 * WARMUP_S)
     for seed in range(20, 20 + node_failure_count):
         results["deaths"].append(
-            measure_constant_load(lab, 3 * LIGHT_RATE_PER_S, 40, seed, failing_node=NODES[-1])
+            measure_constant_load(3 * LIGHT_RATE_PER_S, 40, seed, failing_node=NODES[-1])
         )
-        lab.set_link_state(NODES[-1], "up")
-        wait_for_tasks(lab, task_count)
+        set_link_state(NODES[-1], "up")
+        wait_for_tasks(task_count)
     return results
 
 
@@ -316,10 +313,11 @@ def main() -> None:
     parser.add_argument("--node-failures", type=int, default=2)
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)
-    with start_swarm(NODES) as lab:
-        deploy_stack(lab, options.stack, options.tasks)
+    shorten_time_slice()
+    with start_swarm(len(NODES), 1, is_native=True):
+        deploy_stack(options.stack, options.tasks)
         results = run_experiments(
-            lab, options.folder, options.loads, options.node_failures, options.tasks
+            options.folder, options.loads, options.node_failures, options.tasks
         )
     (options.folder / "happened.json").write_text(json.dumps(results, indent=1) + "\n")
     print_comparison(options.folder)

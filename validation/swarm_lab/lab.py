@@ -18,6 +18,7 @@ from netsim.network.model.entities import Model
 from validation.namespaces import enter_namespace, restore_namespace
 
 SCRIPT = Path(__file__).with_name("swarm.sh")
+NAMESPACE = os.environ.get("NETNS", "swarm-lab")
 STACK_NAME = "lab"
 POLL_INTERVAL_S, PATIENCE_S = 1.0, 300.0
 #: Tasks as (node number, service), with their counts.
@@ -28,10 +29,12 @@ class LabError(Exception):
     """The lab did not reach the state that a measurement needs."""
 
 
-def run_script(*arguments: object) -> str:
-    """Run `swarm.sh` and return its output. Raises LabError if it fails."""
+def run_script(*arguments: object, **variables: str) -> str:
+    """Return the output of `swarm.sh` with these variables. Raises LabError if it fails."""
     command = [str(SCRIPT), *map(str, arguments)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        command, capture_output=True, text=True, check=False, env=os.environ | variables
+    )
     if done.returncode:
         raise LabError(f"{' '.join(command)} failed: {done.stderr.strip()}")
     return done.stdout
@@ -48,20 +51,40 @@ def wait_until(condition: Callable[[], object], goal: str) -> None:
     raise LabError(f"waited {PATIENCE_S:.0f} s for {goal}")
 
 
+def get_address(node: int) -> str:
+    """Return the IP address of a node. Nodes are numbered from 1."""
+    return f"10.77.0.1{node}"
+
+
+def get_docker_url(node: int) -> str:
+    """Return the URL of a node's Docker API."""
+    return f"tcp://{get_address(node)}:2375"
+
+
+@contextmanager
+def start_swarm(nodes: int, managers: int, *, is_native: bool = False) -> Iterator[None]:
+    """Start a swarm, and move this thread to its network for the duration.
+
+    Native nodes share the host's kernel and run at full speed. The others are guests.
+    """
+    home = os.open("/proc/self/ns/net", os.O_RDONLY)
+    run_script("up", nodes, managers, NATIVE="1" if is_native else "")
+    try:
+        enter_namespace(NAMESPACE)
+        yield
+    finally:
+        restore_namespace(home)
+        run_script("down")
+
+
 @contextmanager
 def start_lab(model: Model) -> Iterator[Lab]:
     """Boot a swarm with a model's nodes, and move this thread to their network for the duration."""
     roles = [node.role for node in model.nodes.values()]
     if roles != sorted(roles) or len(roles) > 9:
         raise LabError("the scenario must have at most nine nodes, and list the managers first")
-    home = os.open("/proc/self/ns/net", os.O_RDONLY)
-    run_script("up", len(roles), roles.count("manager"))
-    try:
-        enter_namespace(os.environ.get("NETNS", "swarm-lab"))
+    with start_swarm(len(roles), roles.count("manager")):
         yield Lab(model)
-    finally:
-        restore_namespace(home)
-        run_script("down")
 
 
 class Lab:
@@ -76,7 +99,7 @@ class Lab:
     def __init__(self, model: Model) -> None:
         self.model = model
         self.numbers = {name: node.index + 1 for name, node in model.nodes.items()}
-        self.addresses = {n: f"10.77.0.1{n}" for n in self.numbers.values()}
+        self.addresses = {n: get_address(n) for n in self.numbers.values()}
         self.crashed: set[int] = set()
         self._managers = [x.index + 1 for x in model.nodes.values() if x.role == "manager"]
         self._node_numbers = {
@@ -91,7 +114,7 @@ class Lab:
 
     def connect(self, node: int | None = None, timeout_s: float = 5) -> docker.APIClient:
         """Return an API client for a node, by default a manager."""
-        url = f"tcp://{self.addresses[node or self.manager or 1]}:2375"
+        url = get_docker_url(node or self.manager or 1)
         return docker.APIClient(url, version="1.47", timeout=timeout_s)
 
     def run_docker(self, *arguments: object) -> str:

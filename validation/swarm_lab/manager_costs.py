@@ -5,7 +5,7 @@ Usage: python -m validation.swarm_lab.manager_costs WORKERS TASKS
 The workers are emulated. They join, send heartbeats, receive tasks and report them as running over
 SwarmKit's gRPC API (api/ca.proto, api/dispatcher.proto), but run no containers and no gossip.
 
-Requires `pip install grpcio cryptography`, in addition to what `local_swarm` needs.
+Requires `pip install grpcio cryptography`, in addition to what native nodes need (`swarm.sh`).
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ import sys
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from pathlib import Path
 from typing import Any
 
+import docker
 import grpc
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
@@ -29,10 +29,9 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from google.protobuf.empty_pb2 import Empty
 from google.protobuf.unknown_fields import UnknownFieldSet
 
-from validation.namespaces import enter_namespace
-from validation.swarm_lab.local_swarm import SWITCH_NAMESPACE, LocalSwarm, start_swarm
+from validation.swarm_lab.lab import get_address, get_docker_url, run_script, start_swarm
 
-MANAGERS = ["manager-1", "manager-2", "manager-3"]
+MANAGERS = (1, 2, 3)
 API = "/docker.swarmkit.v1."
 HEARTBEAT_S, IDLE_S, SETTLE_S = 5, 10, 3
 #: Accepted, preparing, ready and starting come in quick succession, and running comes later.
@@ -138,22 +137,24 @@ async def wait_until(condition: Callable[[], object]) -> None:
             await asyncio.sleep(0.2)
 
 
-def read_usage(pid: int) -> tuple[float, int]:
-    """Return the CPU time (s) and the resident memory (MB) of a process."""
-    fields = Path(f"/proc/{pid}/stat").read_text().split()
+def read_usage(node: int) -> tuple[float, int]:
+    """Return the CPU time (s) and the resident memory (MB) of dockerd, or zeros without it."""
+    fields = run_script("shell", node, "cat /proc/$(cat /run/docker.pid)/stat 2> /dev/null").split()
+    if not fields:
+        return 0, 0
     cpu_s = (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
     return cpu_s, int(fields[23]) * os.sysconf("SC_PAGE_SIZE") // 10**6
 
 
-async def measure(swarm: LocalSwarm, workers: int, tasks: int) -> dict[str, Any]:
+async def measure(workers: int, tasks: int) -> dict[str, Any]:
     """Return the duration of each phase, and each manager's CPU time and memory, leader first."""
-    api, phases = swarm.connect(MANAGERS[0]).api, {}
+    api, phases = docker.APIClient(get_docker_url(1)), {}
 
     async def run_phase(name: str, work: Callable[[], Awaitable[object]]) -> None:
-        start_s, before = time.time(), [read_usage(x.pid)[0] for x in swarm.daemons]
+        start_s, before = time.time(), [read_usage(x)[0] for x in MANAGERS]
         await work()
         await asyncio.sleep(SETTLE_S)
-        after = [read_usage(x.pid) for x in swarm.daemons]
+        after = [read_usage(x) for x in MANAGERS]
         phases[name] = {
             "duration_s": round(time.time() - start_s, 1),
             "cpu_s": [round(x[0] - y, 2) for x, y in zip(after, before, strict=True)],
@@ -167,18 +168,15 @@ async def measure(swarm: LocalSwarm, workers: int, tasks: int) -> dict[str, Any]
 
     async def fail_over() -> None:
         start_s = time.time()
-        swarm.daemons[0].kill()
+        run_script("shell", 1, "kill -KILL $(cat /run/docker.pid)")
         await wait_until(lambda: all(x.synced_s > start_s for x in agents))
 
-    for name in MANAGERS:
-        await asyncio.sleep(1)
-        node, spec = api.inspect_node(name), {"Role": "manager", "Availability": "drain"}
-        api.update_node(node["ID"], node["Version"]["Index"], spec)
-    await wait_until(lambda: all("ManagerStatus" in x for x in api.nodes()))
+    for node in MANAGERS:
+        run_script("docker", 1, "node", "update", "--availability=drain", f"node-{node}")
     await asyncio.sleep(SETTLE_S)
     api.create_network("net", "overlay", ipam={"Config": [{"Subnet": "10.64.0.0/16"}]})
     api.remove_network("ingress")  # Its /24 has no room for that many nodes.
-    cluster, addresses = api.inspect_swarm(), [f"{swarm.get_address(x)}:2377" for x in MANAGERS]
+    cluster, addresses = api.inspect_swarm(), [f"{get_address(x)}:2377" for x in MANAGERS]
     agents = [Agent(cluster["TLSInfo"]["TrustRoot"].encode(), addresses) for _ in range(workers)]
     sessions = []
     for agent in agents:
@@ -190,8 +188,8 @@ async def measure(swarm: LocalSwarm, workers: int, tasks: int) -> dict[str, Any]
     await run_phase("assign", assign)
     await run_phase("report", lambda: asyncio.gather(*(x.report() for x in agents)))
     await run_phase("failover", fail_over)
-    api = swarm.connect(MANAGERS[1]).api
-    order = (1, 2) if api.inspect_node(MANAGERS[1])["ManagerStatus"].get("Leader") else (2, 1)
+    api = docker.APIClient(get_docker_url(2))
+    order = (1, 2) if api.inspect_node("node-2")["ManagerStatus"].get("Leader") else (2, 1)
     for key in ("cpu_s", "rss_mb"):
         phases["failover"][key] = [phases["failover"][key][n] for n in order]
     running = sum(x["Status"]["State"] == "running" for x in api.tasks())
@@ -200,9 +198,8 @@ async def measure(swarm: LocalSwarm, workers: int, tasks: int) -> dict[str, Any]
 
 def main() -> None:
     """Measure one size on a new swarm."""
-    with start_swarm(MANAGERS) as swarm:
-        enter_namespace(SWITCH_NAMESPACE)
-        print(json.dumps(asyncio.run(measure(swarm, *map(int, sys.argv[1:])))), flush=True)
+    with start_swarm(len(MANAGERS), len(MANAGERS), is_native=True):
+        print(json.dumps(asyncio.run(measure(*map(int, sys.argv[1:])))), flush=True)
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ The services of one seed run side by side, and share its drains and activations.
 between nodes at random, and updates slots in random order. To make the outcomes repeatable, the
 constraints of a replicated service allow at most one node, and updates replace all slots at once.
 
-Requires a static busybox, in addition to what `local_swarm` needs.
+It uses the native nodes of `swarm.sh`.
 """
 
 from __future__ import annotations
@@ -20,10 +20,13 @@ import tarfile
 import time
 from typing import Any
 
-from netsim.core.units import parse_duration
-from validation.swarm_lab.local_swarm import LocalSwarm, start_swarm
+import docker
 
-NODES = ["manager-1", "worker-1"]
+from netsim.core.units import parse_duration
+from validation.swarm_lab.lab import get_docker_url, start_swarm
+
+#: The lab's hostname for each node of the scenarios.
+HOSTNAMES = {"manager-1": "node-1", "worker-1": "node-2"}
 SERVICE_COUNT, STEP_COUNT = 12, 12
 #: A step is over when nothing has changed for this long, which exceeds all timers but one hour.
 QUIET_S = 4.5
@@ -96,7 +99,9 @@ def apply_changes(spec: Json, changes: Json) -> Json:
     if "force" in changes:
         task["ForceUpdate"] = time.time_ns() // 10**6
     if "placement" in changes:
-        task["Placement"] = translate_section(changes["placement"])
+        rules = changes["placement"]["constraints"]
+        renamed = [rule.replace("worker-1", HOSTNAMES["worker-1"]) for rule in rules]
+        task["Placement"] = {"Constraints": renamed}
     if "replicas" in changes:
         spec["Mode"] = {"Replicated": {"Replicas": changes["replicas"]}}
     return spec
@@ -105,9 +110,10 @@ def apply_changes(spec: Json, changes: Json) -> Json:
 class Recorder:
     """Sends commands to a swarm, and observes its services."""
 
-    def __init__(self, swarm: LocalSwarm) -> None:
-        self.api = swarm.connect(NODES[0]).api
-        self.daemons = {self.api.inspect_node(x)["ID"]: swarm.connect(x).api for x in NODES}
+    def __init__(self) -> None:
+        clients = [docker.APIClient(get_docker_url(node)) for node in (1, 2)]
+        self.api = clients[0]
+        self.daemons = {client.info()["Swarm"]["NodeID"]: client for client in clients}
         with tarfile.open(fileobj=(image := io.BytesIO()), mode="w", dereference=True) as archive:
             archive.add(str(shutil.which("busybox")), "busybox")
         for daemon in self.daemons.values():
@@ -150,7 +156,7 @@ class Recorder:
 
     def toggle(self, name: str) -> Json:
         """Drain an active node or activate a drained one, and return that operation."""
-        node = self.api.inspect_node(name)
+        node = self.api.inspect_node(HOSTNAMES[name])
         is_active = node["Spec"]["Availability"] == "active"
         spec = node["Spec"] | {"Availability": "drain" if is_active else "active"}
         self.api.update_node(node["ID"], node["Version"]["Index"], spec)
@@ -177,7 +183,7 @@ class Recorder:
         for _ in range(STEP_COUNT):
             at_s = round(time.time() - start_s, 1)
             if rng.random() < (0.6 if drained else 0.3):
-                operation = self.toggle(drained or rng.choice(NODES))
+                operation = self.toggle(drained or rng.choice(list(HOSTNAMES)))
                 commands, drained = dict.fromkeys(services, operation), operation.get("drain")
             else:
                 commands = {name: draw_command(rng, service) for name, service in services.items()}
@@ -193,8 +199,8 @@ class Recorder:
 def main() -> None:
     """Record the sequences of each seed on a new swarm."""
     for seed in sys.argv[1:]:
-        with start_swarm(NODES) as swarm:
-            for row in Recorder(swarm).record(int(seed)):
+        with start_swarm(2, 1, is_native=True):
+            for row in Recorder().record(int(seed)):
                 print(json.dumps(row), flush=True)
 
 

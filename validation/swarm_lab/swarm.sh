@@ -14,8 +14,12 @@
 # gunicorn, Flask, redis-py and psycopg2). They have the stop signals of the official images.
 # Needs root on Debian 12 or later (x86-64), iproute2, e2fsprogs, pip, micromamba and the Docker CLI.
 # PACKAGES adds Debian packages to the images, and FILES a directory tree. NICE sets the priority.
+#
+# With NATIVE=1, `up` and `boot` start namespaces of the host's kernel instead of guests. These nodes
+# run at full speed, for measurements of CPU time. They have no images and cannot be frozen, and need
+# cgroup v1, dockerd, iptables and a static busybox on the host.
 set -eu
-LAB=${LAB:-${TMPDIR:-/tmp}/swarm-lab} NETNS=${NETNS:-swarm-lab} NICE=${NICE:-0}
+LAB=${LAB:-${TMPDIR:-/tmp}/swarm-lab} NETNS=${NETNS:-swarm-lab} NICE=${NICE:-0} NATIVE=${NATIVE:-}
 HERE=$(dirname "$(realpath "$0")")
 
 run() { ip netns exec "$NETNS" "$@"; }
@@ -94,7 +98,13 @@ build() {
   mv "$LAB/uml/disk-1" "$LAB/disk"
 }
 
-boot() {
+boot_native() {
+  mkdir -p "$LAB/native-$1"
+  setsid -f sh -c 'echo $$ > "$0"; exec unshare --net --uts --pid --fork --mount-proc "$@"' \
+    "$LAB/node-$1.pid" "$HERE/native-init.sh" "$1" "$NETNS" "$LAB/native-$1" >> "$LAB/node-$1.log" 2>&1 < /dev/null
+}
+
+boot_guest() {
   run ip tuntap add "tap$1" mode tap 2> /dev/null || true
   run ip link set "tap$1" master br0 up
   # The guest kernel runs in a chroot because it needs the C library of its own Debian release.
@@ -105,6 +115,10 @@ boot() {
     TMPDIR=/dev/shm exec chroot "$0/uml" /usr/bin/linux.uml mem=1400M ubd0=/disk-$1 root=/dev/ubda rw \
       rootflags=barrier=0 init=/init con=null con0=null,fd:1 ssl=null quiet \
       eth0=tuntap,tap$1,02:77:00:00:00:0$1 NODE=$1' "$LAB" "$1" "$NICE" >> "$LAB/node-$1.log" 2>&1 < /dev/null
+}
+
+boot() {
+  if [ "$NATIVE" ]; then boot_native "$1"; else boot_guest "$1"; fi
   for _ in $(seq 90); do docker "$1" version > /dev/null 2>&1 && return; sleep 1; done
   echo "node-$1 did not start; see $LAB/node-$1.log" >&2
   return 1
@@ -114,9 +128,9 @@ up() {
   mkdir -p "$LAB"
   ip netns add "$NETNS"
   run sh -c 'ip link set lo up; ip link add br0 address 02:77:00:00:00:ff up type bridge; ip addr add 10.77.0.1/24 dev br0'
-  [ -e "$LAB/disk" ] || build > /dev/null
+  [ "$NATIVE" ] || [ -e "$LAB/disk" ] || build > /dev/null
   local n role
-  for n in $(seq "${1:-4}"); do cp --sparse=always "$LAB/disk" "$LAB/uml/disk-$n"; boot "$n" & done
+  for n in $(seq "${1:-4}"); do [ "$NATIVE" ] || cp --sparse=always "$LAB/disk" "$LAB/uml/disk-$n"; boot "$n" & done
   wait
   docker 1 swarm init --advertise-addr 10.77.0.11 > /dev/null
   for n in $(seq 2 "${1:-4}"); do
@@ -128,7 +142,11 @@ up() {
 
 down() {
   for n in $(seq 9); do [ ! -e "$LAB/node-$n.pid" ] || crash "$n" || true; done
-  rm -f "$LAB"/uml/disk-*
+  if [ -d "$LAB/native-1" ]; then
+    sleep 2  # A cgroup can be removed once its processes have exited.
+    find /sys/fs/cgroup/*/"$NETNS" -depth -type d -delete || true
+  fi
+  rm -rf "$LAB"/uml/disk-* "$LAB"/native-*
   ip netns delete "$NETNS"
 }
 
