@@ -1,10 +1,9 @@
 """Speed benchmarks of netsim. Run them from the repository root: `python -m benchmarks.NAME`.
 
+- `scale` measures the commands that users wait for, and keeps the figures in `results.json`.
 - `compare_simulators` compares netsim with the simulators in `peers/`, using `measure_case`.
-- `large_swarms`, `scaling` and `cost_estimates` measure whole processes, using `measure_process`.
-- `event_cost`, `connection_setup`, `advice_overhead`, `sweep_scaling` and `access_logs` each
-  measure one component.
-- `generated_scenarios` and `star_transfers` generate the inputs.
-
-`published` and the scripts in `lab/` check accuracy instead of speed (see docs/validation.md).
+- `compare_event_loop` compares the event loops of two checkouts.
+- `cost_estimates` and `event_cost` measure what `data/run_costs.yaml` is fitted to.
+- `large_repository` and `trace_import` measure importers.
+- `realistic_swarms`, `generated_scenarios` and `star_transfers` generate inputs.
 """

@@ -1,6 +1,6 @@
 """Compares the speed of netsim and other simulators on the same workloads.
 
-Usage: `python -m benchmarks.compare_simulators [--rounds 5] [--only PREFIX ...] [--json FILE]`
+Usage: `python -m benchmarks.compare_simulators [--rounds 5] [--only PREFIX ...] [--write]`
 
 Each measurement runs in a new process. The rounds are interleaved and the fastest one counts.
 Compare the ratios, because absolute numbers depend on the machine. Simulators that are not
@@ -21,10 +21,10 @@ from pathlib import Path
 import numpy as np
 from rich.console import Console
 from rich.progress import track
-from rich.table import Table
 
 from benchmarks.measure_process import REPOSITORY_ROOT
 from benchmarks.star_transfers import generate_transfers, write_simgrid_input
+from tools.tables import format_table, write_table
 
 Timing = dict[str, float]
 #: Both mappings are indexed by the title of a benchmark, then by the label of a table row.
@@ -44,27 +44,27 @@ NS3_MODULES = (
 )
 #: The argument of `measure_case` for each row. The first row of a benchmark is the reference.
 NETSIM_CASES = {
-    "packet star (packet hops, CPU time)": {"netsim": "star"},
-    "three-tier chain (requests)": {"netsim": "chain:60"},
-    "transfers, 100 hosts": {"netsim": "fluid:100:10000"},
-    "transfers, 1,000 hosts": {"netsim": "fluid:1000:50000"},
-    "containers (events)": {f"{n:,}": f"scale:{n}:1" for n in (200, 1000, 5000, 20000)},
-    "load, 1,000 containers (events)": {f"{k}x": f"scale:1000:1:{k}" for k in (1, 2, 4)},
-    "duration, chain (events)": {f"{s} s": f"chain:{s}" for s in (10, 40, 160)},
+    "Packet star (packet hops)": {"netsim": "star"},
+    "Three-tier chain (requests)": {"netsim": "chain:60"},
+    "Bulk transfers, 100 hosts (transfers)": {"netsim": "fluid:100:10000"},
+    "Bulk transfers, 300 hosts (transfers)": {"netsim": "fluid:300:15000"},
+    "Two tiers (events)": {
+        f"netsim, {n:,} containers": f"scale:{n}:1" for n in (200, 1000, 5000, 20000)
+    },
 }
 #: The simulator and its arguments for each additional row.
 PEER_CASES = {
-    "packet star (packet hops, CPU time)": {
+    "Packet star (packet hops)": {
         "SimPy": ("simpy", "simpy_star.py 32 0.01"),
         "ns.py": ("ns", "nspy_star.py 32 0.01"),
         "ns-3": ("ns3", "32 0.02"),
     },
-    "three-tier chain (requests)": {
+    "Three-tier chain (requests)": {
         "AsyncFlow, 33 stages": ("asyncflow", "asyncflow_chain.py 2000 20 33"),
         "AsyncFlow, three servers": ("asyncflow", "asyncflow_chain.py 2000 20 8"),
     },
-    "transfers, 100 hosts": {"SimGrid": ("simgrid", "100 10000")},
-    "transfers, 1,000 hosts": {"SimGrid": ("simgrid", "1000 50000")},
+    "Bulk transfers, 100 hosts (transfers)": {"SimGrid": ("simgrid", "100 10000")},
+    "Bulk transfers, 300 hosts (transfers)": {"SimGrid": ("simgrid", "300 15000")},
 }
 #: Without ACK traffic and TCP windows, SimGrid solves the same max-min problem as netsim.
 SIMGRID_OPTIONS = (
@@ -160,8 +160,7 @@ def measure_fastest_rounds(commands: CommandTable, rounds: int) -> TimingTable:
     steps = [(title, label) for title, rows in commands.items() for label in rows]
     for title, label in track(steps * rounds, "Measuring", console=Console(stderr=True)):
         timing = run_timing_command(commands[title][label])
-        timing["time_s"] = timing["cpu_s" if "CPU time" in title else "wall_s"]
-        timing["per_s"] = timing["events" if "(events)" in title else "work"] / timing["time_s"]
+        timing["per_s"] = timing["events" if "(events)" in title else "work"] / timing["cpu_s"]
         if label not in fastest[title] or timing["per_s"] > fastest[title][label]["per_s"]:
             fastest[title][label] = timing
     return fastest
@@ -177,27 +176,23 @@ def compare_end_times(work_dir: Path) -> dict[int, float]:
     return differences
 
 
-def print_timings(title: str, timings: dict[str, Timing]) -> None:
-    """Print the table of one benchmark. The slowdown is relative to the first row."""
-    table = Table("", "Per second", "Events/s", "Time (s)", "Peak MB", "Slowdown", title=title)
-    reference_per_s = next(iter(timings.values()))["per_s"]
-    for label, timing in timings.items():
-        table.add_row(
-            label,
-            f"{timing['per_s']:,.0f}",
-            f"{timing['events'] / timing['time_s']:,.0f}" if "events" in timing else "",
-            f"{timing['time_s']:.2f}",
-            f"{timing['peak_bytes'] / 1e6:.0f}" if "peak_bytes" in timing else "",
-            f"{reference_per_s / timing['per_s']:.2f}x",
-        )
-    Console().print(table)
+def format_timings(timings: TimingTable) -> str:
+    """Return the table of all benchmarks. Each one's times are relative to its first row."""
+    rows = []
+    for title, by_label in timings.items():
+        first_per_s = next(iter(by_label.values()))["per_s"]
+        for index, (label, timing) in enumerate(by_label.items()):
+            per_s = float(f"{timing['per_s']:.2g}")
+            ratio = first_per_s / timing["per_s"]
+            rows.append(["" if index else title, label, f"{per_s:,.0f}", f"{ratio:.1f}"])
+    return format_table(["Workload (unit)", "Simulator", "Per CPU second", "Relative time"], rows)
 
 
 def main() -> None:
     """Run the selected benchmarks and print their tables."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--json", type=Path, help="file to save the measurements to")
+    parser.add_argument("--write", action="store_true", help="update docs/benchmarks.md")
     parser.add_argument("--only", nargs="+", default=[""], help="prefixes of the benchmarks to run")
     parser.add_argument("--python", action="append", default=[], metavar="MODULE=PATH")
     options = parser.parse_args()
@@ -206,15 +201,13 @@ def main() -> None:
         commands, missing = build_commands(Path(directory), python_by_module, tuple(options.only))
         timings = measure_fastest_rounds(commands, options.rounds)
         differences = compare_end_times(Path(directory))
-    for title, rows in timings.items():
-        print_timings(title, rows)
+    print(format_timings(timings))
     if missing:
         print("Skipped because they are not installed: " + "; ".join(missing))
     for host_count, difference in differences.items():
         print(f"{host_count} hosts: end times differ from SimGrid's by at most {difference:.1e}")
-    if options.json:
-        document = {"cases": timings, "missing": missing, "end_time_differences": differences}
-        options.json.write_text(json.dumps(document, indent=1) + "\n", encoding="utf-8")
+    if options.write:
+        write_table("benchmarks.compare_simulators", format_timings(timings))
 
 
 if __name__ == "__main__":

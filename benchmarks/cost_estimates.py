@@ -21,10 +21,11 @@ from rich.table import Table
 
 from benchmarks.generated_scenarios import (
     generate_four_services,
+    generate_leader_failure,
+    generate_rack_failure,
     generate_single_service,
     generate_two_tier,
 )
-from benchmarks.large_swarms import SWARM_CASES
 from benchmarks.measure_process import measure_process
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
@@ -44,10 +45,12 @@ def list_cases() -> Iterator[tuple[str, Path | str, int]]:
         limits = check_limits(build_model(scenario, audit=True))
         if not any(limit.blocks_simulation for limit in limits):
             yield path.stem, path, scenario.runs
-    for name, case in SWARM_CASES.items():
-        if not case.use_cli:
-            yield name, case.scenario_yaml, case.runs
-    yield "3,000 nodes, one crashes", generate_single_service(3000, crash="worker-7"), 1
+    for nodes in (1000, 3000, 10_000):
+        yield f"{nodes:,} nodes", generate_single_service(nodes), 1
+    for nodes in (1000, 3000):
+        yield f"{nodes:,} nodes, one crashes", generate_single_service(nodes, crash="worker-7"), 1
+    yield "1,000 idle nodes lose a rack", generate_rack_failure(1000), 1
+    yield "10 nodes lose the leader, 200 runs", generate_leader_failure(10), 200
     yield "1,000 nodes, 10 runs", generate_single_service(1000), 10
     for tasks_per_node, rate_per_s in ((1, 1000), (100, 1000), (10, 30_000)):
         name = f"1,000 nodes, {1000 * tasks_per_node:,} tasks, {rate_per_s:,} req/s"
@@ -57,7 +60,7 @@ def list_cases() -> Iterator[tuple[str, Path | str, int]]:
     for nodes, crash in ((200, "rack=b"), (600, "rack=b"), (2000, "worker-7")):
         name = f"{nodes:,} nodes, four services, {crash} crashes"
         yield name, generate_four_services(nodes, 3, crash), 1
-    for containers, duration_s in ((5000, 2), (20_000, 1)):
+    for containers, duration_s in ((200, 60), (5000, 2), (20_000, 1)):
         name = f"{containers:,} containers for {duration_s} s"
         yield name, generate_two_tier(containers, duration_s), 1
 

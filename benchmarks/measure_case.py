@@ -7,7 +7,7 @@ Usage: `python -m benchmarks.measure_case CASE`, where CASE is one of:
 - `scale:CONTAINERS:SECONDS[:LOAD_FACTOR]`
 - `fluid:HOSTS:TRANSFERS[:END_TIMES_FILE]`
 
-Like the programs in `peers/`, it reports `work` (packet hops, requests or transfers) and `wall_s`.
+Like the programs in `peers/`, it reports `work` (packet hops, requests or transfers) and `cpu_s`.
 """
 
 from __future__ import annotations
@@ -44,11 +44,11 @@ def time_packet_star() -> dict[str, float]:
 def time_requests(scenario: Scenario) -> dict[str, float]:
     """Time one run of a scenario on the fast engine, including building the model."""
     precompile_engine()
-    start_s, start_cpu_s = time.perf_counter(), time.process_time()
+    start_s = time.process_time()
     record = get_simulator("fast")(scenario, build_model(scenario), 1, 0)
-    wall_s, cpu_s = time.perf_counter() - start_s, time.process_time() - start_cpu_s
+    cpu_s = time.process_time() - start_s
     completed = sum(workload.completed_in_measured_period for workload in record.workloads.values())
-    return {"work": completed, "events": record.events, "wall_s": wall_s, "cpu_s": cpu_s}
+    return {"work": completed, "events": record.events, "cpu_s": cpu_s}
 
 
 def time_transfers(host_count: int, count: int, end_times_path: str = "") -> dict[str, float]:
@@ -56,17 +56,17 @@ def time_transfers(host_count: int, count: int, end_times_path: str = "") -> dic
     # The first call loads the compiled code.
     FluidSimulation(np.full(8, LINK_BYTES_PER_S), generate_transfers(4, 20)).advance()
     transfers = generate_transfers(host_count, count)
-    start_s = time.perf_counter()
+    start_s = time.process_time()
     simulation = FluidSimulation(np.full(2 * host_count, LINK_BYTES_PER_S), transfers)
     simulation.advance()
-    wall_s = time.perf_counter() - start_s
+    cpu_s = time.process_time() - start_s
     if end_times_path:
         np.savetxt(end_times_path, simulation.ends_s, "%.17g")
-    return {"work": count, "wall_s": wall_s}
+    return {"work": count, "cpu_s": cpu_s}
 
 
 def measure_case(case: str) -> dict[str, float]:
-    """Return the work, wall time and peak memory of a case. The module docstring lists them."""
+    """Return the work, CPU time and peak memory of a case. The module docstring lists them."""
     match case.split(":"):
         case ["star"]:
             timing = time_packet_star()

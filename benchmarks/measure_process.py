@@ -28,21 +28,18 @@ class ProcessUsage(NamedTuple):
     engine: str
 
 
-def measure_process(scenario: Path | str, runs: int = 1, *, use_cli: bool = False) -> ProcessUsage:
+def measure_process(scenario: Path | str, runs: int = 1) -> ProcessUsage:
     """Simulate a scenario without advice in a new process.
 
     Args:
         scenario: The path of a scenario file, or its YAML text.
         runs: The number of runs.
-        use_cli: Call `netsim run --out`, which also writes the report, instead of `netsim.run`.
     """
     with tempfile.TemporaryDirectory() as directory:
         path = scenario if isinstance(scenario, Path) else Path(directory) / "swarm.yaml"
         if isinstance(scenario, str):
             path.write_text(scenario, encoding="utf-8")
         command = [sys.executable, "-m", "benchmarks.measure_process", str(path), str(runs)]
-        if use_cli:
-            command.append(directory)
         # An installed package has bytecode, so the time to compile the sources must not count.
         env = os.environ | {"PYTHONDONTWRITEBYTECODE": "", "NETSIM_ADVICE": "none"}
         start_s = _get_children_cpu_s()
@@ -61,16 +58,8 @@ def _read_peak_memory_mib() -> float:
     return int(status.partition("VmHWM:")[2].split()[0]) / 1024
 
 
-def _simulate_and_print_usage(path: str, runs: str, out_dir: str | None = None) -> None:
-    if out_dir is None:
-        manifest = netsim.run(path, runs=int(runs)).to_dict()["manifest"]
-    else:
-        from netsim.cli.main import main  # Its import time must count only in this case.
-
-        sys.argv[1:] = ["run", path, "--runs", runs, "--out", out_dir]
-        if exit_code := main():
-            sys.exit(exit_code)
-        manifest = json.loads((Path(out_dir) / "result.json").read_bytes())["manifest"]
+def _simulate_and_print_usage(path: str, runs: str) -> None:
+    manifest = netsim.run(path, runs=int(runs)).to_dict()["manifest"]
     print(json.dumps([_read_peak_memory_mib(), manifest["events"], manifest["engine"]]))
 
 

@@ -75,12 +75,12 @@ def main(rate_per_s: float, duration_s: int, stages: int) -> None:
         path = Path(folder) / "chain.yml"
         path.write_text(format_scenario(rate_per_s, duration_s, stages))
         runner = SimulationRunner.from_yaml(env=simpy.Environment(), yaml_path=path)
-        start_s = time.perf_counter()
+        start_s = time.process_time()
         results = runner.run()
-        wall_s = time.perf_counter() - start_s
+        cpu_s = time.process_time() - start_s
     stats = {getattr(k, "value", k): v for k, v in results.get_latency_stats().items()}
     completed = int(stats["total_requests"])
-    print(json.dumps({"work": completed, "events": completed * stages, "wall_s": wall_s}))
+    print(json.dumps({"work": completed, "events": completed * stages, "cpu_s": cpu_s}))
 
 
 if __name__ == "__main__":

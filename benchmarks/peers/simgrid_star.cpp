@@ -1,9 +1,9 @@
 // Transfers over a star of hosts in SimGrid, with plain max-min sharing:
 //   simgrid_star FILE --cfg=network/crosstraffic:0 --cfg=network/model:CM02 --log=root.thres:error
 // FILE: "hosts transfers", then a line "start_s from to bytes" for each transfer in order of starts.
-// Prints {"work": transfers, "wall_s": seconds}. A second file argument receives the end time of
+// Prints {"work": transfers, "cpu_s": seconds}. A second file argument receives the end time of
 // each transfer.
-#include <chrono>
+#include <ctime>
 #include <fstream>
 #include <iostream>
 #include <simgrid/s4u.hpp>
@@ -47,10 +47,10 @@ int main(int argc, char** argv) {
     for (auto& comm : running)
       comm->wait();
   });
-  const auto began = std::chrono::steady_clock::now();
+  const auto began = std::clock();
   engine.run();
-  const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - began;
-  std::cout << "{\"work\": " << count << ", \"wall_s\": " << wall.count() << "}" << std::endl;
+  const double cpu_s = static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC;
+  std::cout << "{\"work\": " << count << ", \"cpu_s\": " << cpu_s << "}" << std::endl;
   if (argc > 2) {
     std::ofstream output(argv[2]);
     output.precision(17);

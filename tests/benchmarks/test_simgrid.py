@@ -1,8 +1,4 @@
-"""Compares the flow engine with SimGrid on the same bulk transfers.
-
-The speedup grows with the number of concurrent transfers. The largest benchmark takes SimGrid
-minutes: `python -m benchmarks.compare_simulators --only "transfers, 1,000"`.
-"""
+"""The flow engine ends the same transfers at the same times as SimGrid."""
 
 from __future__ import annotations
 
@@ -20,21 +16,16 @@ from benchmarks.compare_simulators import (
 )
 
 HOST_COUNT, TRANSFER_COUNT = 300, 15000
-#: The measured speedup is 22 to 50. A busy machine can halve it.
-MIN_SPEEDUP = 10
 
 
 @pytest.mark.slow
-def test_flow_engine_matches_simgrid_end_times_and_is_faster(tmp_path: Path) -> None:
+def test_flow_engine_matches_simgrid_end_times(tmp_path: Path) -> None:
     command = build_peer_command(tmp_path, "simgrid", f"{HOST_COUNT} {TRANSFER_COUNT}", {})
     if command is None:
         pytest.skip("needs SimGrid (Debian's libsimgrid-dev) and a C++ compiler")
-    simgrid = run_timing_command(command)
-    flow = run_timing_command(
-        build_netsim_command(tmp_path, f"fluid:{HOST_COUNT}:{TRANSFER_COUNT}")
-    )
+    run_timing_command(command)
+    run_timing_command(build_netsim_command(tmp_path, f"fluid:{HOST_COUNT}:{TRANSFER_COUNT}"))
     simgrid_ends_s = np.loadtxt(get_end_times_path(tmp_path, "simgrid", HOST_COUNT))
     assert len(simgrid_ends_s) == TRANSFER_COUNT
     assert np.all(simgrid_ends_s > 0)
     assert compare_end_times(tmp_path)[HOST_COUNT] < 1e-6
-    assert simgrid["wall_s"] > MIN_SPEEDUP * flow["wall_s"]

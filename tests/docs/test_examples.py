@@ -14,8 +14,6 @@ import yaml
 from tests.docs.pages import PAGES, CodeBlock, read_code_blocks
 from tests.helpers import NETSIM_IMPORT_DIR, REPO_ROOT
 
-#: These pages explain how to repeat measurements, which takes hours or needs a real swarm.
-MEASUREMENT_PAGES = {"benchmarks.md"}
 FAST_PAGES = {"commands.md", "result.md"}
 PAGE_THAT_EDITS_THE_SOURCE = "internals/extending.md"
 
@@ -38,8 +36,7 @@ def run_block(block: CodeBlock, directory: Path) -> subprocess.CompletedProcess[
     [
         pytest.param(page, marks=() if page in FAST_PAGES else pytest.mark.slow)
         for page in PAGES
-        if page not in MEASUREMENT_PAGES
-        and any(block.is_executable for block in read_code_blocks(page))
+        if any(block.is_executable for block in read_code_blocks(page))
     ],
 )
 def test_examples_give_the_documented_exit_code_and_output(page: str, tmp_path: Path) -> None:

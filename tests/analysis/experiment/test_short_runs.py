@@ -9,11 +9,15 @@ from pathlib import Path
 import pytest
 
 import netsim
-from benchmarks.early_stopping import MEAN_LATENCY_S, count_covering_intervals, load_single_queue
 from netsim.analysis.experiment import short_runs
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
+from tests.analysis.experiment.single_queue import (
+    MEAN_LATENCY_S,
+    count_covering_intervals,
+    load_single_queue,
+)
 from tests.analysis.experiments import set_effort
 from tests.helpers import SECOND_PS
 
@@ -131,8 +135,7 @@ def test_nearly_saturated_queue_is_not_measured_in_short_runs(run_queue: QueueRu
 
 @pytest.mark.slow
 def test_intervals_keep_their_coverage_when_runs_stop_early(tmp_path: Path) -> None:
-    # `python -m benchmarks.early_stopping` does this with 400 seeds. If the coverage is 93%, fewer
-    # than 50 of 60 intervals cover the answer with a probability of 0.3%.
+    # At a coverage of 93%, fewer than 50 of 60 cover the answer with a probability of 0.3%.
     covering, stopped_early = count_covering_intervals(tmp_path, range(60))
 
     assert covering >= 50

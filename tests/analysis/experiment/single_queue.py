@@ -1,7 +1,5 @@
 """Measures whether stopping early keeps the coverage of the 95% confidence intervals.
 
-Usage: `python -m benchmarks.early_stopping [--seeds 400]`
-
 The scenario is an M/M/1 queue, whose mean response time is known. It is treated as a large
 scenario. Its first short runs reach the target precision for only some of the seeds, which is the
 hardest case: stopping then favors the intervals that are narrow by chance.
@@ -9,10 +7,8 @@ hardest case: stopping then favors the intervals that are narrow by chance.
 
 from __future__ import annotations
 
-import argparse
 from collections.abc import Iterable
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from unittest import mock
 
 import netsim
@@ -59,18 +55,3 @@ def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, i
             covering += (mean.low or 0) <= MEAN_LATENCY_S <= (mean.high or 0)
             stopped_early += result.manifest.precision is not None
     return covering, stopped_early
-
-
-def main() -> None:
-    """Print the coverage."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seeds", type=int, default=400)
-    seeds = parser.parse_args().seeds
-    with TemporaryDirectory() as folder:
-        covering, stopped_early = count_covering_intervals(Path(folder), range(seeds))
-    print(f"{covering} of {seeds} intervals ({covering / seeds:.1%}) cover the true mean latency.")
-    print(f"{stopped_early} simulations stopped early.")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,0 +1,206 @@
+"""Measures the CPU time and peak memory of `netsim run` and `netsim sweep` on swarms of all sizes.
+
+Usage: `python -m benchmarks.scale [CASE ...] [--baseline CHECKOUT]`
+
+Each case is a new process with default options and one job. Its figures go to `results.json` and to
+the table in docs/benchmarks.md as soon as it ends. With `--baseline`, another checkout runs the
+same input, and the ratios are printed. Its figures are kept in `out/baseline.json` and reused.
+Use an idle Linux machine.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import resource
+import subprocess
+import sys
+import tempfile
+from functools import cache
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from benchmarks.realistic_swarms import generate_yaml
+from tools.examples import EXAMPLE_FILES
+from tools.tables import ROOT, format_table, write_table
+
+RESULTS_FILE, BASELINE_FILE = ROOT / "benchmarks/results.json", ROOT / "out/baseline.json"
+GENERATED = ("small", "medium", "large")
+CASES = (
+    "quickstart",
+    "datacenter",
+    "racks",
+    "network-heavy",
+    "one-application",
+    *GENERATED,
+    "sweep",
+)
+EXIT_CODES_WITH_RESULT = (0, 98, 99)
+COMPILE_ENGINE = """from netsim.simulation.runner.precompile import precompile_engine
+precompile_engine(everything=True)"""
+Figures = dict[str, Any]
+
+
+class BenchmarkError(Exception):
+    """A command ended without a result."""
+
+
+class Settings(NamedTuple):
+    """The version to measure, the CPU time at which a command is stopped, and the sweep's size."""
+
+    checkout: Path
+    max_cpu_s: int
+    points: int
+
+
+def write_input(case: str, points: int, folder: Path) -> list[str]:
+    """Write the files of a case, and return the arguments of its command."""
+    if case == "sweep":
+        write_input("medium", points, folder)
+        vary = {"services.t01-api1.replicas": [100 + 5 * point for point in range(points)]}
+        sweep = {"sweep": {"scenario": "swarm.yaml", "vary": vary}}
+        (folder / "sweep.yaml").write_text(json.dumps(sweep), encoding="utf-8")
+        return ["sweep", "sweep.yaml", "--no-cache"]
+    file = EXAMPLE_FILES.get(case, ROOT / f"benchmarks/scenarios/{case}.yaml")
+    text = generate_yaml(case) if case in GENERATED else file.read_text(encoding="utf-8")
+    (folder / "swarm.yaml").write_text(text, encoding="utf-8")
+    return ["run", "swarm.yaml"]
+
+
+@cache
+def prepare_checkout(checkout: Path) -> dict[str, str]:
+    """Compile a checkout's engine, so that no case pays for it, and return its environment."""
+    env = {key: value for key, value in os.environ.items() if key != "NETSIM_ADVICE"}
+    env |= {"PYTHONPATH": str(checkout / "sim"), "PYTHONDONTWRITEBYTECODE": ""}
+    subprocess.run([sys.executable, "-c", COMPILE_ENGINE], env=env, check=True)
+    return env
+
+
+def time_command(arguments: list[str], folder: Path, settings: Settings) -> Figures:
+    """Run netsim with its output in `result.json`. Raises BenchmarkError if it fails."""
+    env = prepare_checkout(settings.checkout)
+    command = [sys.executable, "-m", "netsim", *arguments, "--jobs=1", "--format=json"]
+    with (
+        (folder / "result.json").open("w") as output,
+        subprocess.Popen(
+            command, cwd=folder, env=env, stdout=output, stderr=subprocess.PIPE, text=True
+        ) as process,
+    ):
+        resource.prlimit(process.pid, resource.RLIMIT_CPU, (settings.max_cpu_s,) * 2)
+        log = process.stderr.read()
+        _, status, usage = os.wait4(process.pid, 0)
+    cpu_s = usage.ru_utime + usage.ru_stime
+    is_stopped = os.waitstatus_to_exitcode(status) not in EXIT_CODES_WITH_RESULT
+    if is_stopped and cpu_s < 0.95 * settings.max_cpu_s:
+        raise BenchmarkError(f"no result from {settings.checkout}:\n{log}")
+    return {
+        "cpu_s": round(cpu_s, 1),
+        "peak_mib": usage.ru_maxrss // 1024,
+        "is_stopped": is_stopped,
+    }
+
+
+def read_answer(file: Path) -> Figures:
+    """Return the size of the swarm, the verdict and the max load in a result file."""
+    result = json.loads(file.read_bytes())
+    summary, setup = result["summary"], result["setup"]
+    return {
+        "nodes": sum(group["count"] for group in setup["nodes"]),
+        "tasks": sum(service["tasks"] for service in setup["services"]),
+        "load_rps": summary["load_rps"],
+        "verdict": summary["result"],
+        "max_load_rps": (summary["capacity"] or {}).get("rps"),
+    }
+
+
+def measure(case: str, settings: Settings) -> Figures:
+    """Return the figures of one case. The CPU time of the sweep is per point."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        figures = time_command(write_input(case, settings.points, folder), folder, settings)
+        if case == "sweep":
+            per_point_s = round(figures["cpu_s"] / settings.points, 1)
+            return figures | {"cpu_s": per_point_s, "points": settings.points}
+        return figures if figures["is_stopped"] else figures | read_answer(folder / "result.json")
+
+
+def read_results(file: Path) -> dict[str, Figures]:
+    """Return the figures in a file, or none if it does not exist."""
+    return json.loads(file.read_bytes()) if file.exists() else {}
+
+
+def save_result(file: Path, key: str, figures: Figures) -> None:
+    """Add or replace one entry of a file."""
+    file.parent.mkdir(exist_ok=True)
+    text = json.dumps(read_results(file) | {key: figures}, indent=1)
+    file.write_text(text + "\n", encoding="utf-8")
+
+
+def _format_rps(value: float | None) -> str:
+    return "-" if value is None else f"{float(f'{value:.3g}'):,.0f}"
+
+
+def format_results(results: dict[str, Figures]) -> str:
+    """Return the table of the cases that have been measured."""
+    rows = []
+    for case in filter(results.__contains__, CASES):
+        each = results[case]
+        rps = each.get("max_load_rps") or {}
+        value, low, high = (_format_rps(rps.get(key)) for key in ("value", "low", "high"))
+        rows.append(
+            [
+                f"`{case}`" + (f", per point of {each['points']}" if "points" in each else ""),
+                *(
+                    f"{each[key]:,.0f}" if key in each else "-"
+                    for key in ("nodes", "tasks", "load_rps")
+                ),
+                "over " * each["is_stopped"] + f"{each['cpu_s']:,.0f} s",
+                f"{each['peak_mib']:,} MiB",
+                each.get("verdict", "-"),
+                f"{value} ({low} to {high})" if rps else "-",
+            ]
+        )
+    header = "Case", "Nodes", "Tasks", "Load (req/s)", "CPU time", "Peak memory", "Verdict"
+    return format_table([*header, "Max load (req/s, 95% CI)"], rows)
+
+
+def compare_with_baseline(case: str, figures: Figures, baseline: Settings) -> str:
+    """Return the baseline's figures and the ratios to them, measuring it only the first time."""
+    key = f"{case}, {baseline}"
+    old = read_results(BASELINE_FILE).get(key)
+    if old is None:
+        save_result(BASELINE_FILE, key, old := measure(case, baseline))
+    cpu, memory = (figures[name] / old[name] for name in ("cpu_s", "peak_mib"))
+    return f"  baseline: {json.dumps(old)}\n  ratios: CPU time {cpu:.2f}, peak memory {memory:.2f}"
+
+
+def main() -> int:
+    """Measure the cases, and return 1 if one of them gave no result."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("cases", nargs="*", default=CASES, help=", ".join(CASES))
+    parser.add_argument("--baseline", type=Path, metavar="CHECKOUT")
+    parser.add_argument("--max-cpu-s", type=int, default=1800, help="stop a command at this time")
+    parser.add_argument("--points", type=int, default=20, help="size of the sweep")
+    args, exit_code = parser.parse_args(), 0
+    if unknown := [case for case in args.cases if case not in CASES]:
+        parser.error(f"unknown case {unknown[0]}; choose from {', '.join(CASES)}")
+    if args.baseline and not (args.baseline / "sim/netsim").is_dir():
+        parser.error(f"{args.baseline} is not a checkout of netsim")
+    settings = Settings(ROOT, args.max_cpu_s, args.points)
+    for case in args.cases:
+        try:
+            save_result(RESULTS_FILE, case, figures := measure(case, settings))
+            write_table("benchmarks.scale", format_results(read_results(RESULTS_FILE)))
+            print(f"{case}: {json.dumps(figures)}", flush=True)
+            if args.baseline:
+                baseline = settings._replace(checkout=args.baseline.resolve())
+                print(compare_with_baseline(case, figures, baseline), flush=True)
+        except BenchmarkError as error:
+            print(f"{case}: {error}", file=sys.stderr)
+            exit_code = 1
+    return exit_code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
