@@ -52,6 +52,6 @@ def fixed_timer_phases(monkeypatch: pytest.MonkeyPatch) -> None:
 def fixed_backend_order(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make every node list the initial tasks as if they had started one by one, in slot order."""
     monkeypatch.setattr(
-        "netsim.simulation.dataplane.setup.flow_tables.sample_backend_orders",
-        lambda task_nodes, node_count, key: np.arange(len(task_nodes))[None],
+        "netsim.simulation.dataplane.setup.backend_order.BackendOrders.sample",
+        lambda self, node: np.arange(len(self._numbers)),
     )

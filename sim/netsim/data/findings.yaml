@@ -495,8 +495,8 @@ simulation:
     fix: Increase `duration` to see the figures of the whole event.
   short-warmup:
     title: Warm-up is too short
-    messages: [run_warning.short_warmup]
-    why: Latency was still changing when the measurement began, which biases the result.
+    messages: [run_warning.short_warmup, run_warning.tables_partly_filled]
+    why: Latency or a connection table was still changing when the measurement began, which biases the result.
     fix: Set a longer warmup.
   contradicts-measurement:
     title: Simulation contradicts a measurement

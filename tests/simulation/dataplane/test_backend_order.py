@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from numpy.typing import ArrayLike
 
-from netsim.simulation.dataplane.setup.backend_order import sample_backend_orders
+from netsim.simulation.dataplane.setup.backend_order import BackendOrders
 from tests.helpers import load_scenario_text, simulate_with_log
 
 #: The last bytes of six tasks' addresses on five nodes (Docker 20.10, `ipvsadm -Ln --nosort`).
@@ -29,6 +29,10 @@ nodes: {{n: {{role: manager, count: 4, cores: 4}}}}
 services: {{web: {{replicas: 24, ports: ['80:80'], ipvs: {{scheduler: {scheduler}}}}}}}
 load: {{users: {{from: outside, to: 'web:80', rate: {{constant: 97/s}}, connection: {connection}}}}}
 """
+
+
+def sample_backend_orders(task_nodes: list[int], node_count: int, key: int) -> np.ndarray:
+    return np.array([*map(BackendOrders(task_nodes, node_count, key).sample, range(node_count))])
 
 
 def compute_mean_kendall_tau(orders: ArrayLike) -> float:
@@ -55,8 +59,9 @@ def test_lists_of_five_nodes_are_as_similar_as_real_ones() -> None:
 
 def test_large_swarm_is_between_one_order_and_a_shuffle() -> None:
     """With four connections from each of 88 nodes, these would reach 4 and 199 of 276 tasks."""
-    orders = [sample_backend_orders(np.arange(276) % 88, 200, key) for key in range(10)]
+    orders = [sample_backend_orders([n % 88 for n in range(276)], 200, key) for key in range(10)]
     assert all((np.sort(each) == np.arange(276)).all() for each in orders)
+    assert len(np.unique(orders[0], axis=0)) == 200
     assert 50 < np.mean([len(set(each[:88, :4].ravel())) for each in orders]) < 170
 
 

@@ -21,6 +21,7 @@ from netsim.network.limits.connections import (
     SNAT_PORT_COUNT,
     check_ephemeral_port_exhaustion,
     check_ipvs_idle_timeout,
+    check_masquerade_port_exhaustion,
     check_snat_port_exhaustion,
     estimate_connection_usage,
     find_service_behind_routing_mesh,
@@ -153,6 +154,24 @@ def _share_among_tasks(
             yield _Namespace(model.tasks[name].node.name, name), 1 / len(names), ports
 
 
+def estimate_admitted_shares(model: Model) -> dict[PathTuple, float]:
+    """Return the share of new connections that find room, for the flows that fill a table."""
+    hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
+    sizes = {name: x.profile.kernel["nf_conntrack_max"] for name, x in model.nodes.items()}
+    shares = [
+        (path, sizes[namespace.node] / sum(entries.values()))
+        for namespace, entries in _estimate_entries(model, hold_s, sizes).items()
+        for path in entries
+    ]
+    for rule in (
+        check_snat_port_exhaustion,
+        check_ephemeral_port_exhaustion,
+        check_masquerade_port_exhaustion,
+    ):
+        shares += ((x.key_path, x.max / x.used) for x in rule(model) if x.max and x.used)
+    return {path: x for path, x in sorted(shares, key=lambda each: -each[1]) if x < 1}
+
+
 def find_exhausted_connection_table(model: Model) -> Limit | None:
     """Find a connection table that runs out during the simulated time.
 
@@ -167,13 +186,14 @@ def find_exhausted_connection_table(model: Model) -> Limit | None:
     """
     timeouts = load_conntrack_timeouts_ps()
     simulated_ps = model.scenario.duration + model.scenario.warmup_ps
+    is_cold = model.scenario.start == "cold"
     for rule, timeout_name in (
         (check_conntrack_table_capacity, "time_wait"),
         (check_snat_port_exhaustion, "time_wait"),
         (check_ephemeral_port_exhaustion, "client_time_wait"),
     ):
-        # A run that is shorter than the timeout reaches only part of the steady-state usage.
-        fraction = min(1.0, simulated_ps / timeouts[timeout_name])
+        # A cold run that is shorter than the timeout reaches only part of the steady-state usage.
+        fraction = min(1.0, simulated_ps / timeouts[timeout_name]) if is_cold else 1.0
         for limit in rule(model):
             if (
                 limit.max is not None

@@ -13,6 +13,9 @@ short_warmup: >-
   The warm-up of {{ warmup_s | duration }} is too short for {{ workload }}
   {%- if others %} and {{ others | length | plural("other workload") }}: the{% else %}: its{% endif %} latency takes another
   {{ transient_s | duration }} to settle. Pass `--set warmup={{ "%g" | format(suggested_s) }}s`.
+tables_partly_filled: >-
+  The connection rate is so high that the runs start with only {{ share | percent }} of the closed
+  connections that conntrack would hold. Pass `--set warmup=120s` to fill the tables.
 measured_latency: >-
   The simulation contradicts a measurement: at {{ rps | rps }}, the p50 of "{{ workload }}" was
   {{ measured_s | duration }} in the real system and is {{ simulated_s | duration }} here. Unless you have

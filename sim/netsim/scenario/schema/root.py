@@ -46,6 +46,7 @@ from netsim.scenario.schema.types import (
     ValidatedName,
     ValueParser,
     build_any_of_json_schema,
+    choice,
     make_integer_range_parser,
     make_schema_error,
     wrap_in_list,
@@ -130,6 +131,12 @@ class Scenario(SchemaModel):
         default=None,
         description="Simulated time before measurement starts at t = 0. Default: 10% of "
         "`duration`, but at least 5s.",
+    )
+    start: Annotated[str, choice("steady", "cold")] = Field(
+        default="steady",
+        description="State in which the warm-up begins. `steady`: the load of t = 0 has been "
+        "running for a long time, so pools are open, connection tables are filled and round robins "
+        "have moved on. `cold`: the services have just been deployed and have no connections.",
     )
     runs: Annotated[int, make_integer_range_parser(1, 10_000)] = Field(
         default=5,

@@ -19,7 +19,7 @@ from netsim.scenario.schema.root import Scenario
 #: The supported fields of each class of the scenario schema, separated by spaces.
 SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     Scenario: (
-        "netsim name description stack env_file seed duration warmup runs precision "
+        "netsim name description stack env_file seed duration warmup start runs precision "
         "max_runs max_time swarm nodes hypervisors cluster_store fabric outside networks "
         "services replica_sets containers load thresholds extension"
     ),

@@ -34,6 +34,7 @@ from netsim.simulation.dataplane.health_checks import start_health_checks
 from netsim.simulation.dataplane.proxies import start_proxies
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.state import DataPlaneState
+from netsim.simulation.dataplane.steady_start import install_steady_state
 from netsim.simulation.dataplane.tables.ids import ResourceId
 
 REQUEST_DRAIN_STEP_PS = PS_PER_S // 10
@@ -96,6 +97,7 @@ class DataPlane(DataPlaneState):
         for task in self.memory.builder.health_check_ids:
             start_health_checks(self.memory, task, has_random_phase=True)
         start_proxies(self.memory)
+        self._warnings = install_steady_state(self.memory)
 
     def advance(self, until_ps: int) -> int:
         """Run all events and scheduled commands before `until_ps`, and return the time reached.
@@ -260,6 +262,7 @@ class DataPlane(DataPlaneState):
     def collect_run_statistics(self, *, complete: bool) -> RunRecord:
         """Return all statistics up to now. `complete` is False for a run that was stopped early."""
         record = collect_run_record(self.memory, complete=complete)
+        record.warnings += self._warnings
         record.accounts = self.accounting.collect_accounts()
         record.connections = self.accounting.collect_connection_usage()
         for name, queue in record.queues.items():  # They have drained since the load ended.

@@ -200,11 +200,13 @@ class DataPlaneMemory:
     def call_handler_until_done(self, handler: Any, *args: Any) -> None:
         """Call a handler repeatedly until it returns True to report that it has finished.
 
-        A handler returns False when it runs out of table space. More space is then made available
-        before the next call.
+        A handler returns False when it lacks table space or routes, which it gets before the next
+        call.
         """
         while not self.call(handler, *args, self.reserve_rows, self.max_finished):
-            if loop.count_free_rows_in_fullest_table(self.run) < self.reserve_rows:
+            if route_cache.is_route_missing(self.run):
+                self.build_missing_routes()
+            elif loop.count_free_rows_in_fullest_table(self.run) < self.reserve_rows:
                 self.grow_tables()
             else:
                 self.flush_finished_requests()
@@ -590,6 +592,12 @@ class DataPlaneMemory:
             self._copy_new_routes()
         self.cache_routes(client_id, ingress_node_index, backend_index, connection_routes_id)
 
+    def build_missing_routes(self) -> None:
+        """Build the routes for which a handler has returned early."""
+        missing = self.run.missing_route
+        self.build_routes(missing.client_id, missing.ingress_index, missing.backend_index)
+        self.run.missing_route.client_id = NULL_ROW_INDEX
+
     def cache_routes(
         self, client_id: int, ingress_node_index: int, backend_index: int, connection_routes_id: int
     ) -> None:
@@ -740,12 +748,7 @@ class DataPlaneMemory:
             if status == LoopStatus.STALLED or time.thread_time() > deadline_s:
                 raise StalledSimulationError(now_ps)
             if status == LoopStatus.NEEDS_PACKET_ROUTES_BUILT:
-                self.build_routes(
-                    self.run.missing_route.client_id,
-                    self.run.missing_route.ingress_index,
-                    self.run.missing_route.backend_index,
-                )
-                self.run.missing_route.client_id = NULL_ROW_INDEX
+                self.build_missing_routes()
             elif status == LoopStatus.NEEDS_LARGER_TABLES:
                 self.grow_tables()
             elif status == LoopStatus.NEEDS_STATISTICS_FLUSH:

@@ -52,7 +52,7 @@ def list_chosen_backends(
         order=None if is_lazy else [*order, *range(backend_count, len(weights))],
     )
     if is_lazy:
-        stepper.set_initial_order(balancer, stepper.store_order(np.array(order)))
+        stepper.set_initial_order(balancer, np.array(order))
     initially_free = stepper.tables.free_record_count
     for now, (action, number, weight) in enumerate(steps, 1):
         if action == "choose":

@@ -15,7 +15,7 @@ from netsim.network.linux.conntrack.keys import (
 )
 from netsim.network.linux.conntrack.templates import drop_all_persistence_templates
 from netsim.network.linux.ipvs import service
-from netsim.network.linux.ipvs.dispatch import notify_scheduler
+from netsim.network.linux.ipvs.dispatch import notify_scheduler, run_scheduler
 from netsim.network.linux.ipvs.layout import EVENT_SERVICE_STARTED, virtual_service_at
 
 
@@ -33,6 +33,15 @@ def start_virtual_service(
     for index in range(len(weights) - 1, -1, -1):
         if weights[index] >= 0:
             service.add_destination(tables, virtual_service_id, dest_ids[index], weights[index], 0)
+
+
+@entry_point
+def advance_scheduler(table: Int64Array, balancer_id: int, count: int) -> None:
+    """Let a balancer's scheduler make `count` choices that no connection uses."""
+    tables = layout.conntrack_state_at(table)
+    service_id = layout.balancer_at(tables, balancer_id).virtual_service_id
+    for _ in range(count):
+        run_scheduler(tables, service_id, tables.packet_id)
 
 
 @entry_point

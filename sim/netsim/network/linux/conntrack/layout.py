@@ -46,6 +46,7 @@ class ConntrackState(Row, line=False):
     client_time_wait_ps: int  # The duration of TIME_WAIT at a client.
     time_wait_reuse_delay_ps: int  # The part of it that remains with tcp_tw_reuse.
     gc_scan_interval_ps: int  # The time between garbage collector scans.
+    gc_scan_phase_ps: int  # The time of one of them.
     packets_without_ipvs_entry_count: int  # Packets of open connections that had no IPVS entry.
     empty_namespace_list_offset: int
     last_full_node_id: int  # The node whose full table has dropped the latest packet.

@@ -103,15 +103,11 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
 
 
 def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_ps: int) -> None:
-    """Schedule conntrack's garbage collector on a node whose full table has dropped a packet.
-
-    The scan runs at the next multiple of the scan interval.
-    """
+    """Schedule conntrack's garbage collector on a node whose full table has dropped a packet."""
     node = conntrack_node_at(tables, namespace.node_id)
     if node.next_gc_scan_ps == NEVER_PS:
-        node.next_gc_scan_ps = (
-            now_ps // tables.gc_scan_interval_ps + 1
-        ) * tables.gc_scan_interval_ps
+        since_ps = (now_ps - tables.gc_scan_phase_ps) % tables.gc_scan_interval_ps
+        node.next_gc_scan_ps = now_ps - since_ps + tables.gc_scan_interval_ps
         tables.next_gc_scan_ps = min(tables.next_gc_scan_ps, node.next_gc_scan_ps)
         tables.next_timeout_or_scan_ps = min(tables.next_timeout_or_scan_ps, node.next_gc_scan_ps)
 

@@ -18,6 +18,7 @@ from netsim.network.linux.conntrack.address_lists import (
     pack_entry,
 )
 from netsim.network.linux.conntrack.batches import (
+    advance_scheduler,
     change_destinations,
     clear_node_connections,
     find_balancer_lacking_backend_slot,
@@ -330,17 +331,18 @@ class FlowTable:
         start_virtual_service(self.memory, virtual_service_id, dest_ids, listed[numbers, 1])
         return balancer_id
 
-    def store_order(self, order: Int64Array) -> int:
-        """Store a permutation of destination numbers, and return its ID for `set_initial_order`."""
+    def set_initial_order(self, balancer_id: int, order: Int64Array) -> None:
+        """Order the destination numbers of a new balancer that allocates its records lazily."""
         first = self._allocate_zeroed_integers(2 * len(order))
         self.memory[first : first + len(order)] = order
         self.memory[first + len(order) + order] = np.arange(len(order))
-        return first
-
-    def set_initial_order(self, balancer_id: int, order_id: int) -> None:
-        """Set the list order of a new balancer that allocates its destinations lazily."""
         service_id = self.memory[balancer_id + layout.IpvsBalancer.PLACES["virtual_service_id"]]
-        self.memory[service_id + VirtualService.PLACES["initial_order_offset"]] = order_id
+        self.memory[service_id + VirtualService.PLACES["initial_order_offset"]] = first
+
+    def skip_destinations(self, balancer_id: int, count: int) -> None:
+        """Move a balancer's round robin on, as `count` connections would have done."""
+        self.reserve_records(count)
+        advance_scheduler(self.memory, balancer_id, count)
 
     def read_newest_balancer(self, balancer_id: int) -> Int64Array:
         """Return the records that `add_balancer` has just created, for `copy_balancer`."""

@@ -44,6 +44,7 @@ from netsim.simulation.dataplane.handlers.route_cache import (
     find_or_create_connection_routes,
     get_first_node,
     get_task_namespace_id,
+    is_route_missing,
 )
 from netsim.simulation.dataplane.handlers.tcp_connection import close_gracefully
 from netsim.simulation.dataplane.handlers.tcp_stream import init_socket
@@ -206,6 +207,12 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: AttemptId, slot_id: 
             push_operation(run, Event.use_connection(attempt_id))
         return
     attempt.is_connecting = 1
+    if attempt.kind == AttemptKind.REQUEST and not client.pool.connection_pool_mode:
+        # The number selects the external client. A user keeps its own, or else they take turns.
+        request = run.requests[attempt.request_id]
+        if request.workload_id != NULL_ROW_INDEX:
+            is_user = request.user_index >= 0
+            slot.number = 1 + (request.user_index if is_user else request.sequence_number)
     if attempt.kind != AttemptKind.REQUEST:
         if attempt.kind != AttemptKind.CONNECT:  # A channel has already chosen its address.
             pick_dns_address(run, attempt_id)  # Bulk flows and datagrams resolve at no cost.
@@ -327,6 +334,22 @@ def connect_to_address(
     run: RunState, attempt_id: AttemptId, network_row_id: ClientId, backend_index: int
 ) -> None:
     """Start to open a connection for a request, or fail it if no backend or port is left."""
+    outcome = create_client_socket(run, attempt_id, network_row_id, backend_index)
+    if is_route_missing(run):
+        return
+    if outcome != RequestOutcome.COMPLETED:
+        fail_attempt_that_cannot_connect(run, attempt_id, outcome)
+    elif run.attempts[attempt_id].kind != AttemptKind.DATAGRAM:
+        push_operation(run, Event.start_syn_send_cpu_work(attempt_id, 0))
+
+
+def create_client_socket(
+    run: RunState, attempt_id: AttemptId, network_row_id: ClientId, backend_index: int
+) -> int:
+    """Give an attempt a connection with an ingress node and a port. Return a `RequestOutcome`.
+
+    If `is_route_missing` afterward, nothing has changed.
+    """
     attempt = run.attempts[attempt_id]
     client, slot = run.clients[attempt.client_id], run.pool_slots[attempt.slot_id]
     machine_index = (slot.number - 1) % client.socket.external_client_host_count
@@ -358,13 +381,12 @@ def connect_to_address(
             run, network_row_id, ingress_node_index, backend_index
         )
         if connection_routes_id == NULL_ROW_INDEX:
-            return
+            return RequestOutcome.NO_BACKEND
     client.socket.opened_connection_count += 1
     if network_row.target.ingress_node_count > 0 and ingress_node_index >= 0:
         run.external_lb.connection_count += 1
     if not can_connect:
-        fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.NO_BACKEND)
-        return
+        return RequestOutcome.NO_BACKEND
     if network_row.target.uses_host_port:
         run.external_lb.connection_count += 1
     if has_mesh_closed(run, network_row, ingress_node_index, run.now_ps):
@@ -372,14 +394,12 @@ def connect_to_address(
     if attempt.failure_reason == Reason.MESH_CLOSED or is_refused_by_node(
         run, network_row, ingress_node_index
     ):
-        fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.REFUSED)
-        return
+        return RequestOutcome.REFUSED
     flow_id = allocate_source_port_and_flow(
         run, network_row, ingress_node_index, machine_index, connection_routes_id
     )
     if flow_id < 0:
-        fail_attempt_that_cannot_connect(run, attempt_id, RequestOutcome.PORTS_EXHAUSTED)
-        return
+        return RequestOutcome.PORTS_EXHAUSTED
     slot.connection_id = attempt.connection_id = create_connection(
         run, attempt_id, ingress_node_index, backend_index, connection_routes_id, flow_id
     )
@@ -388,8 +408,7 @@ def connect_to_address(
     host_index = machine_index + (client.socket.flow_hash_random_seed & 0xFFFFFFFF)
     run.connections[slot.connection_id].external_host_index = host_index
     attempt.syn_sent_at_ps = run.now_ps
-    if attempt.kind != AttemptKind.DATAGRAM:
-        push_operation(run, Event.start_syn_send_cpu_work(attempt_id, 0))
+    return RequestOutcome.COMPLETED
 
 
 def create_connection(

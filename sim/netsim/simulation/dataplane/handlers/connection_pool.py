@@ -223,13 +223,20 @@ def free_pool_slot(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
     maximum of idle ones.
     """
     client, slot = run.clients[client_id], run.pool_slots[slot_id]
+    if (
+        client.pool.connection_pool_mode == POOL_ON_DEMAND
+        and slot.connection_id != NULL_ROW_INDEX
+        and client.pool.idle_connection_count >= client.pool.max_idle_connections
+    ):
+        close_gracefully(run, slot.connection_id)
+        close_pooled_connection(run, slot)
+    add_free_slot(run, client_id, slot_id)
+
+
+def add_free_slot(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
+    """Put a slot in its pool's list of idle or of empty ones."""
+    client, slot = run.clients[client_id], run.pool_slots[slot_id]
     if client.pool.connection_pool_mode == POOL_ON_DEMAND:
-        if (
-            slot.connection_id != NULL_ROW_INDEX
-            and client.pool.idle_connection_count >= client.pool.max_idle_connections
-        ):
-            close_gracefully(run, slot.connection_id)
-            close_pooled_connection(run, slot)
         if slot.connection_id == NULL_ROW_INDEX:
             slot.next_free_id, client.pool.first_empty_slot_id = (
                 client.pool.first_empty_slot_id,

@@ -80,11 +80,7 @@ def start_dns_lookup(run: RunState, attempt_id: AttemptId) -> None:
     count = count_dns_answer_addresses(run, client)
     run.attempts[attempt_id].is_resolving = 1
     run.attempts[attempt_id].dns_record_count = count
-    namespace_id = get_task_namespace_id(run, client.server_id)
-    if namespace_id:
-        tables = conntrack_state_at(run.conntrack_tables_address)
-        expire_entries(tables, run.now_ps)
-        track_dns_query(tables, namespace_id, run.attempts[attempt_id].entity_key)
+    track_lookup(run, attempt_id)
     dns_cost = run.dns_costs[client.resolver.dns_cost_id]
     needs_tcp = count > dns_cost.max_udp_records
     cost_ps = add_cpu_time_to_latency(
@@ -258,6 +254,15 @@ def pick_service_with_shared_name(run: RunState, client: ClientRow, key: int) ->
         if draw_uniform(run, key, DNS_RECORD_CHOICE_RANDOM_KEY, index + 1) * total < count:
             chosen_id = row_id
     client.resolver.client_row_id_after_next_dns_lookup = chosen_id
+
+
+def track_lookup(run: RunState, attempt_id: AttemptId) -> None:
+    """Add the conntrack entry of an attempt's DNS query, if its container has a table."""
+    namespace_id = get_task_namespace_id(run, get_sending_client(run, attempt_id).server_id)
+    if namespace_id:
+        tables = conntrack_state_at(run.conntrack_tables_address)
+        expire_entries(tables, run.now_ps)
+        track_dns_query(tables, namespace_id, run.attempts[attempt_id].entity_key)
 
 
 def pick_dns_address(run: RunState, attempt_id: AttemptId) -> bool:

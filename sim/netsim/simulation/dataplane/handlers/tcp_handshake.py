@@ -403,20 +403,10 @@ def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: S
         )
         forward_skb(run, rst, run.now_ps)
         return
-    if server_id != NULL_ROW_INDEX:
-        server = run.servers[server_id]
-        if overflows_accept_queue(run, conn, server_id):
-            schedule_syn_retry(run, attempt_id, retry_count)
-            return
-        if server.connection_and_dns_limits_id != NULL_ROW_INDEX:
-            run.task_limits[server.connection_and_dns_limits_id].open_connections += 1
-        conn.server_process_epoch = server.process_epoch
-    conn.server_id = server_id
-    note_reply_through_vip(run, conn)
-    conn.server_socket_state = ServerSocketState.ALIVE
-    timers.establish_connection(
-        conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
-    )
+    if server_id != NULL_ROW_INDEX and overflows_accept_queue(run, conn, server_id):
+        schedule_syn_retry(run, attempt_id, retry_count)
+        return
+    create_server_socket(run, conn, server_id)
     syn_ack = create_skb(
         run,
         route_set.syn_ack_route_id,
@@ -428,6 +418,21 @@ def handle_syn(run: RunState, attempt_id: AttemptId, retry_count: int, skb_id: S
     )
     copy_ints(run.skb_breakdowns[syn_ack], run.skb_breakdowns[skb_id], COMPONENT_COUNT)
     forward_skb(run, syn_ack, run.now_ps)
+
+
+def create_server_socket(run: RunState, conn: ConnectionRow, server_id: ServerId) -> None:
+    """Establish a connection at its server, and in conntrack and IPVS."""
+    if server_id != NULL_ROW_INDEX:
+        server = run.servers[server_id]
+        if server.connection_and_dns_limits_id != NULL_ROW_INDEX:
+            run.task_limits[server.connection_and_dns_limits_id].open_connections += 1
+        conn.server_process_epoch = server.process_epoch
+    conn.server_id = server_id
+    note_reply_through_vip(run, conn)
+    conn.server_socket_state = ServerSocketState.ALIVE
+    timers.establish_connection(
+        conntrack_state_at(run.conntrack_tables_address), conn.flow_id, run.now_ps
+    )
 
 
 def handle_syn_ack(run: RunState, attempt_id: AttemptId, skb_id: SkbId) -> None:

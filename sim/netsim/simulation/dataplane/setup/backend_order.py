@@ -16,32 +16,40 @@ import numpy as np
 from netsim.core.arrays import Int64Array
 from netsim.network.model.swarm_constants import load_swarm_constants
 
-#: The nodes of a larger swarm share this many orders, and fewer if those would be too long.
-MAX_ORDERS, MIN_ORDERS, MAX_ENTRIES = 128, 8, 2**19
+#: Random numbers are drawn for this many nodes at once, which is faster.
+NODES_PER_DRAW = 32
 
 
-def sample_backend_orders(task_nodes: Sequence[int], node_count: int, key: int) -> Int64Array:
-    """Return the backend numbers in the order of each node's list, with one row for each node.
+class BackendOrders:
+    """The orders of one service's backends. Only those that a run needs are sampled.
 
     Args:
         task_nodes: The index of each backend's node.
         node_count: The number of nodes in the swarm.
         key: The seed, which is not negative.
-
-    Returns:
-        At most `node_count` rows. Node `index` uses row `index % len(rows)`.
     """
-    constants, rng = load_swarm_constants(), np.random.default_rng(key)
-    count = min(node_count, MAX_ORDERS, max(MIN_ORDERS, MAX_ENTRIES // len(task_nodes)))
-    numbers = rng.permutation(len(task_nodes))  # Decides among the tasks of one node.
-    hosts, host_of_task = np.unique(np.asarray(task_nodes)[numbers], return_inverse=True)
-    # Times are in gossip intervals.
-    spread = constants.deployment_start_spread_ps / constants.gossip_interval_ps
-    started, first_tick = rng.normal(0, spread, len(hosts)), rng.random(len(hosts))
-    relayed = _sample_relay_times(rng, (count, len(hosts)), node_count, constants.gossip_nodes)
-    is_remote = hosts != np.arange(count)[:, None]
-    learned = started + is_remote * (first_tick + relayed)
-    return numbers[np.argsort(-learned[:, host_of_task], axis=1, kind="stable")]
+
+    def __init__(self, task_nodes: Sequence[int], node_count: int, key: int) -> None:
+        constants, rng = load_swarm_constants(), np.random.default_rng(key)
+        self._rng, self._node_count, self._fanout = rng, node_count, constants.gossip_nodes
+        self._numbers = rng.permutation(len(task_nodes))  # Decides among the tasks of one node.
+        self._nodes = np.asarray(task_nodes)[self._numbers]
+        hosts, self._host_of_task = np.unique(self._nodes, return_inverse=True)
+        # Times are in gossip intervals.
+        spread = constants.deployment_start_spread_ps / constants.gossip_interval_ps
+        self._started = rng.normal(0, spread, len(hosts))[self._host_of_task]
+        self._first_tick = rng.random(len(hosts))
+        self._delays: list[np.ndarray] = []
+
+    def sample(self, node: int) -> Int64Array:
+        """Draw the backend numbers in the order of the list of the node with this index."""
+        if not self._delays:
+            shape = min(self._node_count, NODES_PER_DRAW), len(self._first_tick)
+            relayed = _sample_relay_times(self._rng, shape, self._node_count, self._fanout)
+            self._delays = list((self._first_tick + relayed)[::-1, self._host_of_task])
+        learned = self._started + (self._nodes != node) * self._delays.pop()
+        order: Int64Array = self._numbers[(-learned).argsort(kind="stable")]
+        return order
 
 
 def _sample_relay_times(

@@ -34,7 +34,7 @@ from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.keys import hash_name
-from netsim.simulation.dataplane.setup.backend_order import sample_backend_orders
+from netsim.simulation.dataplane.setup.backend_order import BackendOrders
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 
 #: The address of the first external client, from the benchmarking range of RFC 2544.
@@ -134,8 +134,7 @@ class ReplicatedBackendList:
             they are first needed.
         initial_count: How many of those backends were in the list at the start.
         initial_records_by_node_group: For round-robin IPVS, the records of a new copy.
-        orders: For IPVS, the result of `sample_backend_orders`, or None until it is first needed.
-        order_ids: The IDs of those rows of `orders` that are stored in the `FlowTable`.
+        orders: For IPVS, the order of each copy, or None until it is first needed.
     """
 
     kind: BackendListKind
@@ -149,8 +148,7 @@ class ReplicatedBackendList:
     backend_addresses_and_weights: Int64Array | None = None
     initial_count: int = 0
     initial_records_by_node_group: dict[str, Int64Array] = field(default_factory=dict)
-    orders: Int64Array | None = None
-    order_ids: dict[int, int] = field(default_factory=dict)
+    orders: BackendOrders | None = None
 
 
 def _compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -> Int64Array:
@@ -262,26 +260,20 @@ class ConntrackAndIpvsRegistry:
                 if copies.scheduler is None:
                     known[group] = self.table.read_newest_balancer(row)
             if copies.scheduler is None and copies.initial_count > 1:
-                index, order = self._get_initial_order(owner, copies)
-                if index not in copies.order_ids:
-                    copies.order_ids[index] = self.table.store_order(order)
-                self.table.set_initial_order(row, copies.order_ids[index])
+                self.table.set_initial_order(row, self._sample_order(owner, copies))
             self._register_backend_list(key, row, copies, owner)
         return self._balancer_ids[key]
 
-    def _get_initial_order(
-        self, owner: str, copies: ReplicatedBackendList
-    ) -> tuple[int, Int64Array]:
-        """Return the index and the values of the row of `copies.orders` that a node uses."""
+    def _sample_order(self, owner: str, copies: ReplicatedBackendList) -> Int64Array:
+        """Draw the order in which a node lists the initial backends."""
         if copies.orders is None:
             names = copies.backends.names[: copies.initial_count]
-            copies.orders = sample_backend_orders(
+            copies.orders = BackendOrders(
                 [self.model.tasks[name].node.index for name in names],
                 len(self.model.nodes),
                 self._make_key(copies.backends.endpoint, "backend order"),
             )
-        index = self.model.nodes[owner].index % len(copies.orders)
-        return index, copies.orders[index]
+        return copies.orders.sample(self.model.nodes[owner].index)
 
     def _add_ipvs_service(self, owner: str, copies: ReplicatedBackendList, random_key: int) -> int:
         """Create the records of an IPVS service with the kernel settings of node `owner`."""
@@ -292,7 +284,7 @@ class ConntrackAndIpvsRegistry:
         destinations, order = self._get_initial_destinations(copies), None
         if copies.scheduler and copies.initial_count > 1:
             later = np.arange(copies.initial_count, len(copies.backends.names))
-            order = np.concatenate((self._get_initial_order(owner, copies)[1], later))
+            order = np.concatenate((self._sample_order(owner, copies), later))
         return self.table.add_balancer(
             random_key,
             copies.scheduler or "rr",

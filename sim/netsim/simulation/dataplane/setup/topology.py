@@ -63,7 +63,7 @@ class Topology:
         *,
         keep_requests: bool = False,
     ) -> None:
-        self.scenario = scenario
+        self.scenario, self.initial_model = scenario, model
         self.resources = ResourceInventory(model)
         self.model = model = copy_model_with_runtime_tasks(model)
         #: The tasks that have been created during the run so far, by name.

@@ -1,0 +1,204 @@
+"""Replays the connections from before a run, without packets or CPU time; see `steady_start`.
+
+They take the same steps through DNS, the load balancers, ports, NAT and conntrack as later ones.
+"""
+
+from netsim.core.arrays import Int64Array
+from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.records import (
+    NULL_ROW_INDEX,
+    Row,
+    init_row,
+    make_root_struct_accessor,
+    make_row_accessor,
+)
+from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.conntrack.layout import RESULT_ACCEPTED, RESULT_SYN_DELAYED
+from netsim.network.stage import StageExecutionContext
+from netsim.simulation.dataplane.handlers import connection_pool, primitives, tcp_handshake
+from netsim.simulation.dataplane.handlers.attempt import create_internal_attempt
+from netsim.simulation.dataplane.handlers.connect import create_client_socket
+from netsim.simulation.dataplane.handlers.dns import pick_dns_address, track_lookup
+from netsim.simulation.dataplane.handlers.loop import are_tables_nearly_full
+from netsim.simulation.dataplane.handlers.nic_tx import compute_transmit_ps
+from netsim.simulation.dataplane.handlers.registry import Event
+from netsim.simulation.dataplane.handlers.route_cache import is_route_missing
+from netsim.simulation.dataplane.handlers.skb import compute_hop_processing_time_ps, get_hop
+from netsim.simulation.dataplane.handlers.tcp_connection import (
+    get_connection_routes,
+    record_handshake_rtt,
+)
+from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.tables import (
+    DNS_MODE_NONE,
+    NEVER,
+    POOL_ON_DEMAND,
+    AttemptKind,
+    RunState,
+    TcpSocket,
+)
+from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
+    ClientId,
+    Ps,
+    RouteId,
+    ServerId,
+    SlotId,
+)
+
+
+class PastConnection(Row, line=False):
+    """A connection that was opened before the run."""
+
+    client_id: ClientId
+    number: int  # See `ConnectionPoolSlot.number`.
+    at_ps: Ps  # When it passes the tables. If it is no longer open, it also closes then.
+    is_open: int
+    request_count: int
+    age_ps: Ps
+    idle_ps: Ps
+    # The results for an open one.
+    slot_id: SlotId
+    server_id: ServerId
+
+
+class ReplayProgress(Row, line=False):
+    """The header of an array of `PastConnection` rows, from which an interrupted replay resumes."""
+
+    index: int
+    attempt_id: AttemptId
+
+
+progress_at = make_root_struct_accessor(ReplayProgress)
+past_connection_at = make_row_accessor(PastConnection, ReplayProgress.WIDTH, PastConnection.WIDTH)
+
+
+@entry_point
+def replay_connections(
+    run: RunState, past: Int64Array, count: int, start_ps: Ps, reserve_rows: int, max_finished: int
+) -> bool:
+    """Replay connections in order of time. Return False if table space or a route is missing."""
+    progress = progress_at(past)
+    while progress.index < count:
+        if are_tables_nearly_full(run, reserve_rows, max_finished):
+            return False
+        row = past_connection_at(progress, progress.index)
+        run.now_ps = row.at_ps
+        if progress.attempt_id == NULL_ROW_INDEX:
+            progress.attempt_id = begin_attempt(run, row)
+        is_accepted = try_connect(run, progress.attempt_id)
+        if is_route_missing(run):
+            return False
+        conn_id = run.attempts[progress.attempt_id].connection_id
+        if is_accepted:
+            conn = run.connections[conn_id]
+            run.now_ps = start_ps if row.is_open else row.at_ps  # The idle timer of IPVS starts.
+            row.server_id = get_connection_routes(run, conn_id).server_id
+            tcp_handshake.create_server_socket(run, conn, row.server_id)
+            conn.attempt_id, conn.request_count = NULL_ROW_INDEX, row.request_count
+            conn.is_accepted, conn.handshake_rtt_ps = 1, Ps(1)
+        if is_accepted and row.is_open:
+            age_connection(run, progress.attempt_id, row)
+        elif conn_id != NULL_ROW_INDEX:
+            connection_pool.close_pooled_connection(run, run.pool_slots[row.slot_id])
+        primitives.release_attempt(run, progress.attempt_id)
+        progress.index, progress.attempt_id = progress.index + 1, NULL_ROW_INDEX
+    run.now_ps = start_ps
+    return True
+
+
+def begin_attempt(run: RunState, row: PastConnection) -> AttemptId:
+    """Create the attempt and the slot for a connection, and resolve its target's name."""
+    client = run.clients[row.client_id]
+    seed, number = client.socket.flow_hash_random_seed, client.socket.opened_connection_count
+    key = derive_key(seed, RandomKeyPurpose.ATTEMPT, number)
+    attempt_id = create_internal_attempt(run, row.client_id, key, AttemptKind.CONNECT)
+    attempt, resolver = run.attempts[attempt_id], client.resolver
+    if row.is_open:
+        client.pool.connection_pool_size += 1
+        row.slot_id = connection_pool.create_connection_pool_slot(run, row.client_id, row.number)
+    else:
+        row.slot_id = attempt.abandoned_pool_slot_id = primitives.allocate_row(run, run.pool_slots)
+        slot = run.pool_slots[row.slot_id]
+        init_row(slot, number=row.number, connection_id=NULL_ROW_INDEX, thread_id=NULL_ROW_INDEX)
+    attempt.slot_id, row.server_id = row.slot_id, NULL_ROW_INDEX
+    # The peaks at which a pool has grown are further apart than an answer is cached.
+    has_grown = row.is_open != 0 and client.pool.connection_pool_mode == POOL_ON_DEMAND
+    if resolver.dns_mode != DNS_MODE_NONE and (
+        run.now_ps >= resolver.dns_valid_until_ps or (has_grown and resolver.dns_cache_ps != NEVER)
+    ):
+        pick_dns_address(run, attempt_id)
+        if not row.is_open:
+            track_lookup(run, attempt_id)
+    return attempt_id
+
+
+def try_connect(run: RunState, attempt_id: AttemptId) -> bool:
+    """Pass an attempt's SYN through the tables, and return whether its server would accept it."""
+    attempt = run.attempts[attempt_id]
+    resolver = run.clients[attempt.client_id].resolver
+    row_id = resolver.client_row_id_for_current_network
+    if attempt.connection_id == NULL_ROW_INDEX and not run.clients[row_id].target.disconnect_flags:
+        create_client_socket(run, attempt_id, row_id, resolver.resolved_backend_index)
+    if attempt.connection_id == NULL_ROW_INDEX:
+        return False
+    verdict = RESULT_SYN_DELAYED
+    while verdict == RESULT_SYN_DELAYED:
+        verdict = tcp_handshake.pass_syn_through_ipvs_and_conntrack(run, attempt.connection_id)
+    server_id = get_connection_routes(run, attempt.connection_id).server_id
+    return verdict == RESULT_ACCEPTED and (
+        server_id == NULL_ROW_INDEX
+        or not tcp_handshake.is_at_connection_limit(run, run.servers[server_id])
+    )
+
+
+def age_connection(run: RunState, attempt_id: AttemptId, row: PastConnection) -> None:
+    """Give an open connection the timers and the TCP state that its earlier requests have left."""
+    client, conn_id = run.clients[row.client_id], run.attempts[attempt_id].connection_id
+    conn, routes = run.connections[conn_id], get_connection_routes(run, conn_id)
+    out_ps, request_packet_ps = measure_idle_route(run, routes.request_route_id)
+    back_ps, response_packet_ps = measure_idle_route(run, routes.response_route_id)
+    record_handshake_rtt(conn, out_ps + back_ps)
+    used_ps = conn.last_used_ps = run.now_ps - row.idle_ps
+    mss_bytes = run.routes[routes.request_route_id].mss_bytes
+    age_socket(
+        conn.client_socket, used_ps, client.call.request_bytes // mss_bytes, request_packet_ps
+    )
+    age_socket(
+        conn.server_socket, used_ps, client.call.response_bytes // mss_bytes, response_packet_ps
+    )
+    conn.server_socket.is_interactive = 1
+    if client.connection_manager_id != NULL_ROW_INDEX:
+        primitives.call_unit(run, Event.handle_connection_opened(attempt_id))
+        conn.expires_at_ps -= row.age_ps
+
+
+def measure_idle_route(run: RunState, route_id: RouteId) -> tuple[Ps, Ps]:
+    """Return the delay of an empty packet, and the time of a full one on the slowest link."""
+    route, delay_ps, packet_ps = run.routes[route_id], Ps(1), Ps(1)
+    for index in range(route.hop_count):
+        hop = get_hop(run, route, index)
+        if hop.context == StageExecutionContext.LINK:
+            link = run.links[hop.link_or_node_id]
+            delay_ps += compute_transmit_ps(link, hop.overhead_bytes)
+            packet_ps = max(packet_ps, compute_transmit_ps(link, route.mss_bytes))
+            if hop.link_or_node_id == run.outside.port_id and run.outside.rate_bps:
+                own_ps = Ps(8 * route.mss_bytes * PS_PER_S // run.outside.rate_bps)
+                packet_ps = max(packet_ps, own_ps)
+        else:
+            delay_ps += compute_hop_processing_time_ps(run, hop, 0, 1) + hop.interrupt_ps
+    return delay_ps, packet_ps
+
+
+def age_socket(socket: TcpSocket, used_ps: Ps, message_packets: int, packet_ps: Ps) -> None:
+    """Open a socket's window as slow start does: to twice its use, or until the path is full."""
+    socket.last_sent_ps = socket.last_received_ps = used_ps
+    socket.cwnd = max(socket.cwnd, min(2 * message_packets, socket.srtt_ps // packet_ps))
+
+
+@entry_point
+def return_to_pools(run: RunState, past: Int64Array, count: int) -> None:
+    """Make replayed connections available to requests. The longest idle must come first."""
+    for index in range(count):
+        row = past_connection_at(progress_at(past), index)
+        connection_pool.add_free_slot(run, row.client_id, row.slot_id)

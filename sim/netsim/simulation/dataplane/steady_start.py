@@ -1,0 +1,285 @@
+"""Puts a new run in the state that its load of t = 0 would have led to after a long time.
+
+The connections that have left a trace are replayed in the order in which they were opened:
+
+1. Pools that never replace a connection. They date from the deployment, when every round robin
+   was at the head of its list.
+2. All connections that are forgotten. They have only moved the round robins on.
+3. The closed connections that conntrack, IPVS and the clients' ports still hold.
+4. The current connections of the other pools, the oldest first.
+
+Channels, sessions, queue deliveries, UDP and bulk transfers connect during the warm-up.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import groupby
+
+import numpy as np
+import numpy.typing as npt
+
+from netsim.core.arrays import Float64Array, Int64Array
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.demand import pools
+from netsim.network.flows import list_weights
+from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
+from netsim.network.model.entities import OUTSIDE_ENDPOINT
+from netsim.network.path.blockages import list_permanent_drop_rules
+from netsim.scenario.call_graph import group_calls_by_pool, iter_calls
+from netsim.simulation.dataplane.handlers.past_connections import (
+    PastConnection,
+    ReplayProgress,
+    replay_connections,
+    return_to_pools,
+)
+from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.tables import ClientRow
+
+#: How long the swarm has been running. Connections that last longer date from its deployment.
+UPTIME_S = 86_400
+#: The most closed connections that a run starts with. Each takes about 250 bytes.
+MAX_CLOSED_CONNECTIONS = 2_000_000
+#: Closed connections are replayed in batches of about this size, which fit in the CPU's cache.
+BATCH_SIZE = 1 << 14
+#: Past connections are numbered from here, so that their random draws differ from those of the run.
+FIRST_PAST_NUMBER = 1 << 40
+
+#: Rows of `PastConnection`.
+_Rows = npt.NDArray[np.void]
+
+
+@dataclass
+class _PoolGroup:
+    """The pools of all senders of a workload or call. Each array has an item for each pool."""
+
+    load: pools.InitialLoad
+    clients: list[SimulatedClient]
+    client_ids: Int64Array = field(init=False)
+    rps: Float64Array = field(init=False)
+    sizes: Int64Array = field(init=False)
+    connects_per_s: Float64Array = field(init=False)
+
+    @property
+    def is_permanent(self) -> bool:
+        return bool(self.connects_per_s.sum() * UPTIME_S <= self.sizes.sum())
+
+
+def install_steady_state(memory: DataPlaneMemory) -> list[Message]:
+    """Fill the tables of a run that has not begun, unless it starts cold. Return any warnings."""
+    model, scenario = memory.topology.initial_model, memory.topology.scenario
+    # Only packets show which connections get past a firewall, or a fault that precedes all load.
+    is_broken = scenario.undisturbed_ps <= -scenario.warmup_ps or list_permanent_drop_rules(model)
+    if scenario.start == "cold" or is_broken or not scenario.load:
+        return []
+    past, renewing = _Past(memory), []
+    past.number_connections_from(FIRST_PAST_NUMBER)
+    for _, batch in groupby(_iter_groups(memory), key=lambda each: each.load.flow.source):
+        groups = [past.size_pools(each) for each in batch]
+        past.open_permanent_pools([each for each in groups if each.is_permanent])
+        renewing += [each for each in groups if not each.is_permanent]
+    past.advance_round_robins(renewing)
+    share = past.fill_tables(renewing) if renewing else 1.0
+    past.open_pools(renewing, past.start_ps - 1)
+    past.number_connections_from(0)
+    is_short = share < 1 and scenario.warmup_ps < past.hold_ps
+    return [message("run_warning.tables_partly_filled", share=round(share, 2))] if is_short else []
+
+
+def _iter_groups(memory: DataPlaneMemory) -> Iterator[_PoolGroup]:
+    """Yield the pools that have load: those of the workloads, then those of calls."""
+    topology, model = memory.topology, memory.topology.initial_model
+    loads = pools.compute_initial_loads(model)
+    groups = [
+        _PoolGroup(loads["load", name], clients)
+        for name, clients in memory.builder.workload_sources.clients.items()
+        if ("load", name) in loads
+    ]
+    groups.sort(key=lambda each: each.load.flow.source)
+    for caller in dict.fromkeys(x.flow.source for path, x in loads.items() if path[0] != "load"):
+        servers = [topology.servers[task.name] for task in model.tasks_of(caller)]
+        spec, base = servers[0].task.spec, topology.scenario.get_endpoint_path(caller)
+        paths = [path for path, _ in iter_calls(spec)]
+        for pool in group_calls_by_pool(spec):
+            if calls := [loads[key] for path in pool if (key := (*base, *path)) in loads]:
+                index = paths.index(next(iter(pool)))
+                clients = [x for server in servers for x in _list_pools(server.call_clients[index])]
+                groups.append(_PoolGroup(pools.merge_loads(calls), clients))
+    yield from (x for x in groups if x.clients and not x.clients[0].spec.connection.is_channel)
+
+
+def _list_pools(client: SimulatedClient) -> list[SimulatedClient]:
+    """Return the client of a call, or its clients for each backend if it balances by itself."""
+    if client.discovery_interval_ps is None:
+        return [client]
+    parts = client.members or client.topology.servers[client.source].backend_clients[client]
+    return [each for part in parts if part for each in _list_pools(part)]
+
+
+def _enumerate_items(counts: Int64Array) -> tuple[Int64Array, Int64Array]:
+    """Return the owner of each item and its position there, given each owner's number of items."""
+    owners = np.repeat(np.arange(len(counts)), counts)
+    return owners, np.arange(len(owners)) - (np.cumsum(counts) - counts)[owners]
+
+
+def _pack(rows: _Rows, order: Int64Array) -> Int64Array:
+    """Return rows in another order, behind a new `ReplayProgress`."""
+    cells = rows.view(np.int64).reshape(-1, PastConnection.WIDTH).take(order, axis=0)
+    return np.concatenate(((0, NULL_ROW_INDEX), cells.ravel()))
+
+
+class _Past:
+    """Draws the past connections of one run, and replays them."""
+
+    def __init__(self, memory: DataPlaneMemory) -> None:
+        self.memory, self.topology, self.start_ps = memory, memory.topology, memory.run.now_ps
+        self.rng = np.random.default_rng(abs(self.topology.make_stream_key("", "past")))
+        self.hold_ps = load_conntrack_timeouts_ps()["time_wait"]
+        #: The request rate of each task. The last item takes that of all other hosts.
+        self.rps_by_server = np.zeros(len(memory.builder.servers.rows) + 1)
+        for load in pools.compute_initial_loads(self.topology.initial_model).values():
+            self._spread_evenly(load.flow.stops[-1], load.rps)
+
+    def _get_server_ids(self, names: Sequence[str]) -> list[int]:
+        ids = self.memory.builder.server_ids
+        return [ids.get(name, NULL_ROW_INDEX) for name in names]
+
+    def _spread_evenly(self, backends: Sequence[str], rps: float) -> None:
+        self.rps_by_server[self._get_server_ids(backends)] += rps / len(backends)
+
+    def number_connections_from(self, first: int) -> None:
+        """Set every client's count of the connections that it has opened."""
+        self.memory.view_table("clients", ClientRow)["socket"]["opened_connection_count"] = first
+
+    def size_pools(self, group: _PoolGroup) -> _PoolGroup:
+        """Fill in the arrays of a group. A task that gets more requests makes more calls."""
+        load, first, weights = group.load, group.clients[0], np.ones(len(group.clients))
+        policy, limit = first.spec.connection, first.max_connections
+        group.client_ids = np.array([self.memory.builder.client_ids[x] for x in group.clients])
+        if load.flow.key_path[0] != "load":
+            served = self.rps_by_server[self._get_server_ids([x.source for x in group.clients])]
+            weights = served.clip(0) if served.max() > 0 else weights
+        rps = group.rps = load.rps * weights / weights.sum()
+        sizes, overflow = np.full(len(rps), limit * (policy.kind == "pool")), 0.0
+        if first.opens_on_demand and policy.kind == "pool":
+            max_idle = self.memory.run.clients[int(group.client_ids[0])].pool.max_idle_connections
+            most, time_s = int(min(limit, load.max_concurrency)), load.response_time_s
+            if load.is_regular:
+                most = min(most, int(rps.max() * time_s) + 1)
+            sizes = pools.sample_pool_sizes(policy, rps, time_s, most, self.rng)
+            sizes = np.maximum(sizes, policy.min_size * (sizes > 0)).clip(max=min(limit, max_idle))
+            overflow = pools.estimate_overflow_share(float(rps.mean()) * time_s, max_idle, most)
+        group.sizes = sizes
+        group.connects_per_s = pools.estimate_connects_per_s(policy, rps, sizes, overflow)
+        return group
+
+    def open_permanent_pools(self, groups: Sequence[_PoolGroup]) -> None:
+        """Open pools before all other connections, and move their load to the tasks they reach."""
+        server_ids = self.open_pools(groups, self.start_ps - self.hold_ps)
+        for group in groups:
+            rps = np.repeat(group.rps / group.sizes.clip(1), group.sizes)
+            self._spread_evenly(group.load.flow.stops[-1], -rps.sum())
+            np.add.at(self.rps_by_server, server_ids[: len(rps)], rps)
+            server_ids = server_ids[len(rps) :]
+
+    def open_pools(self, groups: Sequence[_PoolGroup], at_ps: int) -> Int64Array:
+        """Open the connections of these pools, and return the server of each."""
+        if not (parts := [self._draw_open_connections(x) for x in groups if x.sizes.any()]):
+            return np.zeros(0, np.int64)
+        rows, opened_s = map(np.concatenate, zip(*parts, strict=True))
+        rows["at_ps"], order = at_ps, opened_s.argsort(kind="stable")
+        rows[order] = self._replay(rows, order)
+        longest_idle_first = (-rows["idle_ps"]).argsort(kind="stable")
+        self.memory.call(return_to_pools, _pack(rows, longest_idle_first), len(rows))
+        server_ids: Int64Array = rows["server_id"]
+        return server_ids
+
+    def _draw_open_connections(self, group: _PoolGroup) -> tuple[_Rows, Float64Array]:
+        """Return a group's open connections, and when they were opened relative to others."""
+        policy, (owners, index) = group.clients[0].spec.connection, _enumerate_items(group.sizes)
+        rows, sizes = np.zeros(len(owners), PastConnection.DTYPE), group.sizes[owners]
+        rows["client_id"], rows["number"], rows["is_open"] = group.client_ids[owners], index + 1, 1
+        place, gap_s = index + self.rng.random(len(owners)), 1 / group.rps[owners]
+        # Responses overtake each other, so the order of use is unrelated to that of opening.
+        turn = place[(owners + self.rng.random(len(owners))).argsort()]
+        rows["idle_ps"] = (turn * gap_s).clip(max=UPTIME_S) * PS_PER_S
+        if group.is_permanent:
+            rows["request_count"] = 1
+            return rows, self.rng.random(len(owners)) * sizes * gap_s
+        used = 1 - place / sizes  # The age of a renewal process with a fixed life is uniform.
+        rows["request_count"] = used * (policy.requests or 0)
+        rows["age_ps"] = used * (policy.max_age or 0)
+        return rows, -used * sizes / group.connects_per_s[owners].clip(1 / UPTIME_S)
+
+    def _replay(self, rows: _Rows, order: Int64Array) -> _Rows:
+        past = _pack(rows, order)
+        self.memory.call_handler_until_done(replay_connections, past, len(rows), self.start_ps)
+        return past[ReplayProgress.WIDTH :].view(PastConnection.DTYPE)
+
+    def advance_round_robins(self, groups: Sequence[_PoolGroup]) -> None:
+        """Move the round robins that these pools pass to where many connections have left them.
+
+        The difference between two nodes' counts is a random walk, so their positions become
+        independent. Only a load balancer that deals out one service's connections in strict turns
+        keeps the counts equal.
+        """
+        model, tables, counts = self.topology.model, self.topology.flow_tables, {}
+        outside = {x.clients[0].target for x in groups if x.load.flow.source == OUTSIDE_ENDPOINT}
+        is_strict = model.outside.load_balancer.effective_algorithm == "round-robin"
+        for group in groups:
+            service = model.scenario.services.get(group.clients[0].target.host)
+            if service and service.ipvs.scheduler not in ("rr", "wrr"):
+                continue
+            period = sum(list_weights(model, group.load.flow.stops[-1]))
+            balancers = dict.fromkeys(
+                tables.get_or_create_ipvs_service_id(node, x.get_backends(x.networks[0]), reach)
+                for x in group.clients
+                if (reach := x.get_reachability(x.networks[0])).balancer
+                for node in reach.entry_nodes or (x.node,)
+            )
+            drawn = self.rng.integers(period, size=len(balancers))
+            if is_strict and outside == {group.clients[0].target}:
+                drawn[:] = drawn[:1]
+            counts.update(zip(balancers, drawn.tolist(), strict=True))
+        for balancer_id, count in counts.items():
+            tables.table.skip_destinations(balancer_id, count)
+        self.memory.update_external_array_addresses()
+
+    def fill_tables(self, groups: Sequence[_PoolGroup]) -> float:
+        """Replay the closed connections that are still tracked. Return the share that was done.
+
+        A full table admits connections as fast as entries expire. Only those are replayed, so that
+        the entries expire evenly and not in the bursts that follow a cold start.
+        """
+        tables = self.topology.flow_tables.table.tables
+        tables.gc_scan_phase_ps = int(self.rng.integers(tables.gc_scan_interval_ps))
+        per_s = np.concatenate([x.connects_per_s * x.load.admitted_share for x in groups])
+        client_ids = np.concatenate([x.client_ids for x in groups])
+        hosts = np.concatenate([np.full(len(x.clients), _count_hosts(x)) for x in groups])
+        expected = per_s * self.hold_ps / PS_PER_S
+        share = min(1.0, MAX_CLOSED_CONNECTIONS / float(expected.sum()))
+        steps = math.ceil(share * expected.sum() / BATCH_SIZE)
+        step_ps, due = self.hold_ps // steps, self.rng.random(len(per_s))
+        for step in range(steps):
+            done, due = due.astype(np.int64), due + share * expected / steps
+            owners, index = _enumerate_items(due.astype(np.int64) - done)
+            rows = np.zeros(len(owners), PastConnection.DTYPE)
+            rows["client_id"], rows["request_count"] = client_ids[owners], 1
+            rows["number"] = 1 + (done[owners] + index) % hosts[owners]
+            offsets_ps = np.sort(self.rng.integers(step_ps, size=len(rows)))
+            order = self.rng.permutation(len(rows))
+            rows["at_ps"][order] = self.start_ps - (steps - step) * step_ps + offsets_ps
+            self._replay(rows, order)
+        return share
+
+
+def _count_hosts(group: _PoolGroup) -> int:
+    """Return how many external clients take turns to open a workload's connections."""
+    first = group.clients[0]
+    users = getattr(first.spec, "users", None)
+    return int(group.sizes.max()) or users or first.topology.model.outside.clients
