@@ -101,7 +101,9 @@ def simulate_setup(name: str, settings: dict[str, Any]) -> dict[str, Prediction]
 
     The range of the mean latency is in proportion to that of the median.
     """
-    scenario = loads(yaml.safe_dump({"netsim": 1, "name": name, **settings}, sort_keys=False))
+    scenario = loads(
+        yaml.safe_dump({"netsim": 1, "name": name, "start": "cold", **settings}, sort_keys=False)
+    )
     result, model = netsim.run(scenario, advice="none"), build_model(scenario)
     (workload,) = result.workload_metrics.values()
     faster, slower = [], []

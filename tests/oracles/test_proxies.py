@@ -23,6 +23,7 @@ SCENARIO_TEMPLATE = """
 netsim: 1
 duration: 160s
 warmup: 0s
+start: cold
 nodes: {n: {role: manager, count: 4}}
 outside: {rtt: 0s}
 networks: {net: {}}

@@ -33,6 +33,7 @@ SCENARIO_TEMPLATE = """
 netsim: 1
 duration: {duration}
 warmup: 0s
+start: cold
 nodes: {{host: {{role: manager, cores: {cores}, count: 4, nic: {{rate: {rate}}}}}}}
 fabric: {{buffer: 40KiB}}
 outside: {{rtt: 2ms, load_balancer: {{nodes: [{entry}]}}}}
@@ -56,6 +57,7 @@ CALLERS_SCENARIO_YAML = """
 netsim: 1
 duration: 1s
 warmup: 0s
+start: cold
 outside: {rtt: 2ms}
 nodes: {host: {role: manager, cores: 1, count: 3, profile: names.yaml}}
 networks: {net: {driver: overlay}}

@@ -189,6 +189,7 @@ def replay_load_test(case: Case, test: dict[str, Any]) -> dict[str, float]:
         ("load", "users", "rate"): ArrivalRate("constant", (*points, (times_ps[-1] + 1, 0.0))),
         ("duration",): len(test["seeds"]) * period_s * PS_PER_S,
         ("warmup",): 0,
+        ("start",): "cold",
     }
     scenario = replace_values(remove_client_latency(loads(import_case(case))), values)
     latency_s = (

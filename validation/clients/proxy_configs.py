@@ -182,6 +182,7 @@ def build_scenario(row: Row, folder: Path) -> Scenario:
     scenario = imported | {
         "duration": f"{load['seconds'] + load.get('client_timeout', 0) + 1}s",
         "warmup": "0s",
+        "start": "cold",
         "nodes": {"manager": {"role": "manager"}, "worker": {"count": len(row.numbers)}},
         "services": {"proxy": proxy, **apps},
         "load": {n: {"from": "client", "to": "proxy", **each} for n, each in workloads.items()},

@@ -53,6 +53,7 @@ PROFILE_FIELD_BY_COST = {
 SCENARIO_TEMPLATE = """netsim: 1
 duration: 50ms
 warmup: 10ms
+start: cold
 runs: 1
 nodes:
   n:

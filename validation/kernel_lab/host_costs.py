@@ -27,6 +27,7 @@ SCENARIO = {
     "netsim": 1,
     "duration": "50ms",
     "warmup": "20ms",
+    "start": "cold",
     "runs": 3,
     "nodes": {"n": {"count": 2, "role": "manager", "cores": 2, "nic": {"rate": "400Gbit"}}},
     "networks": {"nw": {"driver": "overlay", "attachable": True}},

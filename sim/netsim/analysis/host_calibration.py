@@ -37,6 +37,7 @@ BULK_RUNS = 3
 SCENARIO = """netsim: 1
 duration: 40ms
 warmup: 20ms
+start: cold
 nodes: {n: {count: 2, role: manager, cores: 4, nic: {rate: 400Gbit}}}
 networks: {overlay: {driver: overlay, attachable: true}}
 containers: {a: {node: n-1}, b: {node: n-2}}

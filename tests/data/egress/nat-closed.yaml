@@ -1,5 +1,6 @@
 # The experiment nat-closed of validation/connection_lab.py. A dropped SYN fails its request.
 netsim: 1
+start: cold
 duration: 180s
 warmup: 0s
 nodes: {node: {role: manager, kernel: "6.1", profile: ports-1000.yaml}}

@@ -1,5 +1,6 @@
 # The experiment nat-open of validation/connection_lab.py. A dropped SYN fails its request.
 netsim: 1
+start: cold
 duration: 60s
 warmup: 0s
 nodes: {node: {role: manager, kernel: "7.3", profile: ports-300.yaml}}

@@ -1,5 +1,6 @@
 # The experiment weights of validation/connection_lab.py. The heaviest backend is half as fast.
 netsim: 1
+start: cold
 duration: 150s
 warmup: 0s
 nodes: {client: {role: manager}, a: {cores: 1}, b: {cores: 2}, c: {cores: 4}}

@@ -16,6 +16,7 @@ CONNTRACK_ENTRIES = 3 * 40  # 40 connections, each tracked in the host, sandbox 
 SCENARIO_YAML = """netsim: 1
 duration: 2s
 warmup: 0s
+start: cold
 nodes: {m: {role: manager, cores: 4, profile: few.yaml, nic: {rx_queues: 1}}}
 outside: {rtt: 1ms, clients: 40}
 services: {web: {ports: [{published: 8080, target: 80}], work: {cpu: 10us}}}

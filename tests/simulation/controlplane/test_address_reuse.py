@@ -29,6 +29,7 @@ from tests.simulation.controlplane.swarms import build_swarm, record_commands, s
 STALE_NODE_YAML = """netsim: 1
 duration: 40s
 warmup: 1s
+start: cold
 nodes: {m: {role: manager, cores: 4}, w: {cores: 4}, x: {cores: 4}}
 networks: {shop: {attachable: true, subnet: 10.5.0.0/28}}
 services:
@@ -119,6 +120,7 @@ def test_address_reused_by_same_service_serves_requests(tmp_path: Path) -> None:
 TWO_SERVICES_YAML = """netsim: 1
 duration: 20s
 warmup: 0s
+start: cold
 nodes: {m: {role: manager, count: 3, cores: 4}}
 swarm: {tasks: {m-1: [web.1], m-2: [db.1], m-3: []}}
 networks: {shop: {}}

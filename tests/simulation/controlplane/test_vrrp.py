@@ -332,6 +332,7 @@ def test_exactly_one_master_exists_after_10_s_without_faults(replication: int) -
 LOADED_YAML = """netsim: 1
 duration: 24s
 warmup: 1s
+start: cold
 nodes:
   m: {role: manager, count: 3, cores: 4}
   w: {count: 2, cores: 4}

@@ -15,6 +15,7 @@ from tests.simulation.dataplane.planes import build_plane, count_outcomes, run_t
 SCENARIO = """netsim: 1
 duration: 4s
 warmup: 0s
+start: cold
 nodes: {m: {role: manager, count: 2, cores: 4}}
 outside: {rtt: 1ms, clients: 4, load_balancer: {algorithm: round-robin}}
 networks: {net: {driver: overlay}}

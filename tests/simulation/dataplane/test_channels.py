@@ -24,6 +24,7 @@ SCENARIO = """
 netsim: 1
 duration: {duration_s}s
 warmup: 0s
+start: cold
 nodes: {{node: {{role: manager, cores: 8}}}}
 services:
   client: {{}}

@@ -14,6 +14,7 @@ from tests.simulation.dataplane.planes import build_plane
 SCENARIO = """netsim: 1
 duration: 1s
 warmup: 0s
+start: cold
 runs: 1
 nodes: {{n: {{role: manager, count: 2, cores: 4, profile: {profile}}}}}
 networks: {{ov: {{driver: overlay, attachable: true, encrypted: {encrypted}}}}}

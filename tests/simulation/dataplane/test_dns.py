@@ -16,6 +16,7 @@ SCENARIO = """
 netsim: 1
 duration: 4s
 warmup: 0s
+start: cold
 nodes: {{m: {{role: manager, count: 2, cores: 8, profile: {profile}}}}}
 networks: {{net: {{attachable: true}}}}
 services:

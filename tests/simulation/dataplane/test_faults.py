@@ -26,6 +26,7 @@ SCENARIO = """
 netsim: 1
 duration: {duration}
 warmup: 0s
+start: cold
 nodes: {{m: {{role: manager, cores: 4, count: 2, profile: zero.yaml, nic: {{rate: 10Gbit}}}}}}
 fabric: {{latency: 0s}}
 outside: {{rtt: 10ms, clients: 1, load_balancer: {{algorithm: first}}}}

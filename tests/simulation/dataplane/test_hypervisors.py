@@ -22,6 +22,7 @@ from tools.examples import EXAMPLE_FILES
 TWO_NODES = """netsim: 1
 duration: 10s
 warmup: 1s
+start: cold
 nodes: {m: {role: manager, cores: 1, profile: zero.yaml}, a: {cores: %d, profile: zero.yaml},
   b: {cores: %d, profile: zero.yaml}}
 %s

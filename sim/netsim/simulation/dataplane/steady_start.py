@@ -78,7 +78,7 @@ def install_steady_state(memory: DataPlaneMemory) -> list[Message]:
     if scenario.start == "cold" or is_broken or not scenario.load:
         return []
     past, renewing = _Past(memory), []
-    past.number_connections_from(FIRST_PAST_NUMBER)
+    memory.view_table("clients", ClientRow)["socket"]["opened_connection_count"] = FIRST_PAST_NUMBER
     for _, batch in groupby(_iter_groups(memory), key=lambda each: each.load.flow.source):
         groups = [past.size_pools(each) for each in batch]
         past.open_permanent_pools([each for each in groups if each.is_permanent])
@@ -86,7 +86,8 @@ def install_steady_state(memory: DataPlaneMemory) -> list[Message]:
     past.advance_round_robins(renewing)
     share = past.fill_tables(renewing) if renewing else 1.0
     past.open_pools(renewing, past.start_ps - 1)
-    past.number_connections_from(0)
+    clients = memory.view_table("clients", ClientRow)
+    clients["socket"]["opened_connection_count"] = clients["pool"]["connection_pool_size"]
     is_short = share < 1 and scenario.warmup_ps < past.hold_ps
     return [message("run_warning.tables_partly_filled", share=round(share, 2))] if is_short else []
 
@@ -152,10 +153,6 @@ class _Past:
     def _spread_evenly(self, backends: Sequence[str], rps: float) -> None:
         self.rps_by_server[self._get_server_ids(backends)] += rps / len(backends)
 
-    def number_connections_from(self, first: int) -> None:
-        """Set every client's count of the connections that it has opened."""
-        self.memory.view_table("clients", ClientRow)["socket"]["opened_connection_count"] = first
-
     def size_pools(self, group: _PoolGroup) -> _PoolGroup:
         """Fill in the arrays of a group. A task that gets more requests makes more calls."""
         load, first, weights = group.load, group.clients[0], np.ones(len(group.clients))
@@ -212,7 +209,7 @@ class _Past:
             rows["request_count"] = 1
             return rows, self.rng.random(len(owners)) * sizes * gap_s
         used = 1 - place / sizes  # The age of a renewal process with a fixed life is uniform.
-        rows["request_count"] = used * (policy.requests or 0)
+        rows["request_count"] = used * policy.requests if policy.requests else 1
         rows["age_ps"] = used * (policy.max_age or 0)
         return rows, -used * sizes / group.connects_per_s[owners].clip(1 / UPTIME_S)
 

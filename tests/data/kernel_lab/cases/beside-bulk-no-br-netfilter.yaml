@@ -1,4 +1,5 @@
 netsim: 1
+start: cold
 duration: 15s
 warmup: 3s
 runs: 3

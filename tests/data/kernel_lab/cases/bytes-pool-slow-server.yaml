@@ -1,4 +1,5 @@
 netsim: 1
+start: cold
 duration: 5s
 warmup: 2s
 runs: 3

@@ -1,4 +1,5 @@
 netsim: 1
+start: cold
 duration: 14s
 warmup: 6s
 runs: 3

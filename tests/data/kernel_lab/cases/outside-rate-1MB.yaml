@@ -1,4 +1,5 @@
 netsim: 1
+start: cold
 duration: 10s
 warmup: 1s
 runs: 3

@@ -1,4 +1,5 @@
 netsim: 1
+start: cold
 duration: 15s
 warmup: 0s
 runs: 3

@@ -1,5 +1,6 @@
 # Each workload is measured alone.
 netsim: 1
+start: cold
 stack: stack.yml
 duration: 10s
 warmup: 0s

@@ -1,4 +1,5 @@
 netsim: 1
+start: cold
 stack: stack.yml
 duration: 120s
 warmup: 8s

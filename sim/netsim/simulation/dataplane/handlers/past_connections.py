@@ -54,7 +54,7 @@ class PastConnection(Row, line=False):
     number: int  # See `ConnectionPoolSlot.number`.
     at_ps: Ps  # When it passes the tables. If it is no longer open, it also closes then.
     is_open: int
-    request_count: int
+    request_count: int  # With 0, the slot is empty until the next request connects.
     age_ps: Ps
     idle_ps: Ps
     # The results for an open one.
@@ -86,7 +86,7 @@ def replay_connections(
         run.now_ps = row.at_ps
         if progress.attempt_id == NULL_ROW_INDEX:
             progress.attempt_id = begin_attempt(run, row)
-        is_accepted = try_connect(run, progress.attempt_id)
+        is_accepted = row.request_count > 0 and try_connect(run, progress.attempt_id)
         if is_route_missing(run):
             return False
         conn_id = run.attempts[progress.attempt_id].connection_id
