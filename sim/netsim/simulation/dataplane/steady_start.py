@@ -39,6 +39,7 @@ from netsim.simulation.dataplane.handlers.past_connections import (
 )
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.client import SimulatedClient
+from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.tables import ClientRow
 
 #: How long the swarm has been running. Connections that last longer date from its deployment.
@@ -109,17 +110,19 @@ def _iter_groups(memory: DataPlaneMemory) -> Iterator[_PoolGroup]:
         for pool in group_calls_by_pool(spec):
             if calls := [loads[key] for path in pool if (key := (*base, *path)) in loads]:
                 index = paths.index(next(iter(pool)))
-                clients = [x for server in servers for x in _list_pools(server.call_clients[index])]
+                clients = [
+                    x for server in servers for x in _list_pools(server, server.call_clients[index])
+                ]
                 groups.append(_PoolGroup(pools.merge_loads(calls), clients))
     yield from (x for x in groups if x.clients and not x.clients[0].spec.connection.is_channel)
 
 
-def _list_pools(client: SimulatedClient) -> list[SimulatedClient]:
+def _list_pools(server: SimulatedServer, client: SimulatedClient) -> list[SimulatedClient]:
     """Return the client of a call, or its clients for each backend if it balances by itself."""
     if client.discovery_interval_ps is None:
         return [client]
-    parts = client.members or client.topology.servers[client.source].backend_clients[client]
-    return [each for part in parts if part for each in _list_pools(part)]
+    parts = client.members or server.backend_clients[client]
+    return [each for part in parts if part for each in _list_pools(server, part)]
 
 
 def _enumerate_items(counts: Int64Array) -> tuple[Int64Array, Int64Array]:
@@ -257,7 +260,7 @@ class _Past:
         tables.gc_scan_phase_ps = int(self.rng.integers(tables.gc_scan_interval_ps))
         per_s = np.concatenate([x.connects_per_s * x.load.admitted_share for x in groups])
         client_ids = np.concatenate([x.client_ids for x in groups])
-        hosts = np.concatenate([np.full(len(x.clients), _count_hosts(x)) for x in groups])
+        hosts = np.concatenate([np.full(len(x.clients), self._count_hosts(x)) for x in groups])
         expected = per_s * self.hold_ps / PS_PER_S
         share = min(1.0, MAX_CLOSED_CONNECTIONS / float(expected.sum()))
         steps = math.ceil(share * expected.sum() / BATCH_SIZE)
@@ -274,9 +277,7 @@ class _Past:
             self._replay(rows, order)
         return share
 
-
-def _count_hosts(group: _PoolGroup) -> int:
-    """Return how many external clients take turns to open a workload's connections."""
-    first = group.clients[0]
-    users = getattr(first.spec, "users", None)
-    return int(group.sizes.max()) or users or first.topology.model.outside.clients
+    def _count_hosts(self, group: _PoolGroup) -> int:
+        """Return how many external clients take turns to open a workload's connections."""
+        users = getattr(group.clients[0].spec, "users", None)
+        return int(group.sizes.max()) or users or self.topology.model.outside.clients
