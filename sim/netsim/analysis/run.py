@@ -85,9 +85,9 @@ def run(
     with open_runner(replace(execution, jobs=threads), effort, command.seed, chosen) as runner:
         runner.models.add(model)
         rule = runner.choose_rule(base, runs, stopping)
-        first, first_rule = [*runner.list_short_forms(base, rule), (base, rule)][0]
+        first = runner.shorten(base, rule) or base
         steps = ["advice"] * (effort.level != "none") + ["matrix"] * command.has_failure_matrix
-        tracker = ProgressTracker(progress.on_progress, cost, first, first_rule.min_runs, steps)
+        tracker = ProgressTracker(progress.on_progress, cost, first, rule.min_runs, steps)
         runner.on_progress, runner.setup_fraction = tracker.add_runs, cost.setup_time_fraction
         if progress.on_forecast:
             progress.on_forecast(tracker.estimate_total_s(threads))

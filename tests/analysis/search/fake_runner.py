@@ -8,6 +8,7 @@ from functools import cache
 
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.ramp import Step
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
@@ -53,6 +54,10 @@ class FakeRunner(Runner):
     ) -> None:
         super().__init__()
         self.formula, self.check, self.asked = formula, (half_width, metric), list[Experiment]()
+
+    def climb(self, ramp: Experiment) -> list[Step]:
+        loads = (ramp.at_load(ramp.load_factor * each) for each in ramp.ramp)
+        return [Step(x.load_factor, 1 - self.formula(x), {}) for x in loads]
 
     def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
         self.asked.append(experiment)

@@ -34,15 +34,19 @@ class Effort:
     event: StoppingRule = StoppingRule(1, 8, rules_out_luck=True)
     #: The time to detect a failure is random, so its figures are averaged over this many runs.
     min_runs_to_average: int = 3
-    #: The most runs for a load whose runs take a second, and the batch if they take several.
+    #: The short runs of a large scenario, and a load in the search for its max load.
+    short: StoppingRule = StoppingRule(1, 5, 16, batch_runs=2)
+    coarse_load: StoppingRule = StoppingRule(2, 3, 5, may_extend=True)
+    #: The most runs for a load whose runs take a second.
     expensive_runs: int = 3
-    coarse_batch_runs: int = 2
 
     #: A scenario with fewer events gets up to `max_runs_factor` times its runs to decide it. One
     #: with more may get fewer or shorter runs, if their intervals are within `early_precision`.
     large_scenario_events: float = 25e6
     max_runs_factor: int = 4
     early_precision: float = 0.1
+    #: Short runs that leave the verdict open are lengthened if they had at most this many events.
+    undecided_events: float = 30e6
     #: A scenario's runs are repeated, for longer or with a change, only within these limits.
     cheap_runs: int = 10
     cheap_events: float = 2.5e6
@@ -67,9 +71,11 @@ class Effort:
     #: The work after which the failure matrix starts no further case, and repeats none.
     matrix_events: float = 25e6
     matrix_repeat_events: float = 6e6
-    #: Its riskiest crash and update are simulated whatever the budget, up to this much work each.
-    required_case_events: float = 50e6
-    #: All three grow by this factor with full advice, or if a threshold depends on the matrix.
+    #: The same for a matrix that cannot be completed anyway, which gets only its worst rows.
+    partial_matrix_events: float = 8e6
+    #: Its worst zone, crash and update are simulated whatever the budget, up to this work in total.
+    required_case_events: float = 60e6
+    #: All four grow by this factor with full advice, or if a threshold depends on the matrix.
     thorough_factor: int = 10
     #: Screening calculates whole surviving swarms until they have had this many tasks in total.
     screened_tasks: int = 30_000

@@ -14,9 +14,10 @@ from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.rates import measure_rps
 from netsim.analysis.experiment.run_length import RunLength, RunPeriod, find_longest_feedback_ps
 from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.records.run_record import RunRecord
+from netsim.results.records.run_record import RateStep, RunRecord
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.load_factor import scale_scenario_load
@@ -32,6 +33,8 @@ LOAD_INDEPENDENT_METRICS = ("completed", "outage", "redelivery")
 SATURATION_THRESHOLD = f"bottleneck.utilization < {SATURATED_UTILIZATION:.0%}"
 #: The default checks that a peak may miss if it ends, because a message queue absorbs it.
 _QUEUED_WORK_CHECKS = ("queues.*.sustained", "services.*.sustained", "capacity")
+#: A step of a ramp needs only this part of a run, because the one before has filled the queues.
+RAMP_STEP_FRACTION = 0.4
 #: Runs that end while a process is unfinished are repeated at this multiple of their duration.
 UNFINISHED_LENGTH_FACTOR = 4
 # Runs are extended by this much if recovery is still in progress at their end.
@@ -88,6 +91,8 @@ class Experiment:
         first_run: The index of the first run.
         workload: The only workload that `load_factor` scales, if not all.
         left_out: The workloads that are not simulated.
+        is_gated: Whether rates are lowered while an event cannot affect them; see `LoadGate`.
+        ramp: Multiples of the load, which each get an equal part of the duration.
         peak: The rates at which the load is held, before scaling. Autoscalers have then settled.
         thresholds: Replace those of the scenario. The default checks then always apply.
         scope: "load" keeps only the thresholds that more load can violate, and "users" only those
@@ -106,6 +111,8 @@ class Experiment:
     first_run: int = 0
     workload: str | None = None
     left_out: tuple[str, ...] = ()
+    is_gated: bool = False
+    ramp: tuple[float, ...] = ()
     peak: Peak | None = None
     thresholds: tuple[str, ...] | None = None
     scope: Literal["all", "load", "users"] = "all"
@@ -136,6 +143,24 @@ class Experiment:
     def at_load(self, factor: float) -> Experiment:
         """Return a copy with another load, and the usual length for that."""
         return replace(self, load_factor=factor, feedback_ps=0, period=None)
+
+    def rising(self, fractions: Sequence[float]) -> Experiment:
+        """Return the experiment whose load goes through these fractions of this one's."""
+        usual, length = self.build(), self.length
+        assert length is not None
+        step_ps = round(max(RAMP_STEP_FRACTION * usual.duration, length.min_warmup_ps))
+        period = RunPeriod(usual.warmup_ps, len(fractions) * step_ps)
+        return replace(self, ramp=tuple(fractions), period=period)
+
+    def list_rate_steps(self) -> list[RateStep]:
+        """Return the steps of `ramp`."""
+        names = [self.workload] if self.workload else self.list_workloads()
+        total_ps = self.period.duration_ps if self.period else 0
+        return [
+            RateStep(index * total_ps // len(self.ramp), name, fraction)
+            for index, fraction in enumerate(self.ramp)
+            for name in names
+        ]
 
     def during(self, case: Case, *, is_lossless: bool = False) -> Experiment:
         """Return the experiment on the recovery from an event at this load."""
@@ -293,7 +318,7 @@ class Experiment:
         Raises:
             ScenarioError: The load is higher than a scenario allows.
         """
-        scenario, period = self.loaded, self.period
+        scenario, period = set_rate_steps(self.loaded, self.list_rate_steps()), self.period
         if isinstance(self.event, Event) and not self.event.after:
             return scenario
         if period is None and (length := self.length):
@@ -336,6 +361,22 @@ def select_held_peaks(peaks: Sequence[Experiment]) -> list[Experiment]:
 def set_period(scenario: Scenario, period: RunPeriod) -> Scenario:
     """Return a copy of a scenario with another warm-up and duration."""
     return scenario.model_copy(update={"warmup": period.warmup_ps, "duration": period.duration_ps})
+
+
+def set_rate_steps(scenario: Scenario, steps: Sequence[RateStep]) -> Scenario:
+    """Return a scenario whose constant rates follow some steps. One at 0 includes the warm-up."""
+    if not steps:
+        return scenario
+    workloads = dict(scenario.workloads)
+    for name, own in group_by_key((each.workload, each) for each in steps).items():
+        rate = workloads[name].rate
+        assert rate is not None
+        points, rps = list[tuple[int, float]](), rate.peak_per_s
+        for at_ps, _, factor in own:
+            points += [(at_ps, rps)] * (at_ps > 0) + [(at_ps, rps := factor * rate.peak_per_s)]
+        profile = replace(rate, points=tuple(points))
+        workloads[name] = workloads[name].model_copy(update={"rate": profile})
+    return scenario.with_workloads(workloads)
 
 
 def override_duration(duration_s: int) -> dict[str, str]:

@@ -10,6 +10,7 @@ from itertools import pairwise
 import numpy as np
 
 from netsim.analysis.experiment.cases import Case
+from netsim.analysis.experiment.gating import LoadGate, WorkloadReach, has_dead_connections
 from netsim.analysis.experiment.maintenance import (
     Operator,
     estimate_replacement_s,
@@ -42,7 +43,6 @@ from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.scenario.call_graph import resolve_target_to_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.time_scales import estimate_handling_ps
-from netsim.simulation.dataplane.dead_connections import count_dead_connections
 from netsim.simulation.dataplane.session_control import has_recovering_sessions
 from netsim.simulation.run import SimulationRun
 
@@ -58,8 +58,6 @@ MIN_BLOCKED_USER_WAIT_S = 280
 RECOVERY_CONFIRMATION_PERIOD_S = RECOVERY_CHECK_WINDOW_PS // PS_PER_S
 #: If many requests are open, their number must also have been steady for this many such periods.
 LONG_QUIET_PERIODS = 2
-#: A run may end with dead connections if they could add only this share to its failed requests.
-NEGLIGIBLE_DEAD_CONNECTION_SHARE = 0.01
 #: A drained node is activated after this time, or this many usual replacements of a task if that
 #: is longer, even if some of its tasks run nowhere else.
 MIN_DRAIN_PATIENCE_S, DRAIN_PATIENCE_IN_REPLACEMENTS = 60, 3
@@ -154,6 +152,7 @@ class Observation:
         pilot: A run of that swarm, which shows the usual service.
         simulate: Returns the scenario with a given period, and the record of its run.
         is_affordable: Returns whether this many seconds may be simulated with load.
+        is_gated: Whether a `LoadGate` sets the rates.
     """
 
     scenario: Scenario
@@ -162,6 +161,7 @@ class Observation:
     pilot: RunRecord
     simulate: Callable[[Scenario, RunPeriod, EndOfRunTest | None], tuple[Scenario, RunRecord]]
     is_affordable: Callable[[float], bool]
+    is_gated: bool = False
 
     def __post_init__(self) -> None:
         """Choose the warm-up and the time of the event."""
@@ -169,7 +169,10 @@ class Observation:
         self._workloads = [name for name in pilot.workloads if name in scenario.load]
         rps = sum(measure_rps(pilot, name) for name in self._workloads)
         self._rps = rps or PS_PER_S / pilot.duration_ps
-        self._lead_s = self._choose_time_before_event_s(self._workloads, self._rps)
+        # The first half of this time shows the usual service, which the event cannot reach.
+        self._slowest_s = self._estimate_slowest_s()
+        enough_s = min(REQUESTS_BEFORE_FAULT / self._rps, MAX_TIME_BEFORE_FAULT_S)
+        self._lead_s = max(MIN_TIME_BEFORE_FAULT_S, enough_s, 2 * self._slowest_s)
         self._at_ps = at_ps = round(self._lead_s * PS_PER_S)
         self._variant = self.case.add_to(scenario, at_ps)
         self._cycle_s = estimate_longest_pool_cycle_s(scenario, pilot)
@@ -247,29 +250,38 @@ class Observation:
             settled_s = run.case.steps[-1][0] // PS_PER_S - 1
         is_unclear = run.impact.problem or run.impact.outcome.state is None
         if is_unclear and run.observed_s < settled_s + horizon_s:
-            run = self._run(run.scenario, settled_s + horizon_s)
+            run = self._run(run.case.add_to(self.scenario, self._at_ps), settled_s + horizon_s)
         return replace(run, swarm_recovery_s=recovered_s)
 
     def _can_observe(self, observed_s: float) -> bool:
         return self.is_affordable(self._warmup_ps / PS_PER_S + self._lead_s + observed_s)
 
-    def _choose_time_before_event_s(self, workloads: Sequence[str], rps: float) -> float:
-        """Return a time whose first half shows the usual service, which the event cannot reach."""
+    def _estimate_slowest_s(self) -> float:
         scenario, slowest_ps = self.scenario, 0.0
-        for name in workloads:
+        for name in self._workloads:
             load, record = scenario.load[name], self.pilot.workloads[name]
             target = resolve_target_to_endpoint(scenario, load.to, load.from_)
             # The estimate leaves out rare waits in queues, but is too high for a deep call graph.
             work_ps = estimate_handling_ps(scenario, target, TAIL_STANDARD_DEVIATIONS)
             seen_ps = measure_max_latency_ps(record, self.pilot.duration_ps)
             slowest_ps = max(slowest_ps, min(work_ps, seen_ps))
-        enough_s = min(REQUESTS_BEFORE_FAULT / rps, MAX_TIME_BEFORE_FAULT_S)
-        return max(MIN_TIME_BEFORE_FAULT_S, enough_s, 2 * slowest_ps / PS_PER_S)
+        return slowest_ps / PS_PER_S
+
+    def _add_gate(self, watch: EndOfRunTest | None) -> EndOfRunTest:
+        crashed = (*self.case.nodes, *self.case.description.services) if self.case.nodes else ()
+        gate = LoadGate(WorkloadReach(self.scenario), crashed, self._lead_s, self._slowest_s)
+
+        def is_finished(run: SimulationRun) -> bool:
+            gate(run)
+            return bool(watch and watch(run))
+
+        return is_finished
 
     def _run(
         self, variant: Scenario, observed_s: float, watch: EndOfRunTest | None = None
     ) -> CaseRun:
         period = RunPeriod(self._warmup_ps, math.ceil(self._lead_s + observed_s) * PS_PER_S)
+        watch = self._add_gate(watch) if self.is_gated and variant.load else watch
         case, (scenario, record) = self.case, self.simulate(variant, period, watch)
         if case.drained:
             case, record = replace(case, steps=list_steps(record)), merge_drains(record)
@@ -343,8 +355,7 @@ class _RecoveryWatch:
             self.settled_s = run.env.now
             return False
         # A dead connection fails a request only when its turn comes, which can be much later.
-        failed_so_far = int(self._samples[-1][0][:, 1].sum())
-        if count_dead_connections(plane.memory) > NEGLIGIBLE_DEAD_CONNECTION_SHARE * failed_so_far:
+        if has_dead_connections(run, int(self._samples[-1][0][:, 1].sum())):
             self.settled_s = run.env.now
             return False
         (old, _), (new, new_open) = self._samples[-1 - self.quiet_s], self._samples[-1]

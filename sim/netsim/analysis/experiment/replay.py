@@ -10,7 +10,7 @@ from typing import Any
 
 from netsim.analysis.experiment.cases import Case
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.experiment import Experiment, set_period
+from netsim.analysis.experiment.experiment import Experiment, set_period, set_rate_steps
 from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.run_length import RunPeriod
 from netsim.results.schema.manifest import RunCommand
@@ -75,13 +75,14 @@ def list_overrides(experiment: Experiment, run: CaseRun | None = None) -> dict[s
         built = built.model_copy(update={"services": before.services})
     events = {"faults": before.faults, "operations": before.operations}
     if case := run.case if run else experiment.case:
-        values |= _describe_case(
+        values |= describe_case(
             before, case, built.undisturbed_ps * bool(built.faults or built.operations)
         )
         built = built.model_copy(update=events)
     # `--load` is applied after the overrides.
     unscaled = replace(experiment, load_factor=experiment.load_factor if experiment.workload else 1)
-    loads = unscaled.loaded.workloads
+    steps = run.record.rate_steps if run else experiment.list_rate_steps()
+    loads = dict(set_rate_steps(unscaled.loaded, steps).workloads)
     factor = experiment.scenario.overrides.load
     for name, load in loads.items():
         if load.rate and load.rate != before.workloads[name].rate:
@@ -105,7 +106,8 @@ def _iter_thresholds(scenario: Scenario, stretch: float) -> Iterator[str]:
         yield f"{each.path} {each.op} {each.limit * stretch:f}" if is_count else each.text
 
 
-def _describe_case(scenario: Scenario, case: Case, at_ps: int) -> dict[str, str]:
+def describe_case(scenario: Scenario, case: Case, at_ps: int) -> dict[str, str]:
+    """Return the overrides that make a case the only event of a scenario."""
     if case.steps:
         steps = [
             {"at": format_exact_seconds(at_ps + ps), verb: node} for ps, verb, node in case.steps

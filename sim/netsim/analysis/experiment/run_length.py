@@ -32,9 +32,10 @@ MIN_DURATION_PS, MAX_DURATION_PS = PS_PER_S // 4, 86_400 * PS_PER_S
 #: A run must outlast many requests, or it starts and ends with the same few.
 MIN_DURATION_TO_LATENCY_RATIO = 20
 WARMUP_FRACTION = 0.25
-#: The queues of an M/M/1 system settle in 5 to 8 times its p99 if it is 85% to 90% utilized (the
-#: relaxation time; Morse, Operations Research 3, 1955).
-MIN_WARMUP_TO_P99_RATIO = 5
+#: The relaxation time has no bound near saturation, which the capacity check covers.
+MAX_RELAXING_UTILIZATION = 0.9
+#: The utilization that is assumed at the highest load that passes.
+UTILIZATION_AT_MAX_LOAD = 0.8
 #: A run has at least this many requests, and this many of each workload.
 MIN_REQUESTS, MIN_REQUESTS_PER_WORKLOAD = 3000, 150
 #: Setting up a run costs about half as much as the first number of events, so none has fewer. Only
@@ -76,6 +77,22 @@ def estimate_settling_ps(scenario: Scenario) -> int:
         for name in scenario.endpoints
     )
     return round(max(times_ps, default=0))
+
+
+def estimate_relaxation_ps(metrics: RunMetrics, utilization: float | None = None) -> float:
+    """Return the time in which queues that start empty settle, by default at the measured load.
+
+    That of an M/M/1 queue is about its p99 divided by its idle fraction (Morse, Operations Research
+    3, 1955). Work that can outlast its request does not show in the latency, and is estimated.
+    """
+    scenario, workloads = metrics.model.scenario, metrics.workloads.values()
+    calls = (call for _, _, call in iter_endpoint_calls(scenario))
+    is_hidden = scenario.queues or any(call.optional or not call.wait for call in calls)
+    is_hidden = is_hidden or any(each.sent != each.completed for each in workloads)
+    utilization = utilization or metrics.bottleneck.utilization.value or 0.0
+    p99_s = max(x.latency_s["p99"].value or x.latency_s["max"].value or 0 for x in workloads)
+    relaxation_ps = p99_s * PS_PER_S / (1 - min(utilization, MAX_RELAXING_UTILIZATION))
+    return max(relaxation_ps, estimate_settling_ps(scenario) if is_hidden else 0)
 
 
 def _measure_timer_reach_ps(record: RunRecord) -> int:
@@ -174,6 +191,11 @@ class RunLength:
         shortest_ps = max(self.min_duration_ps, self.min_warmup_ps)
         return max(2.0, MAX_EVENTS / (self.events_per_ps * shortest_ps))
 
+    @property
+    def is_capped(self) -> bool:
+        """Whether the thresholds ask for more requests than a run may have."""
+        return round(self.duration_ps * self.events_per_ps) >= EXPENSIVE_EVENTS
+
     def is_expensive(self, factor: float = 1.0) -> bool:
         """Return whether even the shortest run at this load takes about a second or more."""
         return factor * self.events_per_ps * self.min_duration_ps > EXPENSIVE_EVENTS
@@ -187,20 +209,12 @@ class RunLength:
         """Return a copy whose warm-up is no longer than the measured latencies need.
 
         `estimate_settling_ps` adds up the tails of all calls, which is far too long for a deep call
-        graph. It stays if some work can outlast the request that caused it.
+        graph.
         """
-        scenario, workloads = metrics.model.scenario, metrics.workloads.values()
-        calls = (call for _, _, call in iter_endpoint_calls(scenario))
-        is_hidden = scenario.queues or any(call.optional or not call.wait for call in calls)
-        if is_hidden or scenario.sessions or any(each.sent != each.completed for each in workloads):
+        needed_ps = max(MIN_DURATION_PS, estimate_relaxation_ps(metrics, UTILIZATION_AT_MAX_LOAD))
+        if metrics.model.scenario.sessions or needed_ps > self.min_warmup_ps:
             return self
-        needed_s = max(
-            ratio * (each.latency_s[name].value or math.inf)
-            for each in workloads
-            for name, ratio in (("p99", MIN_WARMUP_TO_P99_RATIO), ("max", 1))
-        )
-        needed_ps = max(MIN_DURATION_PS, needed_s * PS_PER_S)
-        return replace(self, min_warmup_ps=min(self.min_warmup_ps, needed_ps))
+        return replace(self, min_warmup_ps=needed_ps)
 
     def cover_feedback(self, period_ps: int, factor: float) -> RunLength:
         """Return the length at which a feedback loop with this period can show at this load."""

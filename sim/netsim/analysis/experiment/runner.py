@@ -18,7 +18,7 @@ from weakref import WeakValueDictionary
 
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence, find_worst
-from netsim.analysis.experiment.experiment import Event, Experiment, set_period
+from netsim.analysis.experiment.experiment import Event, Experiment, set_period, set_rate_steps
 from netsim.analysis.experiment.luck import count_lossless_runs
 from netsim.analysis.experiment.models import ModelCache, describe_invalid_scenario
 from netsim.analysis.experiment.observation import (
@@ -29,6 +29,7 @@ from netsim.analysis.experiment.observation import (
     estimate_run_events,
     estimate_setup_events,
 )
+from netsim.analysis.experiment.ramp import Step, iter_steps
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.run_length import (
     EXPENSIVE_EVENTS,
@@ -40,9 +41,10 @@ from netsim.analysis.experiment.run_length import (
     fit_period,
 )
 from netsim.analysis.experiment.short_runs import (
-    SHORT_RUN_COUNT,
-    has_reached_steady_state,
-    iter_short_periods,
+    choose_first_period,
+    choose_longer_period,
+    is_in_doubt,
+    is_too_short,
 )
 from netsim.analysis.experiment.stopping import Stopping, StoppingRule, read_stopping_rule
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
@@ -165,7 +167,7 @@ class Runner:
         if is_fixed or rule.precision or self.engine == "flow":
             return rule
         events = estimate_workload_size(model)["event"] or 1
-        if options.until_decided or events * rule.runs < effort.large_scenario_events:
+        if is_given or events * rule.runs < effort.large_scenario_events:
             most = effort.max_runs_factor * max(rule.runs, INITIAL_REPLICATIONS) * may_add
             return rule._replace(max_runs=min(most, int(effort.large_scenario_events / events)))
         # The timing of events varies from run to run, and sessions need the whole warm-up.
@@ -189,27 +191,29 @@ class Runner:
             return check_deployment(experiment) or invalid
         if isinstance(experiment.event, Event) and not experiment.event.after:
             return self._observe(experiment, experiment.event, model, rule)
-        for short, short_rule in self.list_short_forms(experiment, rule):
-            evidence = self._sample(short, self.models.get(short.build()), short_rule)
-            if _is_settled(evidence) and short_rule.is_decided_early(evidence):
-                return evidence
+        short = self.shorten(experiment, rule)
+        if short and (evidence := self._decide_briefly(short, rule)):
+            return evidence
         evidence = self._sample(experiment, model, rule)
         return self._extend(evidence, rule) if rule.may_extend else evidence
 
-    def list_short_forms(
-        self, experiment: Experiment, rule: StoppingRule
-    ) -> list[tuple[Experiment, StoppingRule]]:
-        """Return the shorter runs that `decide` tries first, each with its rule."""
+    def shorten(self, experiment: Experiment, rule: StoppingRule) -> Experiment | None:
+        """Return the shorter experiment with which `decide` begins, if the scenario is large."""
         if not rule.may_shorten or experiment.event != "as written":
-            return []
-        scenario, effort = experiment.build(), self.effort
+            return None
+        scenario = experiment.build()
         events = estimate_workload_size(self.models.get(scenario))["event"]
-        if events * scenario.runs < effort.large_scenario_events or scenario.has_task_changes:
-            return []
-        first, most = SHORT_RUN_COUNT, effort.max_runs_factor * SHORT_RUN_COUNT
-        short = StoppingRule(first, most, batch_runs=first, early_precision=effort.early_precision)
-        periods = () if scenario.sessions else iter_short_periods(scenario, events)
-        return [(replace(experiment, period=x), short.at_most(runs)) for x, runs in periods]
+        if events * scenario.runs < self.effort.large_scenario_events or scenario.has_task_changes:
+            return None
+        period = choose_first_period(scenario, events)
+        return period and replace(experiment, period=period)
+
+    def climb(self, ramp: Experiment) -> list[Step]:
+        """Return the steps of one run of `Experiment.rising`."""
+        model = self.models.get(ramp.build())
+        record = self._simulate(self._create_job(ramp, model), _fingerprint(model.scenario), 0)
+        factors = [ramp.load_factor * each for each in ramp.ramp]
+        return list(iter_steps(compute_run_metrics(model, [record], brief=True), factors))
 
     def list_peaks(self, base: Experiment, written: Evidence | None = None) -> list[Experiment]:
         """Return `base.list_peaks()`, each sized by a pilot run. `written` can save that run.
@@ -262,6 +266,18 @@ class Runner:
         experiment, model, records = self._unfinished
         return judge_runs(experiment, model, [records[index] for index in sorted(records)])
 
+    def _decide_briefly(self, experiment: Experiment, rule: StoppingRule) -> Evidence | None:
+        """Return the evidence of short runs, or None if only the scenario's own length will do."""
+        brief = self.effort.short._replace(early_precision=rule.early_precision or 1.0)
+        while experiment.period:
+            evidence = self._sample(experiment, self.models.get(experiment.build()), brief)
+            events = sum(record.events for record in evidence.records)
+            may_grow = is_in_doubt(evidence) and events <= self.effort.undecided_events
+            if not (may_grow or is_too_short(evidence)):
+                return evidence
+            experiment = replace(experiment, period=choose_longer_period(evidence))
+        return None
+
     def _run_pilot(self, peak: Experiment) -> Evidence:
         with suppress(ScenarioError):  # The evidence reports it.
             min_ps = max(PS_PER_S, estimate_settling_ps(peak.loaded) / WARMUP_FRACTION)
@@ -311,7 +327,7 @@ class Runner:
             batches.append(len(done))
             evidence = replace(judge_runs(experiment, model, done), batches=tuple(batches))
             total = rule.count_runs(evidence)
-            if total <= len(done) or is_late() or (is_short and not _is_settled(evidence)):
+            if total <= len(done) or is_late() or (is_short and is_too_short(evidence)):
                 return evidence
 
     def _observe(
@@ -334,13 +350,22 @@ class Runner:
                 pilot,
                 partial(self._simulate_variant, job, index),
                 lambda time_s: estimate_run_events(model, pilot, time_s) <= rule.max_events,
+                experiment.is_gated,
             )
             if run := observation.observe(runs[0].swarm_recovery_s if runs else None):
                 return run
             raise _NoRunError
 
         def get_run(index: int) -> CaseRun:
-            run_key = key, job.seed, index, case.label, case.has_leader, pilot.events
+            run_key = (
+                key,
+                job.seed,
+                index,
+                case.label,
+                case.has_leader,
+                pilot.events,
+                experiment.is_gated,
+            )
             return self._keep(run_key, model, partial(observe, index))
 
         indexes, total = case.iter_run_indexes(model, job.seed), 1
@@ -371,7 +396,8 @@ class Runner:
         # Events, run lengths and fewer workloads change nothing that the model holds.
         scenario = set_period(variant, period)
         job = job._replace(model=replace(job.model, scenario=scenario), is_finished=watch)
-        return scenario, self._simulate(job, (_fingerprint(scenario), not watch), index)
+        record = self._simulate(job, (_fingerprint(scenario), not watch), index)
+        return set_rate_steps(scenario, record.rate_steps), record
 
     def _simulate(
         self,
@@ -396,8 +422,9 @@ class Runner:
             raise _NoRunError if is_late() and not self.stop() else Interrupted
         report(1.0)
         with self._lock:
-            if (key, job.seed, index) not in self._counted:  # It may have been forgotten since.
-                self._counted.add((key, job.seed, index))
+            # It may have been simulated before, and forgotten since.
+            if (run_key := (key, job.seed, index, record.events)) not in self._counted:
+                self._counted.add(run_key)
                 self.runs += 1
                 self.events += record.events
                 self.work += record.events + estimate_setup_events(job.model) / 2
@@ -417,10 +444,6 @@ class Runner:
 def _fingerprint(scenario: Scenario) -> bytes:
     inputs = vars(scenario) | {"thresholds": None}, scenario.sessions
     return hashlib.sha256(repr(inputs).encode()).digest()
-
-
-def _is_settled(short: Evidence) -> bool:
-    return short.metrics is not None and has_reached_steady_state(short.metrics, short.checks)
 
 
 def judge_runs(experiment: Experiment, model: Model, records: Sequence[RunRecord]) -> Evidence:

@@ -158,7 +158,7 @@ class StoppingRule(NamedTuple):
         status, done = evidence.status, evidence.runs
         if evidence.case_runs:  # Only further runs can show a harm that is rare.
             return status == "fail"
-        if self.early_precision and not self.is_decided_early(evidence):
+        if self.early_precision and (done == 1 or not self.is_decided_early(evidence)):
             return False
         if done == 1:
             margin = evidence.margin

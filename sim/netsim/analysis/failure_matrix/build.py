@@ -8,7 +8,9 @@ from typing import Self
 
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.gating import TRICKLE_FRACTION, WorkloadReach
 from netsim.analysis.experiment.observation import (
+    MIN_TIME_BEFORE_FAULT_S,
     RECOVERY_CONFIRMATION_PERIOD_S,
     estimate_run_events,
     find_worst_run,
@@ -21,7 +23,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failure_matrix.overload import mark_overload
 from netsim.analysis.failure_matrix.rows import add_thresholds, is_missed, mark_unreached_services
-from netsim.analysis.failure_matrix.selection import WorkloadReach, rank_cases
+from netsim.analysis.failure_matrix.selection import rank_cases
 from netsim.analysis.failure_matrix.series import CaseSeries, Rows, screen_cases
 from netsim.core.cause import CauseCode
 from netsim.core.grouping import group_by_key
@@ -36,10 +38,12 @@ from netsim.scenario.thresholds import parse_thresholds
 
 #: A thorough matrix, and the repetitions of any, get these multiples of the scenario's own events.
 FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 4, 2
-#: The riskiest node failure and update are simulated whatever the budget.
-REQUIRED_FAILURE_CASE_COUNT = 2
-#: A lasting outage that would cost this share of the budget gets only the workloads that it stops.
-MAX_BUDGET_SHARE_OF_LASTING_OUTAGE = 0.2
+#: The worst case of each of these kinds is simulated whatever the budget, in this order.
+REQUIRED_KINDS = ("zone", "node", "update")
+#: A gated workload that an event reaches has its full rate for about this part of the time.
+GATED_TIME_FRACTION = 0.5
+#: What it costs the control plane to replace a task, in events.
+REPLACEMENT_COST_IN_EVENTS = 10_000
 
 
 def has_matrix_thresholds(scenario: Scenario) -> bool:
@@ -87,6 +91,10 @@ class FailureMatrix:
         ranked = rank_cases({case: x.prediction for case, x in by_case.items()}, self._thresholds)
         self.series, self._work_before = [by_case[case] for case in ranked], runner.work
         self._estimate_work()
+        # A drain is last in line, and often too long even for a small swarm.
+        needed = sum(each.work for each in self.series if not each.case.drained)
+        if needed > self.budget and not self._is_thorough:
+            self.budget = min(self.budget, effort.partial_matrix_events)
 
     @property
     def work(self) -> float:
@@ -169,7 +177,7 @@ class FailureMatrix:
         return any(does_threshold_cover_case(each, case) for each in self._thresholds)
 
     def _estimate_work(self) -> None:
-        """Estimate each case's cost. If not all fit, drop the workloads that it cannot touch."""
+        """Estimate each case's cost. If not all fit, gate those that leave enough capacity."""
         for screener, cases in group_by_key((x.screener, x) for x in self.series).items():
             model, pilot = screener.model, cases[0].peak.pilot
             extra_s = (
@@ -179,35 +187,36 @@ class FailureMatrix:
             for each in cases:
                 each.work = estimate_run_events(model, pilot, each.prediction.duration_s + extra_s)
             if sum(each.work for each in cases) > self.budget:
-                reach = WorkloadReach(model, screener.traffic.requests_by_workload)
-                for each in cases:
-                    untouched = self._list_untouched(each, reach)
-                    time_s = reach.compute_share_without(untouched) * (
+                reach = WorkloadReach(model.scenario)
+                for each in (x for x in cases if x.may_be_gated):
+                    time_s = _estimate_gated_share(each, reach) * (
                         each.prediction.duration_s + extra_s
                     )
-                    each.peak = replace(each.peak, left_out=(*each.peak.left_out, *untouched))
-                    each.work = estimate_run_events(model, pilot, time_s)
+                    each.peak = replace(each.peak, is_gated=True)
+                    each.work = estimate_run_events(
+                        model, pilot, time_s + 2 * MIN_TIME_BEFORE_FAULT_S
+                    )
+            for each in (x for x in cases if x.case.description.kind == "update"):
+                each.work += REPLACEMENT_COST_IN_EVENTS * len(model.services[each.case.subject])
 
-    def _list_untouched(self, series: CaseSeries, reach: WorkloadReach) -> tuple[str, ...]:
-        case, screening = series.case, series.prediction.screening
-        is_costly = series.work > MAX_BUDGET_SHARE_OF_LASTING_OUTAGE * self.budget
-        is_entry = not series.screener.traffic.entry_nodes.isdisjoint(case.nodes)
-        is_lasting = series.prediction.is_ongoing and screening.services_down
-        if case.description.kind == "node" and is_lasting and is_costly:
-            return reach.list_untouched(screening.services_down)
-        if (
-            case.description.kind in ("zone", "drain")
-            or is_entry
-            or "utilization" in screening.doubts
-        ):
-            return ()
-        return reach.list_untouched((case.subject, *case.description.services))
+    def _list_required(self) -> list[CaseSeries]:
+        """Return the worst zone and crash if they are affordable, and the worst update that is."""
+        required, left = [], self._factor * self.runner.effort.required_case_events
+        kinds = [
+            x.case.description.kind for x in self.series if self._is_covered(x.case.description)
+        ]
+        for kind in dict.fromkeys((*kinds, *REQUIRED_KINDS)):
+            cases = [each for each in self.series if each.case.description.kind == kind]
+            fitting = (x for x in (cases if kind == "update" else cases[:1]) if x.work <= left)
+            if worst := next(fitting, None):
+                required.append(worst)
+                left -= worst.work
+        return required
 
     def _simulate_first_runs(self) -> bool:
         """Return whether all cases fit. A crash that does not is not passed by a less risky one."""
-        most = self._factor * self.runner.effort.required_case_events
-        batch = [x for x in self.series[:REQUIRED_FAILURE_CASE_COUNT] if x.work <= most]
-        waiting = self.series[REQUIRED_FAILURE_CASE_COUNT:]
+        batch = self._list_required()
+        waiting = [each for each in self.series if each not in batch]
         while True:
             left, blocked = self.budget - self.work - sum(x.work for x in batch), set[str]()
             for each in waiting:
@@ -224,8 +233,8 @@ class FailureMatrix:
 
     def _add_run(self, series: CaseSeries) -> bool:
         rule = StoppingRule.exactly(len(series.runs) + 1)
-        # The runner's estimate is for all workloads.
-        if not (series.runs or series.peak.left_out):
+        # The runner's estimate is for the full load.
+        if not (series.runs or series.peak.is_gated):
             rule = rule._replace(max_events=self._factor * self.runner.effort.required_case_events)
         evidence = self.runner.decide(series.peak.during(series.case), rule)
         if has_grown := evidence.runs > len(series.runs):
@@ -272,7 +281,7 @@ class FailureMatrix:
             missing = min(runs, len(each.runs)) - (each.after.runs if each.after else 0)
             # Runs that end well do not undo one that has failed.
             missing *= all(check.status != "fail" for check in each.checks)
-            if missing > 0 and problems <= {CauseCode.BACKLOG} and not each.row.workloads_left_out:
+            if missing > 0 and problems <= {CauseCode.BACKLOG}:
                 planned[each] = each.peak.after(find_worst_run(each.runs))
                 after = planned[each].build()
                 time_s = (after.warmup_ps + after.duration) / PS_PER_S
@@ -298,3 +307,20 @@ class FailureMatrix:
                     break
 
         self.runner.executor.map(follow, self._select(costs, budget))
+
+
+def _estimate_gated_share(series: CaseSeries, reach: WorkloadReach) -> float:
+    """Return about what fraction of all requests and calls a gated case still has."""
+    case, traffic = series.case, series.screener.traffic
+    is_entry = not traffic.entry_nodes.isdisjoint(case.nodes)
+    touched = reach.list_reaching(
+        (case.subject, *case.description.services, *["outside"] * is_entry)
+    )
+    failing = reach.list_reaching(series.prediction.screening.services_down)
+    shares = dict.fromkeys(reach.gated, TRICKLE_FRACTION)
+    for name in shares.keys() & touched:
+        shares[name] = 1 if name in (*failing, *reach.unpredictable) else GATED_TIME_FRACTION
+    requests = traffic.requests_by_workload
+    return sum(shares.get(x, 1) * rps for x, rps in requests.items()) / (
+        sum(requests.values()) or 1
+    )

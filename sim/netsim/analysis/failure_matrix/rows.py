@@ -175,10 +175,13 @@ def _compute_error_rates(runs: Sequence[CaseRun]) -> tuple[float, ...]:
     counts = np.zeros((ERROR_RATE_TIMELINE_STEP_COUNT, 2))
     for run in runs:
         at_ps, _ = get_fault_and_next_fault_times_ps(run.record, 0)
-        for history in map(ServedRequestHistory.from_record, run.record.workloads.values()):
-            starts_ps = range(at_ps, at_ps + ERROR_RATE_TIMELINE_STEP_COUNT * step_ps, step_ps)
-            counts += [
-                history.count_demand_and_unserved(start_ps, start_ps + step_ps)
-                for start_ps in starts_ps
-            ]
+        lowered = {each.workload for each in run.record.rate_steps}
+        starts_ps = range(at_ps, at_ps + ERROR_RATE_TIMELINE_STEP_COUNT * step_ps, step_ps)
+        for name, workload in run.record.workloads.items():
+            history = ServedRequestHistory.from_record(workload)
+            own = np.array([history.count_demand_and_unserved(x, x + step_ps) for x in starts_ps])
+            if name in lowered and (rate := run.scenario.load[name].rate):
+                # The requests that were not sent would have succeeded.
+                own[:, 0] = np.maximum(own[:, 1], rate.peak_per_s * step_ps / PS_PER_S)
+            counts += own
     return tuple(round(unserved / (demand or 1), 4) for demand, unserved in counts.tolist())

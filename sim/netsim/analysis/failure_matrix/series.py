@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import math
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cache, cached_property, partial
 
 from netsim.analysis.experiment.cases import (
     Case,
@@ -14,11 +15,16 @@ from netsim.analysis.experiment.cases import (
     list_zone_failures,
 )
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.experiment import Experiment, override_duration, select_held_peaks
 from netsim.analysis.experiment.luck import count_runs_to_rule_out_luck
-from netsim.analysis.experiment.observation import CaseRun, estimate_setup_events
+from netsim.analysis.experiment.maintenance import estimate_replacement_s
+from netsim.analysis.experiment.observation import (
+    RECOVERY_CONFIRMATION_PERIOD_S,
+    CaseRun,
+    estimate_setup_events,
+)
 from netsim.analysis.experiment.rates import count_requests
-from netsim.analysis.experiment.replay import list_overrides
+from netsim.analysis.experiment.replay import describe_case, list_overrides
 from netsim.analysis.experiment.runner import Runner, judge_as
 from netsim.analysis.failure_matrix.rows import (
     build_failure_matrix_row,
@@ -36,6 +42,8 @@ from netsim.results.schema.thresholds import ThresholdResult
 
 #: The impact of an event cannot be measured if, with all nodes up, these default checks fail.
 BASELINE_CHECKS = ("sustained", "connected", "capacity")
+#: The time of the event in the command for a screened case.
+PLANNED_EVENT_AT_S = 5
 
 
 @dataclass(eq=False)
@@ -48,6 +56,7 @@ class CaseSeries:
         calm: The evidence without it.
         screener: The screener of that peak.
         prediction: What that expects.
+        peak_overrides: Returns the `--set` options that hold the load at that peak.
         work: The cost of one run, in events. At first it is an estimate.
         during: The runs of the event.
         after: The runs of the state that it leaves.
@@ -59,6 +68,7 @@ class CaseSeries:
     calm: Evidence
     screener: Screener
     prediction: Prediction
+    peak_overrides: Callable[[], dict[str, str]]
     work: float = 0.0
     during: Evidence | None = None
     after: Evidence | None = None
@@ -74,16 +84,22 @@ class CaseSeries:
         """The requests per second of all workloads."""
         return max(1, count_requests(self.peak.pilot)) * PS_PER_S / self.peak.pilot.duration_ps
 
+    @property
+    def may_be_gated(self) -> bool:
+        """Whether the outcome is not a matter of capacity."""
+        is_busy = "utilization" in self.prediction.screening.doubts
+        return not self.case.drained and (self.prediction.is_ongoing or not is_busy)
+
     @cached_property
     def row(self) -> FailureImpact:
         """The row without the state after the event."""
         if not self.runs:
             return build_screened_row(self.case, self.prediction)
         row = build_failure_matrix_row(self.case, self.runs, self.required_runs)
-        left_out = tuple(x for x in self.peak.left_out if x not in self.calm.experiment.left_out)
+        lowered = {each.workload for run in self.runs for each in run.record.rate_steps}
         update: dict[str, object] = {
             "screening": self.prediction.screening,
-            "workloads_left_out": left_out,
+            "workloads_left_out": tuple(sorted(lowered)),
         }
         if set(self.case.nodes).issuperset(self.screener.model.nodes):
             # Clients inside the swarm are gone too, so no request is left to fail.
@@ -109,7 +125,7 @@ class CaseSeries:
     def add_typical_run(self, row: FailureImpact) -> FailureImpact:
         """Return a copy of this case's row that says how to repeat it as a plain run."""
         if not self.during:
-            return row
+            return row.model_copy(update={"typical_run": self._plan_run()})
         run = self.runs[find_typical_run([each.impact for each in self.runs])]
         update: dict[str, object] = {
             "typical_run": TypicalRun(
@@ -122,6 +138,24 @@ class CaseSeries:
             placement = {name: each.nodes for name, each in services.items()}
             update["imbalance"] = self.screener.measure_imbalance(placement)
         return row.model_copy(update=update)
+
+    def _plan_run(self) -> TypicalRun:
+        """Return a plain run of a screened case, with twice the time that it should take."""
+        case, model = self.case, self.screener.model
+        time_s = 2 * math.ceil(self.prediction.duration_s)
+        if case.drained:
+            specs = (model.scenario.services[name] for name in case.description.services)
+            step_s = 2 * math.ceil(max(map(estimate_replacement_s, specs)))
+            steps = [
+                (((step_s + 1) * index + after_s) * PS_PER_S, verb, node)
+                for index, node in enumerate(case.drained)
+                for after_s, verb in ((0, "drain"), (step_s, "activate"))
+            ]
+            case, time_s = replace(case, steps=tuple(steps)), (step_s + 1) * len(case.drained)
+        values = describe_case(self.peak.system, case, PLANNED_EVENT_AT_S * PS_PER_S)
+        values |= override_duration(PLANNED_EVENT_AT_S + time_s + RECOVERY_CONFIRMATION_PERIOD_S)
+        index = next(case.iter_run_indexes(model, self.peak.pilot.seed))
+        return TypicalRun(run=index + 1, set=self.peak_overrides() | values)
 
 
 Rows = Sequence[tuple[FailureImpact, CaseSeries]]
@@ -144,9 +178,10 @@ def screen_cases(runner: Runner, base: Experiment, written: Evidence) -> list[Ca
             return message("matrix.already_failing")
         model = calm.metrics.model
         screener = Screener(model, compute_demand(model))
+        overrides = cache(partial(list_overrides, peak))
         cases = list_cases(model, peak.pilot) + list_zone_failures(model) + list_drains(model)
         for case, prediction in screener.predict_all(cases, runner.effort.screened_tasks).items():
             known = worst.get(key := (case.description.kind + case.subject, case.has_leader))
             if not known or prediction.rank < known.prediction.rank:
-                worst[key] = CaseSeries(case, peak, calm, screener, prediction)
+                worst[key] = CaseSeries(case, peak, calm, screener, prediction, overrides)
     return list(worst.values())

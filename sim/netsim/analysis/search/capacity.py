@@ -1,14 +1,16 @@
 """Searches for the max load: the highest load that passes all checks at each of its peaks.
 
-The method is retrospective approximation (Chen and Schmeiser, IIE Transactions 33, 2001). Single
-runs with common random numbers locate the boundary. A second search starts there with more runs
-for each load. Only its verdicts, and the bound of the demand model, set the confidence interval.
+The method is retrospective approximation (Chen and Schmeiser, IIE Transactions 33, 2001). One
+run with a rising load locates the boundary, or else single runs with common random numbers do.
+Plain experiments start there. Only their verdicts, and
+ the bound of the demand model, set the confidence interval.
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -19,6 +21,7 @@ from netsim.analysis.advice.explain import predict_capacity
 from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.ramp import RAMP_FRACTIONS, Step, can_ramp, find_crossing
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.run_length import (
     RunLength,
@@ -57,9 +60,9 @@ MAX_RUN_STRETCH = 4
 # Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
 # falls exponentially with the spare capacity, so the interval is extended downward by this factor.
 COLLAPSE_SAFETY_FACTOR = 0.9
-# A coarse search starts with the loads that give the busiest resource these expected utilizations.
-# A few short runs rarely decide a load between them, so their ratio is also its tolerance.
-COARSE_SEARCH_UTILIZATIONS = (0.82, 1.1)
+# A coarse search starts with these multiples of its guess. A few short runs rarely decide a load
+# between them, so their ratio is also its tolerance.
+COARSE_SEARCH_FRACTIONS = (0.88, 1.12)
 # Fewer sessions that keep being closed can all be connected by chance when a run ends.
 MIN_SESSIONS = 20
 ERROR_CHECKS = (".errors", ".failed", "healthy")
@@ -78,6 +81,7 @@ class MaxLoad:
         evidence: The worst evidence at each load that was tested.
         exhausted: The bottleneck, if it takes minutes to run out, so that a formula found it.
         is_coarse: Whether the search tested fewer loads, because each run took several seconds.
+        steps: The run with a rising load, if there was one.
     """
 
     factor: Estimate
@@ -86,6 +90,7 @@ class MaxLoad:
     evidence: dict[float, Evidence]
     exhausted: BottleneckCandidate | None = None
     is_coarse: bool = False
+    steps: Sequence[Step] = ()
 
     @property
     def sustained(self) -> float:
@@ -150,7 +155,7 @@ class LoadSearch:
     rule: StoppingRule
     tolerance: float
     may_be_coarse: bool = False
-    events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] = lambda peak, rule: ()
+    events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] | None = None
     on_load: Callable[[float, Sequence[Evidence]], None] = lambda factor, evidence: None
     _evidence: dict[float, Evidence] = field(default_factory=dict)
 
@@ -164,17 +169,19 @@ class LoadSearch:
         self._min_factor = min(1.0, self._bound) / MAX_RUN_STRETCH
         guess = min(self._bound, *(predict_capacity(each) or math.inf for each in current))
         guess = guess if guess < math.inf else 1.0
-        is_coarse = self.may_be_coarse and any(x.is_very_expensive(guess) for x in self._lengths)
+        is_coarse = self.may_be_coarse and any(self._is_large(x, guess) for x in self.peaks)
         for index, (length, each) in enumerate(zip(self._lengths, current, strict=True)):
             length = length.fit_warmup(each.metrics) if is_coarse and each.metrics else length
             length = replace(length, min_factor=self._min_factor)
             self.peaks[index] = replace(self.peaks[index], length=length)
-        search = self._search_coarsely if is_coarse else self._search_twice
-        bracket, guess = search(self._build_space(guess), guess)
+        space = self._build_space(guess)
+        steps = self._climb(space, guess)
+        search = self._search_coarsely if is_coarse else self._search_finely
+        bracket, guess = search(space, guess, find_crossing(steps))
         estimate = self._estimate(bracket, guess)
         is_at_bound = (estimate.value or 0) * (1 + self.tolerance) >= self._bound
         exhausted = self._exhausted if is_at_bound else None
-        return MaxLoad(estimate, bracket, self.peaks, self._evidence, exhausted, is_coarse)
+        return MaxLoad(estimate, bracket, self.peaks, self._evidence, exhausted, is_coarse, steps)
 
     @property
     def _lengths(self) -> list[RunLength]:
@@ -187,16 +194,55 @@ class LoadSearch:
                 return judge_as(peak, each)
         return self.runner.decide(peak, self.rule.at_most(1))
 
-    def _search_twice(self, space: SearchSpace, guess: float) -> tuple[SearchResult, float]:
-        """Return the bracket from repeated runs, and the guess from the single runs before."""
-        half, rule = math.sqrt(1 + space.tolerance), self.rule
-        rough = self._bisect(space, [1.0, guess / half], rule.at_most(1))
+    def _is_large(self, peak: Experiment, factor: float) -> bool:
+        """Return whether each run near this load takes about a second or more."""
+        length, system = peak.length, peak.system
+        assert length is not None
+        events = length.events_per_ps * system.runs * (system.warmup_ps + system.duration)
+        is_long = length.is_expensive(factor) or length.is_capped
+        return length.is_very_expensive(factor) or (
+            is_long and events >= self.runner.effort.large_scenario_events
+        )
+
+    def _climb(self, space: SearchSpace, guess: float) -> list[Step]:
+        """Return the steps of a ramp through the expected max load, if one can show it."""
+        peak, is_calculated = self.peaks[0], self._exhausted and guess >= self._bound
+        if (
+            self.peaks[1:]
+            or self.events
+            or is_calculated
+            or not (peak.peak and can_ramp(peak.system))
+        ):
+            return []
+        # Without a load that passes, there is neither a useful guess nor a curve.
+        if guess > space.hardest or (
+            guess >= 1 and self._evidence[1.0].for_users.leaning == "fail"
+        ):
+            return []
+        count = 1 + sum(guess * each < self._bound for each in RAMP_FRACTIONS)
+        with suppress(ScenarioError):
+            return self.runner.climb(peak.at_load(guess).rising(RAMP_FRACTIONS[:count]))
+        return []
+
+    def _locate(self, space: SearchSpace, guess: float) -> tuple[float, bool]:
+        """Return where single runs begin to fail, and whether some passed and some failed."""
+        start = [1.0, guess / math.sqrt(1 + space.tolerance)]
+        rough = self._bisect(space, start, self.rule.at_most(1))
         ends = [x for x in (rough.passing_bound, rough.failing_bound) if x] or [guess]
-        guess = rough.crossing or math.sqrt(ends[0] * ends[-1])
-        start = [guess / half, guess * half] if ends[1:] else ends
+        return rough.crossing or math.sqrt(ends[0] * ends[-1]), bool(ends[1:])
+
+    def _search_finely(
+        self, space: SearchSpace, guess: float, crossing: float | None
+    ) -> tuple[SearchResult, float]:
+        """Return the bracket from repeated runs, and the best guess before them."""
+        half, rule = math.sqrt(1 + space.tolerance), self.rule
+        guess, is_between = (
+            (space.clamp(crossing), True) if crossing else self._locate(space, guess)
+        )
+        start = [guess / half, guess * half] if is_between else [guess]
         if not self.peaks[0].workload and any(x.is_expensive(guess) for x in self._lengths):
             rule = rule.at_most(self.runner.effort.expensive_runs)
-        known = [1.0] if self._is_reliable(1.0) else []
+        known = [1.0] if self._is_reliable(1.0, self.rule) else []
         bracket = self._bisect(space, [*known, *start], rule)
         if not known and self._evidence[1.0].leaning == "pass" and (bracket.passing_bound or 0) < 1:
             # Only short runs say that the current load passes, and the summary depends on that.
@@ -204,20 +250,15 @@ class LoadSearch:
             bracket = self._bisect(space, [1.0, *ends], rule)
         return bracket, guess
 
-    def _search_coarsely(self, space: SearchSpace, guess: float) -> tuple[SearchResult, float]:
-        """Return a wider bracket, and the demand model's guess that replaces the single runs.
-
-        The busiest of thousands of resources in one short run is partly just the unluckiest.
-        """
-        current, batch = self._evidence[1.0], self.runner.effort.coarse_batch_runs
-        resources = compute_demand(current.metrics.model).resources if current.metrics else ()
-        if resources and current.leaning == "pass":
-            guess = min(self._bound, 1 / resources[0].utilization)
-        low, high = (guess * utilization for utilization in COARSE_SEARCH_UTILIZATIONS)
-        known = [1.0] if self._is_reliable(1.0) else []
-        rule = self.rule._replace(min_runs=batch, batch_runs=batch)
-        bracket = self._bisect(space._replace(tolerance=high / low - 1), [*known, low, high], rule)
-        guess *= SATURATED_UTILIZATION
+    def _search_coarsely(
+        self, space: SearchSpace, guess: float, crossing: float | None
+    ) -> tuple[SearchResult, float]:
+        """Return a wider bracket from fewer runs, and the best guess before them."""
+        below, above = COARSE_SEARCH_FRACTIONS
+        space, rule = space._replace(tolerance=above / below - 1), self.runner.effort.coarse_load
+        guess = space.clamp(crossing or self._locate(space, guess)[0])
+        known = [1.0] if self._is_reliable(1.0, rule) else []
+        bracket = self._bisect(space, [*known, below * guess, above * guess], rule)
         # A utilization levels off at 100%, so interpolating it over a wide bracket overshoots.
         if bracket.crossing and (bracket.passing_bound or 0) < guess < bracket.crossing:
             bracket = bracket._replace(crossing=guess)
@@ -276,10 +317,10 @@ class LoadSearch:
     def _bisect(self, space: SearchSpace, start: list[float], rule: StoppingRule) -> SearchResult:
         return find_pass_fail_boundary(partial(self._test, rule), space, start)
 
-    def _is_reliable(self, factor: float) -> bool:
+    def _is_reliable(self, factor: float, rule: StoppingRule) -> bool:
         """Return whether a load has had enough runs, of enough length, to bound the interval."""
         found = self._evidence[factor]
-        if not found.metrics or found.runs < min(MIN_RUNS_FOR_VERDICT, self.rule.runs):
+        if not found.metrics or found.runs < min(MIN_RUNS_FOR_VERDICT, rule.runs):
             return False
         usual = found.experiment.at_load(factor)
         needed = usual.extend(found.metrics, found.checks) or usual
@@ -291,14 +332,14 @@ class LoadSearch:
             if factor not in self._evidence:
                 self._record(factor, [reject(peaks[0], self._explain_bound())], rule)
             return SearchPointVerdict("fail")
-        if factor not in self._evidence or (rule.runs > 1 and not self._is_reliable(factor)):
+        if factor not in self._evidence or (rule.runs > 1 and not self._is_reliable(factor, rule)):
             self._record(factor, (self.runner.decide(each, rule) for each in peaks), rule)
         verdict = to_point_verdict(found := self._evidence[factor])
         return verdict._replace(status="fail") if found.is_saturated else verdict
 
     def _record(self, factor: float, calm: Iterable[Evidence], rule: StoppingRule) -> None:
         found = take_until_failure(calm)
-        if found[-1].leaning != "fail" and all(each.runs for each in found):
+        if self.events and found[-1].leaning != "fail" and all(each.runs for each in found):
             peaks = (each.at_load(factor) for each in select_held_peaks(self.peaks))
             found += take_until_failure(x for each in peaks for x in self.events(each, rule))
         self._evidence[factor] = find_worst(found)

@@ -19,6 +19,7 @@ from netsim.analysis.advice.slowdowns import explain_slowdowns
 from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD
+from netsim.analysis.experiment.ramp import find_crossing
 from netsim.analysis.experiment.rates import (
     compute_load_rps,
     has_only_users_without_think_time,
@@ -60,6 +61,8 @@ from netsim.scenario.schema.root import Scenario
 #: The load curve gets a point near each of these fractions of the max load. Queues are short there,
 #: so this fraction of the usual requests is enough.
 CURVE_LOAD_FRACTIONS, CURVE_REQUEST_FRACTION = (0.5, 0.8, 0.25), 1 / 3
+#: A step of a ramp that is closer than this to another point would only add noise.
+MIN_CURVE_GAP = 0.12
 
 
 class _Limit(NamedTuple):
@@ -171,7 +174,7 @@ class Summarizer:
         )
         for found, summary, _ in self._limits[-1:]:
             self._fill_curve(found, is_spent)
-            self._update(curve=tuple(_iter_curve(found, summary.workload)))
+            self._update(curve=_draw_curve(found, summary.workload))
 
     def add_failure_matrix(self) -> None:
         """Add the failure matrix, and fixes for its worst rows. An interruption keeps its rows."""
@@ -211,7 +214,7 @@ class Summarizer:
             "load_status": _classify_load_status(found, limit),
             "overload_reason": explain_failure(current) if current.leaning == "fail" else reason,
             "capacity": _describe_capacity(found, limit, load_rps),
-            "curve": tuple(_iter_curve(found, summary.workload)),
+            "curve": _draw_curve(found, summary.workload),
             "notes": tuple(notes),
             "range_per_s": range_rps,
             "assumptions": tuple(list_assumed_inputs(scenario, effects)),
@@ -243,6 +246,8 @@ class Summarizer:
     def _fill_curve(self, found: MaxLoad, is_spent: Callable[[], bool]) -> None:
         """Add evidence in the gaps of the curve. Loads below all others get what budget is left."""
         peak, lowest = found.limiting_peak, min(found.evidence)
+        if find_crossing(found.steps):
+            return
         if not peak.length or (peak.length.is_expensive() and self.runner.effort.level != "full"):
             return
         length = replace(peak.length, duration_ps=CURVE_REQUEST_FRACTION * peak.length.duration_ps)
@@ -297,6 +302,26 @@ def _describe_capacity(found: MaxLoad, limit: RootCause | None, load_rps: float)
         unmet_at_peak=tuple(each.metric for each in found.evidence[1.0].missed),
     )
     return add_placement_range(capacity, trial.model) if trial else capacity
+
+
+def _draw_curve(found: MaxLoad, workload: str | None) -> tuple[CurvePoint, ...]:
+    """Return the plain experiments, and the steps of the ramp in the gaps below the max load."""
+    points = list(_iter_curve(found, workload))
+    for factor, _, workloads in found.steps if points else ():
+        is_gap = all(abs(factor / each.factor - 1) > MIN_CURVE_GAP for each in points)
+        if is_gap and factor < found.sustained and (step := workloads.get(workload or "")):
+            points.append(
+                CurvePoint(
+                    factor=factor,
+                    load_rps=factor * points[0].load_rps / points[0].factor,
+                    offered_per_s=step.offered_per_s,
+                    throughput_per_s=step.throughput_per_s,
+                    p50_s=step.latency_s.get("p50"),
+                    p99_s=step.latency_s.get("p99"),
+                    error_rate=step.error_rate,
+                )
+            )
+    return tuple(sorted(points, key=lambda each: each.factor))
 
 
 def _iter_curve(found: MaxLoad, workload: str | None) -> Iterator[CurvePoint]:

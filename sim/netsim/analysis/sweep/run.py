@@ -75,7 +75,7 @@ def sweep(
             continue
         settings = PointSettings(
             scenario.seed if seed is None else seed,
-            runs or spec.runs or scenario.runs,
+            runs or spec.runs or (None if sensitivity is None else scenario.runs),
             engine,
             spec.measure,
             until_decided=runs is None and sensitivity is None,

@@ -55,14 +55,14 @@ class PointSettings(NamedTuple):
 
     Attributes:
         seed: The seed, which all points share.
-        runs: The number of runs.
+        runs: The number of runs, or None for as many as `netsim run` would choose.
         engine: The simulation engine.
         measure: The optional measurements. A threshold on the failure matrix turns that one on.
         until_decided: Whether `runs` is only a minimum; see `Stopping`.
     """
 
     seed: int
-    runs: int
+    runs: int | None
     engine: str
     measure: tuple[str, ...] = ()
     until_decided: bool = False

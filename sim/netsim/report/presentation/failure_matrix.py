@@ -433,8 +433,8 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
     values = {key: value for key, value in command.set.items() if key not in run.set} | run.set
     update = {"set": values, "runs": 1, "first_run": run.run, "advice": "none"}
     update["failure_matrix"] = None
-    failed = format_count(round(run.failed_requests), "failed request")
-    expected = f"a typical run, with {failed}"
+    failed = format_count(round(run.failed_requests or 0), "failed request")
+    expected = "not simulated yet" if row.method == "screened" else f"a typical run, with {failed}"
     return Reproduction(expected, command.model_copy(update=update).format_for_shell())
 
 

@@ -91,8 +91,8 @@ class TypicalRun(ResultModel):
     """The value of `--first-run` that selects its random numbers."""
     set: dict[str, str]
     """The `--set` overrides that repeat it, in addition to those of `manifest.command`."""
-    failed_requests: RoundedFloat
-    """The failed requests in this run."""
+    failed_requests: RoundedFloat | None = None
+    """The failed requests in this run. Null for a screened row."""
 
 
 class FailureImpact(ExplainedEvent, FailureCase):
@@ -110,8 +110,7 @@ class FailureImpact(ExplainedEvent, FailureCase):
     imbalance: Imbalance | None = None
     """For a drain: the placement that it leaves behind, in a typical run if it was simulated."""
     workloads_left_out: tuple[str, ...] = ()
-    """The workloads that were not simulated to save time. They use no service that the event
-    touches or, if `is_ongoing` is set, none that it takes down."""
+    """The workloads that ran at a low rate while the event could not affect them."""
     outcome: MatrixOutcome
     """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
     and the failed requests and asynchronous calls per run round to 0. A row that recovers is
@@ -130,7 +129,7 @@ class FailureImpact(ExplainedEvent, FailureCase):
     sessions: SessionImpact | None = None
     """The effect on connections that stay open. Null if there was none."""
     typical_run: TypicalRun | None = None
-    """The run that `phases` describes, and how to repeat it."""
+    """The run that `phases` describes, and how to repeat it, or how to simulate a screened row."""
     is_ongoing: bool = False
     """Whether requests still failed at the end of a run, or the event leaves an overload in which
     they pile up. Both figures are then lower bounds."""

@@ -1,0 +1,113 @@
+"""Reads a run whose load rises in steps. It guides a search and draws a curve, but proves nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from statistics import fmean
+from typing import NamedTuple
+
+from netsim.core.criteria import MAX_ERROR_RATE, SATURATED_UTILIZATION
+from netsim.core.metrics import LATENCY_QUANTILES
+from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.latency import (
+    compute_mean_latency_ps,
+    find_quantile_bucket,
+    ps_to_seconds,
+)
+from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.records.histogram import get_bucket_midpoint
+from netsim.results.records.run_record import WorkloadRecord
+from netsim.results.thresholds.verdict import compute_margin
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import parse_thresholds
+
+#: The steps, as fractions of the expected max load.
+RAMP_FRACTIONS = (0.25, 0.5, 0.65, 0.76, 0.85, 0.93, 1.01, 1.1, 1.2, 1.32)
+#: Utilization is measured over this many steps, because in one the busiest node is the unluckiest.
+UTILIZATION_STEPS = 3
+
+
+class StepFigures(NamedTuple):
+    """One workload during one step. `latency_s` has the mean and percentiles, if any succeeded."""
+
+    offered_per_s: float
+    throughput_per_s: float
+    error_rate: float
+    latency_s: dict[str, float]
+
+
+class Step(NamedTuple):
+    """A load as a multiple of the current one, its smallest margin to a limit, and its figures."""
+
+    factor: float
+    margin: float
+    workloads: dict[str, StepFigures]
+
+
+def can_ramp(scenario: Scenario) -> bool:
+    """Return whether a swarm follows a rising rate at once, and steps can show its thresholds."""
+    return (
+        all(load.rate for load in scenario.workloads.values())
+        and not any(spec.autoscale for spec in scenario.services.values())
+        and not scenario.queues
+        and all(
+            each.kind in ("failover", "failure_matrix")
+            or (each.kind == "workload" and each.metric != "failed" and each.detail != "max")
+            for each in parse_thresholds(scenario)
+        )
+    )
+
+
+def iter_steps(metrics: RunMetrics, factors: Sequence[float]) -> Iterator[Step]:
+    """Yield the steps of a run that gives each of these loads the same time."""
+    record, resources = metrics.records[0], metrics.resources
+    step_ps = record.duration_ps // len(factors)
+    names = resources.list_by_kind(*BOTTLENECK_RESOURCE_KINDS)
+    for index, factor in enumerate(factors):
+        first, until_ps = max(0, index + 1 - UTILIZATION_STEPS), (index + 1) * step_ps
+        workloads = {
+            name: _measure(each, until_ps - step_ps, until_ps)
+            for name, each in record.workloads.items()
+        }
+        _, (busy,) = resources.find_fullest(names, first * step_ps, until_ps) or ("", [0.0])
+        demand = busy * factor / fmean(factors[first : index + 1])  # The utilization law.
+        margins = _iter_margins(metrics.model.scenario, workloads)
+        yield Step(
+            factor, min(compute_margin(demand, "<", SATURATED_UTILIZATION), *margins), workloads
+        )
+
+
+def find_crossing(steps: Sequence[Step]) -> float | None:
+    """Return the load from which all steps fail, or None if it is outside the ramp."""
+    for high, low in pairwise(reversed(steps)) if steps and steps[-1].margin < 0 else ():
+        if low.margin >= 0:
+            return low.factor + (high.factor - low.factor) * low.margin / (low.margin - high.margin)
+    return None
+
+
+def _measure(record: WorkloadRecord, since_ps: int, until_ps: int) -> StepFigures:
+    first, end = -(-since_ps // record.slice_ps), until_ps // record.slice_ps
+    time_s = max(1, end - first) * record.slice_ps / PS_PER_S
+    sent = int(record.outcome_counts_by_start_slice[first:end].sum())
+    counts, latency_s = record.histogram[first:end].sum(axis=0), {}
+    if completed := int(counts.sum()):
+        latency_s = {
+            name: get_bucket_midpoint(find_quantile_bucket(counts, quantile)) / PS_PER_S
+            for name, quantile in LATENCY_QUANTILES.items()
+        }
+        latency_s["mean"] = ps_to_seconds(compute_mean_latency_ps(record, first, end)) or 0.0
+    ended = int(record.request_totals_by_end_slice[first:end, 0].sum())
+    return StepFigures(sent / time_s, ended / time_s, (sent - completed) / max(1, sent), latency_s)
+
+
+def _iter_margins(scenario: Scenario, workloads: dict[str, StepFigures]) -> Iterator[float]:
+    error_limits = dict.fromkeys(workloads, MAX_ERROR_RATE)
+    for each in parse_thresholds(scenario):
+        for name in workloads.keys() & each.filter_matching_names([*workloads]):
+            if each.metric == "errors":
+                error_limits[name] = each.limit
+            elif each.metric == "latency" and (value := workloads[name].latency_s.get(each.detail)):
+                yield compute_margin(value, each.op, each.limit)
+    yield from (compute_margin(workloads[x].error_rate, "<=", y) for x, y in error_limits.items())
