@@ -1,4 +1,4 @@
-"""Reads a run whose load rises in steps. It guides a search and draws a curve, but proves nothing."""
+"""Reads a run whose load rises in steps. It guides a search, but proves nothing."""
 
 from __future__ import annotations
 

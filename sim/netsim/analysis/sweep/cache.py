@@ -29,7 +29,8 @@ def get_cache_file(scenario: Scenario, settings: PointSettings) -> Path:
     digest.update(f"{settings} {files} {scenario.ignores_limits}".encode())
     # These change the verdict, but are not part of the dump.
     rules = scenario.has_implicit_thresholds, scenario.assumptions, scenario.ignore_rules
-    digest.update(repr(rules).encode())
+    written = sorted(scenario.model_fields_set & {"runs", "duration", "warmup"})
+    digest.update(repr((rules, written)).encode())
     key = digest.hexdigest()
     return get_cache_directory() / key[:2] / f"{key}.json"
 
