@@ -105,7 +105,7 @@ def _estimate_warmup_ps(evidence: Evidence) -> float:
 def _fit(scenario: Scenario, warmup_ps: float, duration_ps: float) -> RunPeriod | None:
     """Round up to whole seconds. More than half the scenario's own length saves too little."""
     period = RunPeriod(*(math.ceil(x / PS_PER_S) * PS_PER_S for x in (warmup_ps, duration_ps)))
-    if scenario.warmup is not None or period.warmup_ps > scenario.warmup_ps:
+    if "warmup" in scenario.model_fields_set or period.warmup_ps > scenario.warmup_ps:
         period = period._replace(warmup_ps=scenario.warmup_ps)
     return period if GROWTH_FACTOR * period.duration_ps <= scenario.duration else None
 
