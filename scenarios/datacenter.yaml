@@ -36,20 +36,20 @@ services:
         preferences: [{spread: node.labels.rack}]
       image: {name: example/app, startup_time: 2s, shutdown_time: 1s}
       healthcheck: {interval: 10s}
-      update_config: {parallelism: 48, order: start-first}
+      update_config: {parallelism: 96, order: start-first}
     replicas: 576
     networks: [front]
     ports: ["443:8080"]
     work: {cpu: {lognormal: {mean: 15ms}}, workers: 16}
     calls:
-      - {to: catalog, response_size: 8KiB, timeout: 2s}
-      - {to: checkout, share: 5%, timeout: 2s}
+      - {to: catalog, response_size: 8KiB, connection: &keepalive {requests: 1000}, timeout: 2s}
+      - {to: checkout, share: 5%, connection: *keepalive, timeout: 2s}
   catalog:
     <<: *app
     replicas: 768
     networks: [front, back]
     work: {cpu: {lognormal: {mean: 20ms}}, workers: 16}
-    calls: [{to: cache, response_size: 2KiB, timeout: 1s}]
+    calls: [{to: cache, response_size: 2KiB, connection: *keepalive, timeout: 1s}]
   checkout:
     <<: *app
     replicas: 96
@@ -62,7 +62,7 @@ services:
     networks: [back]
     ports: ["8443:8080"]
     work: {cpu: {lognormal: {mean: 40ms}}, workers: 8}
-    calls: [{to: originals, response_size: 512KiB, timeout: 2s}]
+    calls: [{to: originals, response_size: 512KiB, connection: *keepalive, timeout: 2s}]
   cache:
     <<: *app
     replicas: 96
@@ -76,7 +76,7 @@ services:
     work: {cpu: 500us, io_wait: 4ms, workers: 32}
 load:
   pages: {from: outside, to: "web:443", rate: 2000/s, response_size: 16KiB, connection: {pool: 2000, requests: 100}, timeout: 3s}
-  images: {from: outside, to: "thumbnails:8443", rate: 1000/s, response_size: 24KiB, connection: {pool: 1000, requests: 100}, timeout: 3s}
+  images: {from: outside, to: "thumbnails:8443", rate: 900/s, response_size: 24KiB, connection: {pool: 1000, requests: 100}, timeout: 3s}
 thresholds:
   - pages.latency.p99 < 600ms
   - images.latency.p99 < 600ms

@@ -10,6 +10,7 @@ from typing import Any, Literal, NamedTuple, Protocol
 
 from netsim.analysis.experiment.autoscaling import count_settled_replicas
 from netsim.analysis.experiment.cases import Case
+from netsim.analysis.experiment.gating import Gating
 from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.rates import measure_rps
 from netsim.analysis.experiment.run_length import RunLength, RunPeriod, find_longest_feedback_ps
@@ -91,7 +92,7 @@ class Experiment:
         first_run: The index of the first run.
         workload: The only workload that `load_factor` scales, if not all.
         left_out: The workloads that are not simulated.
-        is_gated: Whether rates are lowered while an event cannot affect them; see `LoadGate`.
+        gating: Whether rates are lowered while an event cannot affect them; see `LoadGate`.
         ramp: Multiples of the load, which each get an equal part of the duration.
         peak: The rates at which the load is held, before scaling. Autoscalers have then settled.
         thresholds: Replace those of the scenario. The default checks then always apply.
@@ -111,7 +112,7 @@ class Experiment:
     first_run: int = 0
     workload: str | None = None
     left_out: tuple[str, ...] = ()
-    is_gated: bool = False
+    gating: Gating = "none"
     ramp: tuple[float, ...] = ()
     peak: Peak | None = None
     thresholds: tuple[str, ...] | None = None

@@ -1,8 +1,8 @@
 """Lowers a workload's rate during an event, while none of its requests can be affected.
 
 Most of a recovery or update is spent waiting for timers, and most workloads never reach the tasks
-that change. The result is an ordinary load profile, so a plain run repeats it. It says nothing
-about capacity.
+that change. The result is an ordinary load profile, so a plain run repeats it. The thresholds
+after the event are never judged under it.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from functools import partial
+from typing import Literal
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import load_swarm_constants
@@ -28,6 +29,12 @@ TRICKLE_FRACTION, MIN_TRICKLE_RPS = 0.02, 10
 NEGLIGIBLE_DEAD_CONNECTION_SHARE = 0.01
 #: Requests are piling up if this many times the usual number are open, beyond a few by chance.
 BACKLOG_FACTOR, MIN_BACKLOG_REQUESTS = 2, 20
+
+#: A swarm that may be busy has its full load for this long after an event, to show a backlog.
+BUSY_OBSERVATION_S = 8
+
+#: "busy" also keeps the full load just after the event, and again once the swarm has recovered.
+Gating = Literal["none", "idle", "busy"]
 
 _LISTINGS = CommandKind.BACKEND_ADD, CommandKind.DNS_RECORD_ADD
 _REMOVALS = (
@@ -104,12 +111,14 @@ class LoadGate:
         crashed: The nodes that crash, and the services on them.
         at_s: The time of the event.
         slowest_s: The longest that a request usually takes.
+        is_busy: See `Gating`.
     """
 
     reach: WorkloadReach
     crashed: Collection[str]
     at_s: float
     slowest_s: float
+    is_busy: bool
 
     def __post_init__(self) -> None:
         """Start with all workloads at their full rate."""
@@ -128,6 +137,8 @@ class LoadGate:
         failed = dict(zip(plane.topology.request_stats.names, counts, strict=True))
         self._open(run, [x for x in self.reach.gated if failed[x] > self._failed[x]], now_s, 1)
         self._failed = failed
+        if self.is_busy and not run.swarm.failovers.has_unrecovered_failovers():
+            self._open(run, self.reach.gated, now_s, 0)
         due = [name for name, until_s in self._until_s.items() if until_s <= now_s]
         is_unsafe = not self._touched.isdisjoint(due) and (
             any(self._unready.values())
@@ -148,6 +159,7 @@ class LoadGate:
         is_entry = not set(self.crashed).isdisjoint(run.model.entry_nodes())
         hit = self.reach.list_reaching([*self.crashed, *["outside"] * is_entry])
         self._open(run, hit, self.at_s, 1)
+        self._open(run, self.reach.gated * self.is_busy, self.at_s + BUSY_OBSERVATION_S, 0)
         starts = CommandKind.TASK_CREATED, CommandKind.TASK_LISTENING
         run.swarm.channel.subscribe(partial(self._on_command, run), *starts, *_LISTINGS, *_REMOVALS)
 

@@ -10,7 +10,7 @@ from itertools import pairwise
 import numpy as np
 
 from netsim.analysis.experiment.cases import Case
-from netsim.analysis.experiment.gating import LoadGate, WorkloadReach, has_dead_connections
+from netsim.analysis.experiment.gating import Gating, LoadGate, WorkloadReach, has_dead_connections
 from netsim.analysis.experiment.maintenance import (
     Operator,
     estimate_replacement_s,
@@ -152,7 +152,7 @@ class Observation:
         pilot: A run of that swarm, which shows the usual service.
         simulate: Returns the scenario with a given period, and the record of its run.
         is_affordable: Returns whether this many seconds may be simulated with load.
-        is_gated: Whether a `LoadGate` sets the rates.
+        gating: Whether a `LoadGate` sets the rates.
     """
 
     scenario: Scenario
@@ -161,7 +161,7 @@ class Observation:
     pilot: RunRecord
     simulate: Callable[[Scenario, RunPeriod, EndOfRunTest | None], tuple[Scenario, RunRecord]]
     is_affordable: Callable[[float], bool]
-    is_gated: bool = False
+    gating: Gating = "none"
 
     def __post_init__(self) -> None:
         """Choose the warm-up and the time of the event."""
@@ -269,7 +269,13 @@ class Observation:
 
     def _add_gate(self, watch: EndOfRunTest | None) -> EndOfRunTest:
         crashed = (*self.case.nodes, *self.case.description.services) if self.case.nodes else ()
-        gate = LoadGate(WorkloadReach(self.scenario), crashed, self._lead_s, self._slowest_s)
+        gate = LoadGate(
+            WorkloadReach(self.scenario),
+            crashed,
+            self._lead_s,
+            self._slowest_s,
+            self.gating == "busy",
+        )
 
         def is_finished(run: SimulationRun) -> bool:
             gate(run)
@@ -281,7 +287,7 @@ class Observation:
         self, variant: Scenario, observed_s: float, watch: EndOfRunTest | None = None
     ) -> CaseRun:
         period = RunPeriod(self._warmup_ps, math.ceil(self._lead_s + observed_s) * PS_PER_S)
-        watch = self._add_gate(watch) if self.is_gated and variant.load else watch
+        watch = self._add_gate(watch) if self.gating != "none" and variant.load else watch
         case, (scenario, record) = self.case, self.simulate(variant, period, watch)
         if case.drained:
             case, record = replace(case, steps=list_steps(record)), merge_drains(record)

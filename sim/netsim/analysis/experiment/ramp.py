@@ -39,11 +39,19 @@ class StepFigures(NamedTuple):
 
 
 class Step(NamedTuple):
-    """A load as a multiple of the current one, its smallest margin to a limit, and its figures."""
+    """One load of a ramp.
+
+    Attributes:
+        factor: The load as a multiple of the current one.
+        margin: The smallest margin to a limit, as in `ThresholdResult.margin`.
+        workloads: The figures of each workload.
+        is_served: Whether the limits on latency and errors are met, even if a resource is full.
+    """
 
     factor: float
     margin: float
     workloads: dict[str, StepFigures]
+    is_served: bool = False
 
 
 def can_ramp(scenario: Scenario) -> bool:
@@ -73,10 +81,9 @@ def iter_steps(metrics: RunMetrics, factors: Sequence[float]) -> Iterator[Step]:
         }
         _, (busy,) = resources.find_fullest(names, first * step_ps, until_ps) or ("", [0.0])
         demand = busy * factor / fmean(factors[first : index + 1])  # The utilization law.
-        margins = _iter_margins(metrics.model.scenario, workloads)
-        yield Step(
-            factor, min(compute_margin(demand, "<", SATURATED_UTILIZATION), *margins), workloads
-        )
+        margin = min(_iter_margins(metrics.model.scenario, workloads))
+        spare = compute_margin(demand, "<", SATURATED_UTILIZATION)
+        yield Step(factor, min(margin, spare), workloads, margin >= 0)
 
 
 def find_crossing(steps: Sequence[Step]) -> float | None:

@@ -191,11 +191,6 @@ class RunLength:
         shortest_ps = max(self.min_duration_ps, self.min_warmup_ps)
         return max(2.0, MAX_EVENTS / (self.events_per_ps * shortest_ps))
 
-    @property
-    def is_capped(self) -> bool:
-        """Whether the thresholds ask for more requests than a run may have."""
-        return round(self.duration_ps * self.events_per_ps) >= EXPENSIVE_EVENTS
-
     def is_expensive(self, factor: float = 1.0) -> bool:
         """Return whether even the shortest run at this load takes about a second or more."""
         return factor * self.events_per_ps * self.min_duration_ps > EXPENSIVE_EVENTS

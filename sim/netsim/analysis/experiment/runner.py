@@ -350,7 +350,7 @@ class Runner:
                 pilot,
                 partial(self._simulate_variant, job, index),
                 lambda time_s: estimate_run_events(model, pilot, time_s) <= rule.max_events,
-                experiment.is_gated,
+                experiment.gating,
             )
             if run := observation.observe(runs[0].swarm_recovery_s if runs else None):
                 return run
@@ -364,7 +364,7 @@ class Runner:
                 case.label,
                 case.has_leader,
                 pilot.events,
-                experiment.is_gated,
+                experiment.gating,
             )
             return self._keep(run_key, model, partial(observe, index))
 

@@ -72,7 +72,7 @@ def choose_first_period(scenario: Scenario, events_per_run: float) -> RunPeriod 
 def is_too_short(evidence: Evidence) -> bool:
     """Return whether runs had not settled, so that longer ones could show something else."""
     scenario = evidence.scenario
-    if _estimate_warmup_ps(evidence) > max(scenario.warmup_ps, scenario.duration / GROWTH_FACTOR):
+    if _estimate_warmup_ps(evidence) > scenario.warmup_ps + scenario.duration / 2:
         return True
     may_drift = evidence.runs > 1 and evidence.status != "fail"
     return may_drift and any(find_warmup_warnings(scenario, evidence.records))

@@ -43,7 +43,7 @@ REQUIRED_KINDS = ("zone", "node", "update")
 #: A gated workload that an event reaches has its full rate for about this part of the time.
 GATED_TIME_FRACTION = 0.5
 #: What it costs the control plane to replace a task, in events.
-REPLACEMENT_COST_IN_EVENTS = 10_000
+REPLACEMENT_COST_IN_EVENTS = 30_000
 
 
 def has_matrix_thresholds(scenario: Scenario) -> bool:
@@ -188,11 +188,11 @@ class FailureMatrix:
                 each.work = estimate_run_events(model, pilot, each.prediction.duration_s + extra_s)
             if sum(each.work for each in cases) > self.budget:
                 reach = WorkloadReach(model.scenario)
-                for each in (x for x in cases if x.may_be_gated):
+                for each in (x for x in cases if x.choose_gating() != "none"):
+                    each.peak = replace(each.peak, gating=each.choose_gating())
                     time_s = _estimate_gated_share(each, reach) * (
                         each.prediction.duration_s + extra_s
                     )
-                    each.peak = replace(each.peak, is_gated=True)
                     each.work = estimate_run_events(
                         model, pilot, time_s + 2 * MIN_TIME_BEFORE_FAULT_S
                     )
@@ -234,7 +234,7 @@ class FailureMatrix:
     def _add_run(self, series: CaseSeries) -> bool:
         rule = StoppingRule.exactly(len(series.runs) + 1)
         # The runner's estimate is for the full load.
-        if not (series.runs or series.peak.is_gated):
+        if not series.runs and series.peak.gating == "none":
             rule = rule._replace(max_events=self._factor * self.runner.effort.required_case_events)
         evidence = self.runner.decide(series.peak.during(series.case), rule)
         if has_grown := evidence.runs > len(series.runs):
@@ -318,7 +318,7 @@ def _estimate_gated_share(series: CaseSeries, reach: WorkloadReach) -> float:
     )
     failing = reach.list_reaching(series.prediction.screening.services_down)
     shares = dict.fromkeys(reach.gated, TRICKLE_FRACTION)
-    for name in shares.keys() & touched:
+    for name in reach.gated if series.peak.gating == "busy" else shares.keys() & touched:
         shares[name] = 1 if name in (*failing, *reach.unpredictable) else GATED_TIME_FRACTION
     requests = traffic.requests_by_workload
     return sum(shares.get(x, 1) * rps for x, rps in requests.items()) / (

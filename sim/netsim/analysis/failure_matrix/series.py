@@ -16,6 +16,7 @@ from netsim.analysis.experiment.cases import (
 )
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment, override_duration, select_held_peaks
+from netsim.analysis.experiment.gating import Gating
 from netsim.analysis.experiment.luck import count_runs_to_rule_out_luck
 from netsim.analysis.experiment.maintenance import estimate_replacement_s
 from netsim.analysis.experiment.observation import (
@@ -44,6 +45,8 @@ from netsim.results.schema.thresholds import ThresholdResult
 BASELINE_CHECKS = ("sustained", "connected", "capacity")
 #: The time of the event in the command for a screened case.
 PLANNED_EVENT_AT_S = 5
+#: Closer to saturation, a backlog can grow too slowly to show within seconds.
+MAX_GATED_UTILIZATION = 0.9
 
 
 @dataclass(eq=False)
@@ -84,11 +87,15 @@ class CaseSeries:
         """The requests per second of all workloads."""
         return max(1, count_requests(self.peak.pilot)) * PS_PER_S / self.peak.pilot.duration_ps
 
-    @property
-    def may_be_gated(self) -> bool:
-        """Whether the outcome is not a matter of capacity."""
-        is_busy = "utilization" in self.prediction.screening.doubts
-        return not self.case.drained and (self.prediction.is_ongoing or not is_busy)
+    def choose_gating(self) -> Gating:
+        """Return how far the load may be lowered without hiding a lack of capacity."""
+        prediction = self.prediction
+        if self.case.drained:
+            return "none"
+        if prediction.is_ongoing or "utilization" not in prediction.screening.doubts:
+            return "idle"
+        has_room = prediction.screening.utilization < MAX_GATED_UTILIZATION
+        return "busy" if has_room and prediction.outcome == "recovered" else "none"
 
     @cached_property
     def row(self) -> FailureImpact:

@@ -24,6 +24,7 @@ from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.ramp import RAMP_FRACTIONS, Step, can_ramp, find_crossing
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.run_length import (
+    EXPENSIVE_EVENTS,
     RunLength,
     find_feedback_period_ps,
     may_fail_in_bursts,
@@ -60,9 +61,8 @@ MAX_RUN_STRETCH = 4
 # Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
 # falls exponentially with the spare capacity, so the interval is extended downward by this factor.
 COLLAPSE_SAFETY_FACTOR = 0.9
-# A coarse search starts with these multiples of its guess. A few short runs rarely decide a load
-# between them, so their ratio is also its tolerance.
-COARSE_SEARCH_FRACTIONS = (0.88, 1.12)
+# The busiest of many resources in a short run can have up to this multiple of its lasting load.
+MAX_CHANCE_FACTOR = 1.5
 # Fewer sessions that keep being closed can all be connected by chance when a run ends.
 MIN_SESSIONS = 20
 ERROR_CHECKS = (".errors", ".failed", "healthy")
@@ -174,11 +174,12 @@ class LoadSearch:
             length = length.fit_warmup(each.metrics) if is_coarse and each.metrics else length
             length = replace(length, min_factor=self._min_factor)
             self.peaks[index] = replace(self.peaks[index], length=length)
+        guess = self._discount_chance(guess) if is_coarse else guess
         space = self._build_space(guess)
         steps = self._climb(space, guess)
         search = self._search_coarsely if is_coarse else self._search_finely
-        bracket, guess = search(space, guess, find_crossing(steps))
-        estimate = self._estimate(bracket, guess)
+        bracket, guess = search(space, guess, steps)
+        estimate = self._estimate(bracket, guess, is_coarse=is_coarse)
         is_at_bound = (estimate.value or 0) * (1 + self.tolerance) >= self._bound
         exhausted = self._exhausted if is_at_bound else None
         return MaxLoad(estimate, bracket, self.peaks, self._evidence, exhausted, is_coarse, steps)
@@ -199,7 +200,8 @@ class LoadSearch:
         length, system = peak.length, peak.system
         assert length is not None
         events = length.events_per_ps * system.runs * (system.warmup_ps + system.duration)
-        is_long = length.is_expensive(factor) or length.is_capped
+        usual = peak.at_load(min(factor, 1.0)).build()
+        is_long = length.events_per_ps * (usual.warmup_ps + usual.duration) >= EXPENSIVE_EVENTS
         return length.is_very_expensive(factor) or (
             is_long and events >= self.runner.effort.large_scenario_events
         )
@@ -232,10 +234,10 @@ class LoadSearch:
         return rough.crossing or math.sqrt(ends[0] * ends[-1]), bool(ends[1:])
 
     def _search_finely(
-        self, space: SearchSpace, guess: float, crossing: float | None
+        self, space: SearchSpace, guess: float, steps: Sequence[Step]
     ) -> tuple[SearchResult, float]:
         """Return the bracket from repeated runs, and the best guess before them."""
-        half, rule = math.sqrt(1 + space.tolerance), self.rule
+        half, rule, crossing = math.sqrt(1 + space.tolerance), self.rule, find_crossing(steps)
         guess, is_between = (
             (space.clamp(crossing), True) if crossing else self._locate(space, guess)
         )
@@ -251,18 +253,41 @@ class LoadSearch:
         return bracket, guess
 
     def _search_coarsely(
-        self, space: SearchSpace, guess: float, crossing: float | None
+        self, space: SearchSpace, guess: float, steps: Sequence[Step]
     ) -> tuple[SearchResult, float]:
-        """Return a wider bracket from fewer runs, and the best guess before them."""
-        below, above = COARSE_SEARCH_FRACTIONS
+        """Return a bracket of twice the width from fewer runs, and the best guess before them."""
+        below, above = 1 - self.tolerance, 1 + self.tolerance
         space, rule = space._replace(tolerance=above / below - 1), self.runner.effort.coarse_load
-        guess = space.clamp(crossing or self._locate(space, guess)[0])
-        known = [1.0] if self._is_reliable(1.0, rule) else []
+        rule = rule._replace(max_runs=min(rule.max_runs, self.rule.runs))
+        if crossing := find_crossing(steps):
+            unserved = (x.factor for x in steps if x.factor > crossing and not x.is_served)
+            is_only_busy = next(x.is_served for x in steps if x.factor > crossing)
+            guess = min([self._discount_chance(crossing), *unserved]) if is_only_busy else crossing
+        elif steps and 0 <= steps[-1].margin < self.tolerance:
+            guess = steps[-1].factor / (1 - steps[-1].margin)
+        else:
+            guess = self._locate(space, guess)[0]
+        guess, known = space.clamp(guess), [1.0] if self._is_reliable(1.0, rule) else []
         bracket = self._bisect(space, [*known, below * guess, above * guess], rule)
-        # A utilization levels off at 100%, so interpolating it over a wide bracket overshoots.
-        if bracket.crossing and (bracket.passing_bound or 0) < guess < bracket.crossing:
-            bracket = bracket._replace(crossing=guess)
+        if bracket.crossing and bracket.limiting_check == "capacity":
+            # A utilization levels off at 100%, so interpolating it over a wide bracket overshoots.
+            nearest = max(x for x in self._evidence if x <= bracket.crossing)
+            spare = to_point_verdict(self._evidence[nearest]).margins.get("capacity", 0.0)
+            saturating = nearest / (1 - spare) if 0 < spare < 1 else math.inf
+            bracket = bracket._replace(crossing=min(bracket.crossing, saturating))
         return bracket, guess
+
+    def _discount_chance(self, guess: float) -> float:
+        """Return a load between one that saturates a short run, and one that an even load would.
+
+        The first is too low, because the busiest of many resources is partly just the unluckiest.
+        """
+        current = self._evidence[1.0]
+        resources = compute_demand(current.metrics.model).resources if current.metrics else ()
+        if not resources or current.leaning == "fail":
+            return guess
+        even = min(self._bound, SATURATED_UTILIZATION / resources[0].utilization)
+        return math.sqrt(guess * min(max(even, guess), MAX_CHANCE_FACTOR * guess))
 
     def _compute_bound(self, current: Evidence) -> tuple[float, BottleneckCandidate | None]:
         """Return the load that must fail, and its resource if that takes minutes to run out."""
@@ -372,12 +397,14 @@ class LoadSearch:
             find_feedback_period_ps(found.scenario, x) for x in found.records
         )
 
-    def _estimate(self, bracket: SearchResult, guess: float) -> Estimate:
+    def _estimate(self, bracket: SearchResult, guess: float, *, is_coarse: bool) -> Estimate:
         low, high = bracket.passing_bound, bracket.failing_bound
         if high and self._evidence[high].leaning != "fail":  # It only saturates a resource.
             high = min(self._bound, high / SATURATED_UTILIZATION)
         if low and bracket.failing_bound and self._may_collapse(low, bracket.failing_bound):
-            low *= COLLAPSE_SAFETY_FACTOR
+            # A wide bracket may have that distance already, unless it ends at a cliff.
+            is_smooth = is_coarse and not self._has_collapsed(bracket.failing_bound)
+            low = min(low, COLLAPSE_SAFETY_FACTOR * ((is_smooth and bracket.crossing) or low))
         if low and high and self._lacks_requests(low, bracket.failing_bound or high):
             return Estimate(bracket.crossing or min(max(guess, low), high), 0.0, high)
         if self._exhausted and low and (high or math.inf) >= self._bound and not bracket.crossing:

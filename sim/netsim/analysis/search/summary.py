@@ -155,18 +155,10 @@ class Summarizer:
 
     def add_recommendations(self) -> None:
         """Add changes that raise the max load, remedies for events, and the curve."""
-        runner, effort, written = self.runner, self.runner.effort, self.verdict[0]
-        events = sum(record.events for record in written.records)
-        budget = max(effort.min_advice_events, effort.advice_ratio * events)
-        is_spent = runner.allow(budget)
-        for found, summary, suspects in self._limits:
-            if summary.load_status != "ok" or effort.level == "full":
-                fixes = iter_capacity_recommendations(
-                    runner, written, found, summary, suspects, budget
-                )
-                is_failing = found.evidence[1.0].for_users.leaning == "fail"
-                for fix in islice(fixes, effort.max_recommendations + is_failing):
-                    self._update(recommendations=(*self.summary.recommendations, fix))
+        effort, is_spent = self.runner.effort, self.runner.allow(self._budget)
+        for limit in self._limits:
+            if limit.summary.load_status != "ok" or effort.level == "full":
+                self._raise_max_load(limit)
         remedies = self._find_remedies(1 if is_spent() else effort.max_remedies)
         self.summary = _add_causes(self.summary, remedies)
         self._update(
@@ -187,6 +179,25 @@ class Summarizer:
         for fix in iter_matrix_fixes(matrix):
             if all(fix.set != other.set for other in self.summary.recommendations):
                 self._update(recommendations=(*self.summary.recommendations, fix))
+        # A swarm that is spread over racks or zones is meant to have room without one of them.
+        is_tight = any(
+            x.case.description.kind == "zone" and "utilization" in x.prediction.screening.doubts
+            for x in matrix.series
+        )
+        is_tried = self.summary.load_status != "ok" or self.runner.effort.level == "full"
+        if is_tight and self._limits and not (is_tried or self.summary.recommendations):
+            self._raise_max_load(self._limits[-1])
+
+    @property
+    def _budget(self) -> float:
+        effort, events = self.runner.effort, sum(x.events for x in self.verdict[0].records)
+        return max(effort.min_advice_events, effort.advice_ratio * events)
+
+    def _raise_max_load(self, limit: _Limit) -> None:
+        fixes = iter_capacity_recommendations(self.runner, self.verdict[0], *limit, self._budget)
+        is_failing = limit.found.evidence[1.0].for_users.leaning == "fail"
+        for fix in islice(fixes, self.runner.effort.max_recommendations + is_failing):
+            self._update(recommendations=(*self.summary.recommendations, fix))
 
     def _update(self, **values: object) -> None:
         self.summary = self.summary.model_copy(update=values)
