@@ -1,6 +1,6 @@
 """The claim that screening agrees with simulating every case of the failure matrix in full.
 
-The campaign's swarms are small, so their matrix gets no budget beyond its two required cases.
+The campaign's swarms are small, so their matrix gets no budget beyond its required cases.
 `python -m tools.consistency.screening FILE...` checks scenario files with the default budget.
 """
 

@@ -17,8 +17,6 @@ from netsim.analysis.experiment.effort import EFFORTS, Effort
 from netsim.scenario.schema.root import Scenario
 
 SINGLE_QUEUE = """netsim: 1
-duration: 30s
-warmup: 1s
 nodes: {node: {role: manager, profile: zero.yaml, nic: {rate: 1000Gbit}}}
 outside: {rtt: 0s}
 fabric: {latency: 0s}
@@ -47,7 +45,7 @@ def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, i
     scenario, covering, stopped_early = load_single_queue(folder), 0, 0
     with (
         mock.patch.dict(EFFORTS, none=Effort(level="none", large_scenario_events=0)),
-        mock.patch.object(short_runs, "MIN_SIM_EVENTS_PER_SHORT_RUN", 0),
+        mock.patch.object(short_runs, "MIN_EVENTS", 0),
     ):
         for seed in seeds:
             result = netsim.run(scenario, seed=seed, advice="none")

@@ -34,36 +34,29 @@ load: {users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 50
 def list_planned_durations_s(overrides: dict[str, str]) -> list[float]:
     runner, base = Runner(), Experiment(loads(BUSY, overrides=overrides))
     rule = runner.choose_rule(base, None, netsim.Stopping())
-    planned = [each for each, _ in runner.list_short_forms(base, rule)] + [base] * rule.may_shorten
+    planned = [*filter(None, [runner.shorten(base, rule)])] + [base] * rule.may_shorten
     return [each.build().duration / SECOND_PS for each in planned]
 
 
-def test_busy_steady_scenario_tries_growing_windows_before_its_full_duration() -> None:
-    *windows_s, full_s = list_planned_durations_s({})
-    assert full_s == 60
-    assert windows_s[1] == 4 * windows_s[0] < 60 / 4
+@pytest.mark.parametrize("connection", ["new", "{pool: 500, requests: 100}", "{pool: 9, idle: 1s}"])
+def test_busy_scenario_gets_short_runs_with_any_connections(connection: str) -> None:
+    assert list_planned_durations_s({"load.users.connection": connection})[0] <= 3
 
 
 def test_window_has_enough_requests_to_decide_a_tiny_error_rate() -> None:
     window_s = list_planned_durations_s({"thresholds": "['users.errors < 0.001%']"})[0]
-    assert 4 * 10_000 * window_s >= 3 / 0.00001
-
-
-def test_idle_timeout_does_not_lengthen_the_runs() -> None:
-    with_timeout = list_planned_durations_s({"load.users.connection.idle": "60s"})
-
-    assert with_timeout == list_planned_durations_s({})
+    assert 3 * 10_000 * window_s >= 3 / 0.00001
 
 
 def test_small_workload_gets_only_the_requests_that_its_threshold_needs() -> None:
-    """At 50 req/s, four runs of 5 s have the 1,000 requests that bound a p99."""
+    """At 50 req/s, three runs of 7 s have the 1,000 requests that bound a p99."""
     overrides = {
         "load": "{users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 500}}, "
         "admin: {from: outside, to: 'web:80', rate: 50/s, connection: {pool: 5}}}",
         "thresholds": "['*.latency.p99 < 1s']",
     }
 
-    assert list_planned_durations_s(overrides) == [5, 60]
+    assert list_planned_durations_s(overrides) == [7, 60]
 
 
 @pytest.mark.parametrize(
@@ -84,13 +77,11 @@ def test_scenario_is_never_cut_short(overrides: dict[str, str]) -> None:
     "overrides",
     [
         {"load.users.start": "1s"},
-        {"load.users.connection": "new"},
-        {"load.users.connection.idle": "100ms"},
-        {"services.web.calls": "[{to: db, connection: {pool: 4, max_age: 30s}}]"},
+        {"start": "cold"},
         {"services.web.healthcheck": "{timeout: 10ms}"},
         {"thresholds": "['users.failed < 10']"},
         {"thresholds": "['users.latency.max < 1s']"},
-        {"duration": "1h"},
+        {"duration": "60s"},
     ],
     ids=str,
 )
@@ -103,34 +94,48 @@ QueueRunner = Callable[[dict[str, str]], netsim.Result]
 
 @pytest.fixture
 def run_queue(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> QueueRunner:
-    set_effort(monkeypatch, large_scenario_events=0, early_precision=0.9)
-    monkeypatch.setattr(short_runs, "MIN_SIM_EVENTS_PER_SHORT_RUN", 0)
-    return lambda values: netsim.run(load_single_queue(tmp_path, {"duration": "8s", **values}))
+    set_effort(monkeypatch, large_scenario_events=0, early_precision=0.9, undecided_events=3e5)
+    monkeypatch.setattr(short_runs, "MIN_EVENTS", 0)
+    return lambda values: netsim.run(load_single_queue(tmp_path, values))
 
 
 def test_short_runs_agree_with_queueing_theory(run_queue: QueueRunner) -> None:
     result = run_queue({})
 
-    assert (result.manifest.runs, result.setup.duration_s) == (4, 1)
+    assert (result.manifest.runs, result.setup.duration_s) == (3, 1)
     assert result.manifest.precision.stopped_by == "decided"
     assert "--runs" not in result.manifest.command.format_for_shell()
     mean = result.workload_metrics["users"].latency_s["mean"]
     assert mean.low < MEAN_LATENCY_S < mean.high
 
 
-def test_undecided_threshold_gets_all_runs(run_queue: QueueRunner) -> None:
+def test_undecided_threshold_gets_more_and_longer_runs(run_queue: QueueRunner) -> None:
     p99_us = MEAN_LATENCY_S * math.log(100) * 1e6  # The response time of M/M/1 is exponential.
 
     result = run_queue({"thresholds": f"['users.latency.p99 < {p99_us:.0f}us']"})
 
-    assert (result.manifest.runs, result.setup.duration_s) == (5, 8)
-    assert result.manifest.precision is None
+    assert result.manifest.runs >= 5
+    assert result.setup.duration_s >= 4
 
 
-def test_nearly_saturated_queue_is_not_measured_in_short_runs(run_queue: QueueRunner) -> None:
-    result = run_queue({"services.web.work.io_wait": "{exponential: {mean: 230us}}"})
+def test_warm_up_outlasts_slow_requests(run_queue: QueueRunner) -> None:
+    """Unlimited workers have no queue, but finish their first request only after 2 s."""
+    work = {"services.web.work": "{cpu: 0s, io_wait: 2s, workers: 5000}"}
 
-    assert result.setup.duration_s == 8
+    result = run_queue(work | {"load.users.rate": "500/s", "load.users.connection.pool": "2000"})
+
+    assert result.status == "pass"
+    assert result.workload_metrics["users"].throughput_per_s.value == pytest.approx(500, rel=0.03)
+
+
+def test_written_warm_up_is_kept(run_queue: QueueRunner) -> None:
+    assert run_queue({"warmup": "3s"}).setup.warmup_s == 3
+
+
+def test_overload_fails_in_short_runs(run_queue: QueueRunner) -> None:
+    result = run_queue({"services.web.work.io_wait": "300us"})
+
+    assert (result.status, result.setup.duration_s) == ("fail", 1)
 
 
 @pytest.mark.slow

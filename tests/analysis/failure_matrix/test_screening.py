@@ -153,7 +153,11 @@ def test_every_node_zone_and_service_has_a_row_without_any_budget() -> None:
     nodes = {f"manager-{k}" for k in (1, 2, 3)} | {f"app-{k}" for k in range(1, 6)}
     others = {"leader", "zone=a", "zone=b", "zone=c", "web", "ledger", "all"}
     assert {name for row in rows for name in (row.target, *row.equivalent)} == nodes | others
-    assert {row.target for row in rows if row.method == "simulated"} == {"app-1", "ledger"}
+    assert {row.target for row in rows if row.method == "simulated"} == {
+        "zone=a",
+        "app-1",
+        "ledger",
+    }
     for shown in describe_failure_matrix(result).rows:
         if (row := shown.impact).method == "screened":
             assert (row.failed_requests.low, row.errors_for_s.high) == (None, None)
@@ -161,11 +165,24 @@ def test_every_node_zone_and_service_has_a_row_without_any_budget() -> None:
             assert shown.result.endswith("(screened)")
 
 
-def test_update_runs_only_with_the_workload_that_it_touches() -> None:
+def test_update_lowers_the_workload_that_it_does_not_touch() -> None:
     (row,) = (x for x in run_without_budget().summary.failure_matrix if x.target == "ledger")
 
     assert row.workloads_left_out == ("users",)
     assert row.failed_requests.value > 0
+
+
+@pytest.mark.parametrize("target", ["zone=b", "leader", "web", "all"])
+def test_screened_row_has_a_plain_run_that_simulates_it(target: str) -> None:
+    row = next(x for x in run_without_budget().summary.failure_matrix if x.target == target)
+    run = row.typical_run
+
+    result = netsim.run(loads(ZONES, overrides=run.set), first_run=run.run)
+
+    assert row.method == "screened"
+    assert result.failovers[-1].outcome == "recovered"
+    assert result.failovers[0].kind == {"web": "update", "all": "drain"}.get(target, "crash")
+    assert target != "leader" or result.failovers[0].leader_elected_s.value
 
 
 @pytest.mark.slow

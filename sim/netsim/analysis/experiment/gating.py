@@ -103,19 +103,19 @@ class LoadGate:
     """Sets the rates of one run. Call it once per simulated second.
 
     A workload has its full rate from the command that begins to remove a task that it reaches, or
-    lists one that is not ready. It keeps it until that is over, and for one timeout after a crash
+    lists one that is not ready. It keeps it until that is over, and for one timeout after the event
     or a failed request, because a request that hangs fails only then.
 
     Attributes:
         reach: The workloads.
-        crashed: The nodes that crash, and the services on them.
+        subjects: The nodes that crash and the services on them, or the service that is updated.
         at_s: The time of the event.
         slowest_s: The longest that a request usually takes.
         is_busy: See `Gating`.
     """
 
     reach: WorkloadReach
-    crashed: Collection[str]
+    subjects: Collection[str]
     at_s: float
     slowest_s: float
     is_busy: bool
@@ -156,8 +156,8 @@ class LoadGate:
     def _start(self, run: SimulationRun) -> None:
         self._service_by_task = {name: task.endpoint for name, task in run.model.tasks.items()}
         self._until_s = dict.fromkeys(self.reach.gated, self.at_s)
-        is_entry = not set(self.crashed).isdisjoint(run.model.entry_nodes())
-        hit = self.reach.list_reaching([*self.crashed, *["outside"] * is_entry])
+        is_entry = not set(self.subjects).isdisjoint(run.model.entry_nodes())
+        hit = self.reach.list_reaching([*self.subjects, *["outside"] * is_entry])
         self._open(run, hit, self.at_s, 1)
         self._open(run, self.reach.gated * self.is_busy, self.at_s + BUSY_OBSERVATION_S, 0)
         starts = CommandKind.TASK_CREATED, CommandKind.TASK_LISTENING

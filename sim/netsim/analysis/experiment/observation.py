@@ -268,7 +268,7 @@ class Observation:
         return slowest_ps / PS_PER_S
 
     def _add_gate(self, watch: EndOfRunTest | None) -> EndOfRunTest:
-        crashed = (*self.case.nodes, *self.case.description.services) if self.case.nodes else ()
+        subjects = (*self.case.subject.split(","), *self.case.description.services)
         gate = LoadGate(
             WorkloadReach(self.scenario),
             crashed,

@@ -89,7 +89,8 @@ def estimate_relaxation_ps(metrics: RunMetrics, utilization: float | None = None
     calls = (call for _, _, call in iter_endpoint_calls(scenario))
     is_hidden = scenario.queues or any(call.optional or not call.wait for call in calls)
     is_hidden = is_hidden or any(each.sent != each.completed for each in workloads)
-    utilization = utilization or metrics.bottleneck.utilization.value or 0.0
+    if utilization is None:
+        utilization = metrics.bottleneck.utilization.value or 0.0
     p99_s = max(x.latency_s["p99"].value or x.latency_s["max"].value or 0 for x in workloads)
     relaxation_ps = p99_s * PS_PER_S / (1 - min(utilization, MAX_RELAXING_UTILIZATION))
     return max(relaxation_ps, estimate_settling_ps(scenario) if is_hidden else 0)

@@ -72,7 +72,13 @@ def choose_first_period(scenario: Scenario, events_per_run: float) -> RunPeriod 
 def is_too_short(evidence: Evidence) -> bool:
     """Return whether runs had not settled, so that longer ones could show something else."""
     scenario = evidence.scenario
-    if _estimate_warmup_ps(evidence) > scenario.warmup_ps + scenario.duration / 2:
+    # Requests must fill the system before the measurement, and their queues early in it.
+    needed_ps = _estimate_warmup_ps(evidence)
+    filling_ps = min(_estimate_warmup_ps(evidence, 0), estimate_settling_ps(scenario))
+    may_warm_longer = scenario.warmup_ps < evidence.experiment.system.warmup_ps
+    if needed_ps > scenario.warmup_ps + scenario.duration / 2:
+        return True
+    if may_warm_longer and filling_ps > scenario.warmup_ps:
         return True
     may_drift = evidence.runs > 1 and evidence.status != "fail"
     return may_drift and any(find_warmup_warnings(scenario, evidence.records))
@@ -93,9 +99,9 @@ def choose_longer_period(evidence: Evidence) -> RunPeriod | None:
     return _fit(evidence.experiment.system, warmup_ps, max(warmup_ps, factor * old.duration))
 
 
-def _estimate_warmup_ps(evidence: Evidence) -> float:
+def _estimate_warmup_ps(evidence: Evidence, utilization: float | None = None) -> float:
     assert evidence.metrics is not None
-    needed_ps = estimate_relaxation_ps(evidence.metrics)
+    needed_ps = estimate_relaxation_ps(evidence.metrics, utilization)
     # Queues that are still filling only make a failure worse.
     if evidence.leaning == "fail" and not is_in_doubt(evidence):
         return min(needed_ps, estimate_settling_ps(evidence.scenario))

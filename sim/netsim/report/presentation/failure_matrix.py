@@ -283,7 +283,7 @@ def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator
         yield "Error duration is the total time with an error rate above 1%."
     if reduced := [row for row in rows if row.workloads_left_out]:
         cases = format_count(len(reduced), "case")
-        yield f"To save time, {cases} ran only with the workloads that they affect."
+        yield f"To save time, {cases} had the full load only while requests could be affected."
 
 
 def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) -> str:
