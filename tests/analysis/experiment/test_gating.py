@@ -43,11 +43,11 @@ load:
 """
 VARIANTS = {
     "pool": {},
-    "new": {"services.web.calls.0.connection": "new"},
+    "new": {"services.web.calls[0].connection": "new"},
     "health-check": {"services.api.healthcheck": "{interval: 5s}"},
     "cached-address": {
         "services.api.endpoint_mode": "dnsrr",
-        "services.web.calls.0.dns": "{cache: 20s}",
+        "services.web.calls[0].dns": "{cache: 20s}",
     },
 }
 

@@ -271,7 +271,7 @@ class Observation:
         subjects = (*self.case.subject.split(","), *self.case.description.services)
         gate = LoadGate(
             WorkloadReach(self.scenario),
-            crashed,
+            subjects,
             self._lead_s,
             self._slowest_s,
             self.gating == "busy",

@@ -104,16 +104,16 @@ class Screener:
         """Predict all cases, as many as possible from the whole swarm that survives them.
 
         Zones and the drain always are. The crashes that leave the busiest resources follow, until
-        their swarms have had `max_tasks` in total.
+        their swarms have had `max_tasks` in total, or a tenth of that if they are far from busy.
         """
         found = {
             case: self.predict(case, is_exact=case.description.kind != "node") for case in cases
         }
         crashes = [case for case in cases if case.description.kind == "node"]
         crashes.sort(key=lambda case: -found[case].screening.utilization)
-        return found | {
-            x: self.predict(x) for x in crashes[: max_tasks // (len(self.model.tasks) or 1)]
-        }
+        count = max_tasks // (len(self.model.tasks) or 1)
+        busy = sum("utilization" in found[case].screening.doubts for case in crashes)
+        return found | {x: self.predict(x) for x in crashes[: min(count, max(busy, count // 10))]}
 
     def predict(self, case: Case, *, is_exact: bool = True) -> Prediction:
         """Return the expected outcome of a case.

@@ -318,7 +318,7 @@ def _describe_capacity(found: MaxLoad, limit: RootCause | None, load_rps: float)
 def _draw_curve(found: MaxLoad, workload: str | None) -> tuple[CurvePoint, ...]:
     """Return the plain experiments, and the steps of the ramp in the gaps below the max load."""
     points = list(_iter_curve(found, workload))
-    for factor, _, workloads in found.steps if points else ():
+    for factor, _, workloads, _ in found.steps if points else ():
         is_gap = all(abs(factor / each.factor - 1) > MIN_CURVE_GAP for each in points)
         if is_gap and factor < found.sustained and (step := workloads.get(workload or "")):
             points.append(
