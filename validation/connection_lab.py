@@ -148,7 +148,7 @@ def main() -> None:
     parser.add_argument("--uml", action="store_true")
     options = parser.parse_args()
     if options.uml:
-        from tests.network.linux.conformance.uml import run_script
+        from validation.uml import run_script
 
         text = run_script(Path(__file__), options.experiment, more_modules=NAT_MODULES)
         print("\n".join(line for line in text.splitlines() if line.startswith("{")) or text)

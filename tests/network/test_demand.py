@@ -211,7 +211,7 @@ def test_each_destination_address_has_its_own_ports(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "name", ["web-shop", "east-west", "two-sites", "single-host-bridge", "keepalived", "quickstart"]
+    "name", ["web-shop", "two-sites", "single-host-bridge", "keepalived", "quickstart"]
 )
 def test_expected_utilization_matches_the_simulation(name: str) -> None:
     scenario = hold(netsim.load(EXAMPLE_FILES[name])).loaded

@@ -139,4 +139,4 @@ def test_every_dependency_is_imported(imported_distributions: set[str], project:
 @pytest.mark.parametrize("folder", ["benchmarks", "validation", "tools"])
 def test_script_folders_import_no_other_folder_than_tools(folder: str) -> None:
     graph = grimp.build_graph(folder, include_external_packages=True, cache_dir=None)
-    assert graph.modules & {"benchmarks", "validation"} <= {folder}
+    assert graph.modules & {"benchmarks", "tests", "validation"} <= {folder}

@@ -4,7 +4,7 @@
 
 It boots user-mode Linux, with Docker's IPVS sysctls, and takes about ten minutes on an idle
 machine. It needs the
-packages of `tests/network/linux/conformance/uml.py`, PostgreSQL, and `pip install grpcio sqlalchemy
+packages of `validation/uml.py`, PostgreSQL, and `pip install grpcio sqlalchemy
 "psycopg[binary]"`. The results are in `tests/data/client_outages/ipvs.yaml`.
 
 Each client calls its own VIP every 250 ms. The VIP's only backend address stops answering, and
@@ -167,7 +167,7 @@ if __name__ == "__main__":
         sys.path += sys.argv[2].split(os.pathsep)
         serve_grpc() if sys.argv[1] == "--serve" else run_in_guest(Path(sys.argv[3]))
     else:
-        from tests.network.linux.conformance.uml import run_script
+        from validation.uml import run_script
 
         arguments = (
             "--guest",

@@ -7,7 +7,7 @@ group `netsim.drivers`. It composes built-in devices and its own subclasses of `
 
 An IPVS scheduler is a module with a function `schedule(tables, service, packet)`, registered under
 `netsim.schedulers`. It reads the backends with `dest_at` and its own state with `view_ints_at`.
-`netsim.testing` has contract tests for both.
+`netsim.testing` helps to test both.
 
 Example:
     >>> from netsim.network.plugins import OverlayDriver

@@ -89,7 +89,7 @@ def test_counter_gives_request_rate_and_errors(url: str) -> None:
     assert rates[0] == pytest.approx(40, abs=1)
     assert rates[-1] == pytest.approx(60, abs=1)
     assert actual.errors == pytest.approx(actual.requests / 20, abs=2)
-    assert actual.covers_period(actual.start_s, actual.start_s + 38)
+    assert actual.duration_s == pytest.approx(38, abs=15)
     assert actual.response_bytes is None
 
 

@@ -58,7 +58,8 @@ def test_arrival_times_match_server_record(name: str) -> None:
     assert float(actual.count_arrivals_before(middle)) == pytest.approx(
         true["by_the_middle"], rel=0.15
     )
-    assert actual.covers_period(true["first_s"], true["last_s"])
+    assert actual.start_s <= true["first_s"] + 5
+    assert actual.start_s + actual.duration_s >= true["last_s"] - 15
 
 
 def test_all_k6_summary_formats_agree() -> None:
@@ -67,10 +68,7 @@ def test_all_k6_summary_formats_agree() -> None:
     assert [item.duration_s for item in actual] == pytest.approx(
         [actual[0].duration_s] * 3, rel=0.02
     )
-    assert not any(
-        item.covers_period(get_server_record("k6")["first_s"], get_server_record("k6")["last_s"])
-        for item in actual
-    )
+    assert not any(item.counts for item in actual)
     assert all("arrival times" in " ".join(item.hints) for item in actual)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partialmethod
 
 from netsim.network.linux.conntrack import datagrams, layout, steps, timers
-from netsim.testing.ipvs_tables import ConntrackTestHarness
+from tests.network.linux.conformance.timed_replay import ConntrackTestHarness
 
 
 class ConntrackStepper(ConntrackTestHarness):

@@ -129,17 +129,6 @@ class Traffic:
         edges = self.start_s + self.step_s * np.arange(len(self.counts) + 1)
         return np.interp(times, edges, np.concatenate([[0], np.cumsum(self.counts)]))
 
-    def covers_period(self, begin: float, end: float) -> bool:
-        """Return whether the log spans the period between two Unix times.
-
-        The log may start up to 5 s late and end up to 15 s early, since servers buffer logs.
-        """
-        return (
-            bool(self.counts)
-            and self.start_s <= begin + 5
-            and self.start_s + self.duration_s >= end - 15
-        )
-
     def to_dict(self) -> dict[str, Any]:
         """Return the summary as plain data, with the JSON keys that `netsim record` writes."""
         return dict(TypeAdapter(Traffic).dump_python(self, by_alias=True))

@@ -14,9 +14,15 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.testing.ipvs import main, replay
-from netsim.testing.ipvs_tables import IpvsTraceReplayerWithClock
-from tests.network.linux.conformance import uml
+from tests.network.linux.conformance.cases import (
+    generate_persistence_cases,
+    generate_port_reuse_cases,
+    generate_tcp_cases,
+    generate_udp_cases,
+)
+from tests.network.linux.conformance.replay import replay
+from tests.network.linux.conformance.timed_replay import IpvsTraceReplayerWithClock
+from validation import uml
 
 HERE = Path(__file__).parent
 TRACE_DIR = HERE.parents[2] / "data" / "ipvs"
@@ -31,11 +37,11 @@ TRACE_DIR = HERE.parents[2] / "data" / "ipvs"
         ("linux-6.1-settings.json", 470),
     ],
 )
-def test_recorded_traces_are_reproduced(
-    name: str, choices: int, capsys: pytest.CaptureFixture[str]
-) -> None:
-    assert main([str(TRACE_DIR / name)]) == 0
-    assert capsys.readouterr().out == f"matched {choices} of {choices} choices\n"
+def test_recorded_traces_are_reproduced(name: str, choices: int) -> None:
+    replays = [replay(trace) for trace in json.loads((TRACE_DIR / name).read_text())]
+
+    assert [each.first_difference for each in replays if not each.is_identical] == []
+    assert sum(each.matched for each in replays) == choices
 
 
 def test_drop_entry_removes_entries_at_same_rate_as_kernel() -> None:
@@ -73,17 +79,14 @@ def test_traces_cover_every_deterministic_scheduler() -> None:
     }
 
 
-def test_replay_reports_first_mismatch(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_replay_reports_first_mismatch() -> None:
     trace = json.loads((TRACE_DIR / "linux-6.1.json").read_text())[0]
     step = next(i for i, op in enumerate(trace["ops"]) if op[0] == "open" and i > 10)
     original_choice, trace["results"][step] = trace["results"][step], 99
-    path = tmp_path / "changed.json"
-    path.write_text(json.dumps([trace]))
-    assert main([str(path)]) == 1
-    lines = capsys.readouterr().out.splitlines()
-    assert lines[1] == (
-        f"trace 0 (rr): operation {step} {trace['ops'][step]}: "
-        f"the kernel chose 99, netsim {original_choice}"
+    result = replay(trace)
+    assert not result.is_identical
+    assert result.first_difference == (
+        f"operation {step} {trace['ops'][step]}: the kernel chose 99, netsim {original_choice}"
     )
 
 
@@ -100,9 +103,9 @@ def test_fresh_traces_are_reproduced(tmp_path: Path) -> None:
     """
     seed = int(os.environ.get("NETSIM_SEED", 20_001))
     cases, traces = tmp_path / "cases.json", tmp_path / "traces.json"
-    settings = uml.generate_persistence_cases(seed, 2) + uml.generate_port_reuse_cases(seed, 4)
+    settings = generate_persistence_cases(seed, 2) + generate_port_reuse_cases(seed, 4)
     cases.write_text(
-        json.dumps(uml.generate_tcp_cases(seed, 2) + uml.generate_udp_cases(seed, 1) + settings)
+        json.dumps(generate_tcp_cases(seed, 2) + generate_udp_cases(seed, 1) + settings)
     )
     console_output = uml.run_script(HERE / "record_ipvs_traces.py", str(cases), str(traces))
     if "put_fp_registers" in console_output and "Attempted to kill init" in console_output:

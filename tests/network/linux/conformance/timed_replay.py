@@ -1,6 +1,6 @@
 """Replays IPVS traces that depend on time, using the connection tables of the simulation.
 
-In addition to the keys in `netsim.testing.ipvs`, such a trace can have:
+In addition to the keys in `tests.network.linux.conformance.replay`, such a trace can have:
 
 - `persistent` (seconds) and `mask` (prefix length): the persistence settings.
 - `sysctls`: values under net.ipv4.vs.

@@ -1,72 +1,14 @@
-"""Run scripts in user-mode Linux (UML), and generate the IPVS test cases that run there.
-
-Requires the Debian packages user-mode-linux, ipvsadm and kmod. The guest uses the host's files.
-`record_ipvs_traces.py` describes the format of a case.
-"""
+"""Generates IPVS test cases for a real kernel. `record_ipvs_traces.py` describes their format."""
 
 from __future__ import annotations
 
 import random
-import shutil
-import subprocess
-import sys
-import tempfile
-from pathlib import Path
 
-KERNEL_MODULE_DIR = Path("/usr/lib/uml/modules")
-REQUIRED_PROGRAMS = ("linux.uml", "ipvsadm", "depmod", "ip", "busybox")
-SCHEDULERS = ("rr", "wrr", "lc", "wlc", "lblc", "lblcr", "dh", "sh", "sed", "nq", "fo", "ovf", "mh")
+from validation.uml import SCHEDULERS
+
 #: The sysctls that Docker sets in its load balancer namespaces.
 DOCKER_SYSCTLS = {"conn_reuse_mode": 0, "expire_nodest_conn": 1, "expire_quiescent_template": 1}
 FLAGS_BY_SCHEDULER = {"sh": ("", "sh-port", "sh-fallback"), "mh": ("", "mh-port", "mh-fallback")}
-
-
-def describe_missing_tools() -> str:
-    """Return the missing programs and directories, separated by commas; empty if none."""
-    missing = [name for name in REQUIRED_PROGRAMS if shutil.which(name) is None]
-    if not KERNEL_MODULE_DIR.is_dir():
-        missing.append(str(KERNEL_MODULE_DIR))
-    return ", ".join(missing)
-
-
-def run_script(script: Path, *args: str, timeout_s: int = 240, more_modules: str = "") -> str:
-    """Run a Python script as the init process of a UML kernel and return the console output."""
-    with tempfile.TemporaryDirectory() as folder:
-        version = next(KERNEL_MODULE_DIR.iterdir())
-        tree = Path(folder) / "lib" / "modules"
-        shutil.copytree(version, tree / version.name)
-        subprocess.run(["depmod", "-b", folder, version.name], check=True)
-        init = Path(folder) / "init"
-        modules = " ".join(f"ip_vs_{name}" for name in (*SCHEDULERS, "twos"))
-        init.write_text(
-            "#!/bin/sh\n"
-            "export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root\n"
-            "mount -t proc none /proc\nmount -t sysfs none /sys\n"
-            "mount -t tmpfs none /run\nip link set lo up\n"
-            f"for m in veth ip_vs {modules} {more_modules}; do modprobe -d {folder} $m; done\n"
-            f"{sys.executable} {script} {' '.join(args)}\nbusybox poweroff -f\n"
-        )
-        init.chmod(0o755)
-        done = subprocess.run(
-            [
-                "linux.uml",
-                "mem=512M",
-                "rootfstype=hostfs",
-                "rootflags=/",
-                "rw",
-                f"init={init}",
-                "con=null",
-                "con0=null,fd:1",
-                "ssl=null",
-                "quiet",
-            ],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=timeout_s,
-            check=False,
-        )
-        return done.stdout
 
 
 def generate_tcp_cases(

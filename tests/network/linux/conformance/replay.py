@@ -1,9 +1,6 @@
 """Replays traces of a real kernel's IPVS and compares its choices with netsim's.
 
-Usage: `python -m netsim.testing.ipvs TRACES.json`. It prints how many choices match, and the first
-difference in each trace. The exit code is 0 only if all choices and final counters match.
-
-The file is a list of traces with these keys (see `netsim.testing.ipvs_tables` for more):
+A file is a list of traces with these keys (see `timed_replay` for more):
 
 - `scheduler`, and optionally `flags` (as for `ipvsadm -b`), `u` (upper threshold) and `udp`.
 - `dests`: `[number, weight]` of each backend, in the order in which they were added.
@@ -14,20 +11,14 @@ The file is a list of traces with these keys (see `netsim.testing.ipvs_tables` f
 
 from __future__ import annotations
 
-import argparse
 import ipaddress
-import json
-import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
-from netsim.core.errors import NetsimError
-from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
 from netsim.network.linux.ipvs.layout import SCHEDULER_FLAG_FALLBACK, SCHEDULER_FLAG_HASH_PORT
 from netsim.testing.ipvs_service import SchedulerHarness
-from netsim.testing.ipvs_tables import (
+from tests.network.linux.conformance.timed_replay import (
     CHANGE_BY_OPERATION,
     IpvsTraceReplayerWithClock,
     is_time_dependent_trace,
@@ -39,10 +30,6 @@ from netsim.testing.ipvs_tables import (
 CONNECTION_REFUSED_RESULT = "ConnectionRefusedError"
 _SCHEDULER_FLAGS = {"fallback": SCHEDULER_FLAG_FALLBACK, "port": SCHEDULER_FLAG_HASH_PORT}
 Trace = Mapping[str, Any]
-
-
-class TraceError(NetsimError, ValueError):
-    """A trace file cannot be read or is malformed."""
 
 
 @dataclass(slots=True)
@@ -142,7 +129,7 @@ def replay(trace: Trace) -> ReplayResult:
     """Replay a recorded IPVS trace in netsim, and compare the backend choices with the kernel's.
 
     Raises:
-        TraceError: The trace has an unknown operation.
+        ValueError: The trace has an unknown operation.
     """
     if is_time_dependent_trace(trace):
         return _replay_time_dependent_trace(trace)
@@ -239,7 +226,7 @@ def _apply_ipvsadm_command(
     """
     verb, number = op[:2]
     if verb not in CHANGE_BY_OPERATION:
-        raise TraceError(
+        raise ValueError(
             f'operation {step} is "{verb}", but must be open, close, weight, add or del'
         )
     is_present = number in service.counters()
@@ -249,55 +236,3 @@ def _apply_ipvsadm_command(
         service.change(number, op[2])
     elif verb == "del" and is_present:
         service.remove(number)
-
-
-def read_traces(path: Path) -> list[Trace]:
-    """Read recordings of a real kernel's IPVS decisions from a JSON file.
-
-    Raises:
-        TraceError: The file cannot be read, or a trace is incomplete or has an unknown scheduler.
-    """
-    try:
-        data = json.loads(path.read_text(encoding="utf-8"))
-    except OSError as error:
-        raise TraceError(f"cannot read {path}: {(error.strerror or 'an error').lower()}") from None
-    except ValueError as error:
-        raise TraceError(f"{path} is not JSON: {error}") from None
-    if not isinstance(data, list) or not all(isinstance(trace, dict) for trace in data):
-        raise TraceError(f"{path} must contain a JSON list of trace objects")
-    for i, trace in enumerate(data):
-        missing = [
-            key
-            for key in ("scheduler", "dests", "ops", "results", "final", "vip")
-            if key not in trace
-        ]
-        if missing:
-            raise TraceError(f"{path}: trace {i} is missing the keys {', '.join(missing)}")
-        if trace["scheduler"] not in SCHEDULER_NAMES:
-            raise TraceError(
-                f'{path}: trace {i} has the unknown scheduler "{trace["scheduler"]}"; '
-                f"use one of {', '.join(SCHEDULER_NAMES)}"
-            )
-    return data
-
-
-def main(argv: list[str] | None = None) -> int:
-    """Replay the IPVS traces in the file named on the command line, and return the exit code."""
-    parser = argparse.ArgumentParser(prog="python -m netsim.testing.ipvs", description=__doc__)
-    parser.add_argument("traces", type=Path, metavar="TRACES.json")
-    options = parser.parse_args(argv)
-    try:
-        traces = read_traces(options.traces)
-        replays = [replay(trace) for trace in traces]
-    except TraceError as error:
-        print(f"netsim: {error}", file=sys.stderr)
-        return 2
-    print(f"matched {sum(r.matched for r in replays)} of {sum(r.choices for r in replays)} choices")
-    for i, (trace, result) in enumerate(zip(traces, replays, strict=True)):
-        if result.first_difference:
-            print(f"trace {i} ({trace['scheduler']}): {result.first_difference}")
-    return 0 if all(result.is_identical for result in replays) else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())
