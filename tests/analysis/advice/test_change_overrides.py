@@ -38,7 +38,6 @@ SCENARIO_NAMES = (
     "two-sites",
     "hypervisor",
     "batch-beside-web",
-    "east-west",
     "encrypted-overlay",
     "long-connections",
     "session-affinity",

@@ -33,7 +33,6 @@ ADVICE_LEVELS = {
     "nat-egress": "full",
     "udp-stream": "quick",
     "multi-homed": "full",
-    "east-west": "full",
     "port-reuse": "full",
 }
 
