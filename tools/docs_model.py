@@ -72,7 +72,8 @@ SIMPLIFICATIONS = """\
 ### Physical network
 
 - The network between external clients and the swarm is a fixed delay of half the round-trip time
-  in each direction. It has no queues and loses no packets.
+  in each direction. Only each client's own link can queue or lose packets (`outside.rate` and
+  `outside.loss`).
 - Without `leaf_spine` or `wan`, one switch connects all nodes. Its backplane is unlimited unless
   `fabric.rate` is set. Each port has its own tail-drop buffer, unless `alpha` makes them share one.
 - A connection uses one spine in both directions, chosen by its flow hash. External clients connect
@@ -197,7 +198,7 @@ SIMPLIFICATIONS = """\
 - In ipvlan mode l3s, every packet costs a conntrack lookup, and the first packet creates no entry.
 - Netfilter is simulated only where it changes a packet's path: routing from a bridge, published
   ports, load balancers and port redirects. Real hosts also track other traffic, such as the outer
-  VXLAN packets. Those lookups (about 0.2 µs each) and their entries are omitted.
+  VXLAN packets. Those lookups (about 0.2 µs each) are omitted, but their entries are counted.
 - Contention between CPUs and long hash chains slow down conntrack only during receive processing.
 - For `drop_entry`, IPVS counts two client packets for the handshake and two for each request.
 
@@ -223,8 +224,7 @@ SIMPLIFICATIONS = """\
   idle. Background threads stay on the CPU where they started, which had the fewest such threads.
 - A job with `work.background_threads` needs `image.job_duration` of CPU time for each thread. Such
   containers share equally, within their limits, the CPU time that requests, packet processing,
-  container starts and the hypervisor leave. The simulation is repeated until no job's finish time
-  changes by more than 3%.
+  container starts and the hypervisor leave.
 - Creating, starting and stopping a container each run as one thread that competes with everything
   else on the node. They get the CPU time that requests leave, and at least their fair share.
   Slowdowns of less than a second, and those caused by background threads, are ignored.
@@ -242,8 +242,7 @@ SIMPLIFICATIONS = """\
 - Only containers look up names, and they do so before opening a connection. Bulk transfers and UDP
   sockets resolve names instantly.
 - DNS responses are never lost, except through `insert_race`, where the retry takes 5 s and no CPU
-  time. A client uses the first address in a response and tries no other. An external lookup takes
-  one round trip and uses no resource.
+  time. A client tries further addresses of a response only with `dns.next_address`.
 - Packets to the address of a removed task get no response. On a real overlay this holds for
   containers that had contacted the task before. Others get EHOSTUNREACH within 3 s
   (`tests/data/swarm/names.jsonl`), whereas here they wait for a TCP or client timeout.
