@@ -18,10 +18,10 @@ from netsim.cli.main import app
 from netsim.results.io import build_json_schema
 from netsim.results.schema.summary import LoadStatus
 from netsim.scenario import thresholds
-from tests.docs.pages import PAGES, find_inline_code, read_code_blocks, read_page
 from tests.helpers import REPO_ROOT
 from tools import docs_scenario
 from tools.examples import EXAMPLE_FILES
+from tools.pages import PAGES, find_inline_code, read_code_blocks, read_page
 
 OPTIONS_BY_COMMAND = {
     name: {option for param in command.params for option in param.opts if option.startswith("--")}

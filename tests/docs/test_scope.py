@@ -1,0 +1,42 @@
+"""The pages are short, describe the present, and name files and code that exist."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from tests.helpers import REPO_ROOT
+from tools.pages import PAGES, find_inline_code, read_page
+
+MAX_WORDS = 3000
+MAX_WORDS_BY_PAGE = {"../README.md": 1250, "benchmarks.md": 800, "design.md": 1500}
+GENERATED = ("findings/", "machines.md", "model.md", "scenario.md", "software.md")
+HAND_WRITTEN = ["../README.md", *(page for page in PAGES if not page.startswith(GENERATED))]
+
+
+@pytest.mark.parametrize("page", HAND_WRITTEN)
+def test_page_is_within_its_word_limit(page: str) -> None:
+    words = re.findall(r"\S*\w\S*", read_page(page))
+
+    assert len(words) <= MAX_WORDS_BY_PAGE.get(page, MAX_WORDS)
+
+
+def test_no_page_names_a_commit() -> None:
+    commit = re.compile(r"\b(?=\d*[a-f])(?=[a-f]*\d)[0-9a-f]{7,40}\b")
+
+    assert [page for page in HAND_WRITTEN if commit.search(read_page(page))] == []
+
+
+def test_paths_in_the_repository_exist() -> None:
+    path = re.compile(r"(benchmarks|scenarios|sim|tests|tools|validation)/[a-z0-9_./-]+")
+    names = {code for page in HAND_WRITTEN for code in find_inline_code(page)}
+
+    assert [x for x in names if path.fullmatch(x) and not (REPO_ROOT / x).exists()] == []
+
+
+def test_design_names_existing_types_and_functions() -> None:
+    source = "".join(file.read_text(encoding="utf-8") for file in REPO_ROOT.glob("sim/**/*.py"))
+    names = (x for x in find_inline_code("design.md") if re.fullmatch(r"[A-Z]\w+|\w+_\w+", x))
+
+    assert [x for x in names if f" {x}(" not in source and f" {x}:" not in source] == []
