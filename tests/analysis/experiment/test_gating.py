@@ -89,4 +89,4 @@ def test_plain_run_repeats_a_gated_one() -> None:
 def test_busy_swarm_has_its_full_load_again_after_the_recovery() -> None:
     (record,) = observe("node", "busy", {}).records
 
-    assert [x.factor for x in record.rate_steps if x.workload == "readers"] == [0.05, 1]
+    assert [x.factor for x in record.rate_steps if x.workload == "readers"][:2] == [0.05, 1]

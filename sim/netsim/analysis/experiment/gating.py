@@ -30,8 +30,8 @@ NEGLIGIBLE_DEAD_CONNECTION_SHARE = 0.01
 #: Requests are piling up if this many times the usual number are open, beyond a few by chance.
 BACKLOG_FACTOR, MIN_BACKLOG_REQUESTS = 2, 20
 
-#: A swarm that may be busy has its full load for this long after an event, to show a backlog.
-BUSY_OBSERVATION_S = 8
+#: A swarm that may be busy has its full load for this long, to show a backlog.
+BUSY_OBSERVATION_S = 5
 
 #: "busy" also keeps the full load just after the event, and again once the swarm has recovered.
 Gating = Literal["none", "idle", "busy"]
@@ -45,11 +45,11 @@ _REMOVALS = (
 )
 
 
-def has_dead_connections(run: SimulationRun, failed_requests: int) -> bool:
-    """Return whether idle connections will fail a notable number of requests on their turn."""
+def list_tasks_with_dead_connections(run: SimulationRun, failed_requests: int) -> list[str]:
+    """Return the tasks to which idle connections will fail a request, unless these are very few."""
     assert run.data_plane is not None
-    count = count_dead_connections(run.data_plane.memory)
-    return count > NEGLIGIBLE_DEAD_CONNECTION_SHARE * failed_requests
+    counts = count_dead_connections(run.data_plane.memory)
+    return [*counts] * (sum(counts.values()) > NEGLIGIBLE_DEAD_CONNECTION_SHARE * failed_requests)
 
 
 class WorkloadReach:
@@ -137,21 +137,30 @@ class LoadGate:
         failed = dict(zip(plane.topology.request_stats.names, counts, strict=True))
         self._open(run, [x for x in self.reach.gated if failed[x] > self._failed[x]], now_s, 1)
         self._failed = failed
-        if self.is_busy and not run.swarm.failovers.has_unrecovered_failovers():
-            self._open(run, self.reach.gated, now_s, 0)
+        is_over = now_s > self.at_s and not run.swarm.failovers.has_unrecovered_failovers()
+        if self.is_busy and is_over:
+            self.is_busy = False
+            self._open(run, self.reach.gated, now_s + BUSY_OBSERVATION_S, 0)
         due = [name for name, until_s in self._until_s.items() if until_s <= now_s]
-        is_unsafe = not self._touched.isdisjoint(due) and (
-            any(self._unready.values())
-            or plane.count_open_requests()
-            > BACKLOG_FACTOR * self._usual_open + MIN_BACKLOG_REQUESTS
-            or run.swarm.agents.has_stopping_tasks()
-            or has_dead_connections(run, sum(counts))
-        )
-        for name in (x for x in due if not (is_unsafe and x in self._touched)):
+        unsafe = self._list_unsafe(run, sum(counts)) if self._touched.intersection(due) else ()
+        for name in (each for each in due if each not in unsafe):
             rate = run.scenario.load[name].rate
             assert rate is not None
             run.scale_rate(name, max(TRICKLE_FRACTION, MIN_TRICKLE_RPS / rate.peak_per_s))
             del self._until_s[name]
+
+    def _list_unsafe(self, run: SimulationRun, failed_requests: int) -> Collection[str]:
+        """Return the workloads that a backlog, a changing task or a dead connection may affect."""
+        assert run.data_plane is not None
+        most_open = BACKLOG_FACTOR * self._usual_open + MIN_BACKLOG_REQUESTS
+        if (
+            run.data_plane.count_open_requests() > most_open
+            or run.swarm.agents.has_stopping_tasks()
+        ):
+            return self._touched
+        tasks = [task for task, is_listed in self._unready.items() if is_listed]
+        tasks += list_tasks_with_dead_connections(run, failed_requests)
+        return self.reach.list_reaching({self._service_by_task.get(task, task) for task in tasks})
 
     def _start(self, run: SimulationRun) -> None:
         self._service_by_task = {name: task.endpoint for name, task in run.model.tasks.items()}

@@ -10,7 +10,12 @@ from itertools import pairwise
 import numpy as np
 
 from netsim.analysis.experiment.cases import Case
-from netsim.analysis.experiment.gating import Gating, LoadGate, WorkloadReach, has_dead_connections
+from netsim.analysis.experiment.gating import (
+    Gating,
+    LoadGate,
+    WorkloadReach,
+    list_tasks_with_dead_connections,
+)
 from netsim.analysis.experiment.maintenance import (
     Operator,
     estimate_replacement_s,
@@ -361,7 +366,7 @@ class _RecoveryWatch:
             self.settled_s = run.env.now
             return False
         # A dead connection fails a request only when its turn comes, which can be much later.
-        if has_dead_connections(run, int(self._samples[-1][0][:, 1].sum())):
+        if list_tasks_with_dead_connections(run, int(self._samples[-1][0][:, 1].sum())):
             self.settled_s = run.env.now
             return False
         (old, _), (new, new_open) = self._samples[-1 - self.quiet_s], self._samples[-1]

@@ -61,8 +61,9 @@ MAX_RUN_STRETCH = 4
 # Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
 # falls exponentially with the spare capacity, so the interval is extended downward by this factor.
 COLLAPSE_SAFETY_FACTOR = 0.9
-# The busiest of many resources in a short run can have up to this multiple of its lasting load.
-MAX_CHANCE_FACTOR = 1.5
+# Chance explains this part of the gap between the busiest resource of a short run and an even load,
+# up to this ratio. The rest lasts, because connections are spread unevenly.
+CHANCE_SHARE, MAX_CHANCE_FACTOR = 0.25, 1.1
 # Fewer sessions that keep being closed can all be connected by chance when a run ends.
 MIN_SESSIONS = 20
 ERROR_CHECKS = (".errors", ".failed", "healthy")
@@ -287,7 +288,7 @@ class LoadSearch:
         if not resources or current.leaning == "fail":
             return guess
         even = min(self._bound, SATURATED_UTILIZATION / resources[0].utilization)
-        return math.sqrt(guess * min(max(even, guess), MAX_CHANCE_FACTOR * guess))
+        return guess * min(max(1.0, even / guess) ** CHANCE_SHARE, MAX_CHANCE_FACTOR)
 
     def _compute_bound(self, current: Evidence) -> tuple[float, BottleneckCandidate | None]:
         """Return the load that must fail, and its resource if that takes minutes to run out."""

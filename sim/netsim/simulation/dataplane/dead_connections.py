@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 import numpy as np
 
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -12,8 +14,8 @@ from netsim.simulation.dataplane.tables.clients import ClientRow
 from netsim.simulation.dataplane.tables.hosts import NodeRow
 
 
-def count_dead_connections(memory: DataPlaneMemory) -> int:
-    """Return how many idle connections lead to a task or through a node that no longer exists.
+def count_dead_connections(memory: DataPlaneMemory) -> dict[str, int]:
+    """Count, by task, the idle connections whose task or entry node no longer exists.
 
     Connections that their pool will not use again at the current load are left out: those that
     exceed its idle timeout, and those of a pool that prefers its newest connection.
@@ -32,4 +34,7 @@ def count_dead_connections(memory: DataPlaneMemory) -> int:
 
     timeout_ps = pool["idle_timeout_ps"][client_ids]
     has_expired = (timeout_ps >= 0) & (run.now_ps - rows["last_used_ps"][idle] > timeout_ps)
-    return int(np.sum(is_dead & ~has_expired & (pool["is_lifo_pool"][client_ids] == 0)))
+    is_dead &= ~has_expired & (pool["is_lifo_pool"][client_ids] == 0)
+    counts = Counter(rows["server_id"][idle[is_dead]].tolist())
+    tasks = memory.builder.server_ids.items() if counts else ()
+    return {task: counts[server_id] for task, server_id in tasks if server_id in counts}
