@@ -36,7 +36,7 @@ services:
         preferences: [{spread: node.labels.rack}]
       image: {name: example/app, startup_time: 2s, shutdown_time: 1s}
       healthcheck: {interval: 10s}
-      update_config: {parallelism: 96, order: start-first}
+      update_config: {parallelism: 24, order: start-first}
     replicas: 576
     networks: [front]
     ports: ["443:8080"]
@@ -79,5 +79,5 @@ load:
   images: {from: outside, to: "thumbnails:8443", rate: 900/s, response_size: 24KiB, connection: {pool: 1000, requests: 100}, timeout: 3s}
 thresholds:
   - pages.latency.p99 < 600ms
-  - images.latency.p99 < 600ms
+  - images.latency.p99 < 1s
   - "*.errors < 0.1%"

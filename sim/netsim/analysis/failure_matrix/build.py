@@ -40,6 +40,8 @@ from netsim.scenario.thresholds import parse_thresholds
 FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO = 4, 2
 #: The worst case of each of these kinds is simulated whatever the budget, in this order.
 REQUIRED_KINDS = ("zone", "node", "update")
+#: Updates last long and fail few requests, so they get only this part of the work that is left.
+UPDATE_BUDGET_SHARE = 1 / 3
 #: A gated workload that an event reaches has its full rate for about this part of the time.
 GATED_TIME_FRACTION = 0.5
 #: What it costs the control plane to replace a task, in events.
@@ -207,7 +209,9 @@ class FailureMatrix:
         ]
         for kind in dict.fromkeys((*kinds, *REQUIRED_KINDS)):
             cases = [each for each in self.series if each.case.description.kind == kind]
-            fitting = (x for x in (cases if kind == "update" else cases[:1]) if x.work <= left)
+            is_choice = kind == "update" and kind not in kinds and bool(required)
+            most = left * (UPDATE_BUDGET_SHARE if is_choice else 1)
+            fitting = (x for x in (cases if kind == "update" else cases[:1]) if x.work <= most)
             if worst := next(fitting, None):
                 required.append(worst)
                 left -= worst.work

@@ -276,6 +276,11 @@ class LoadSearch:
             spare = to_point_verdict(self._evidence[nearest]).margins.get("capacity", 0.0)
             saturating = nearest / (1 - spare) if 0 < spare < 1 else math.inf
             bracket = bracket._replace(crossing=min(bracket.crossing, saturating))
+        elif bracket.crossing and (bracket.passing_bound or 0) < guess < (
+            bracket.failing_bound or 0
+        ):
+            # Latency is far from linear over a wide bracket, and the ramp has seen its inside.
+            bracket = bracket._replace(crossing=math.sqrt(bracket.crossing * guess))
         return bracket, guess
 
     def _discount_chance(self, guess: float) -> float:

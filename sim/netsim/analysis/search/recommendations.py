@@ -49,9 +49,8 @@ def iter_capacity_recommendations(
         peaks = [each.with_changes([change]) for each in before.peaks]
         rule = effort.load.at_most(effort.change.runs)
         known = [runner.decide(written.experiment.with_changes([change]))] if can_repeat else []
-        after = LoadSearch(runner, peaks, rule, effort.change_tolerance, may_be_coarse=True).run(
-            known
-        )
+        tolerance = effort.coarse_change_tolerance if before.is_coarse else effort.change_tolerance
+        after = LoadSearch(runner, peaks, rule, tolerance, may_be_coarse=True).run(known)
         if not _is_gain(before, after):
             continue
         figures = [Performance()] * 2

@@ -36,5 +36,5 @@ def count_dead_connections(memory: DataPlaneMemory) -> dict[str, int]:
     has_expired = (timeout_ps >= 0) & (run.now_ps - rows["last_used_ps"][idle] > timeout_ps)
     is_dead &= ~has_expired & (pool["is_lifo_pool"][client_ids] == 0)
     counts = Counter(rows["server_id"][idle[is_dead]].tolist())
-    tasks = memory.builder.server_ids.items() if counts else ()
-    return {task: counts[server_id] for task, server_id in tasks if server_id in counts}
+    names = {row: task for task, row in memory.builder.server_ids.items()} if counts else {}
+    return {names.get(row, str(row)): count for row, count in counts.items()}
