@@ -6,12 +6,13 @@ in the first columns, so the columns do not depend on the scenario.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from netsim.core.stats.intervals import COLUMN_SUFFIX_BY_ESTIMATE_FIELD, Estimate
 from netsim.report.messages import render
 from netsim.results.result import ResultData, flatten_metrics, flatten_workloads
+from netsim.results.schema.base import ResultModel
 from netsim.results.schema.thresholds import ThresholdResult
 
 if TYPE_CHECKING:
@@ -84,6 +85,28 @@ def _list_failure_cases(result: ResultData) -> Rows:
         }
 
 
+def _dump(rows: Iterable[ResultModel]) -> Rows:
+    return (row.model_dump(exclude={"traffic"}) for row in rows)
+
+
+def _list_link_traffic(result: ResultData) -> Rows:
+    for link in result.network.links:
+        yield from ({"link": link.link} | row for row in _dump(link.traffic))
+
+
+def _list_backends(result: ResultData) -> Rows:
+    keys = "service", "task", "node", "rps", "connections_per_s"
+    for service, backends in result.network.backends.items():
+        for values in zip(*backends.model_dump().values(), strict=True):
+            yield dict(zip(keys, (service, *values), strict=True))
+
+
+def _list_utilization_over_time(result: ResultData) -> Rows:
+    for resource, values in result.network.utilization_over_time.items():
+        for t_s, value in zip(result.network.times_s, values, strict=True):
+            yield {"resource": resource, "t_s": t_s, "utilization": value}
+
+
 #: By name: the columns that identify a row, and the source of the rows.
 _TABLES: dict[str, tuple[list[str], Callable[[ResultData], Rows]]] = {
     "routes": (["workload", "route"], _list_routes),
@@ -92,6 +115,16 @@ _TABLES: dict[str, tuple[list[str], Callable[[ResultData], Rows]]] = {
     "queues": (["queue"], _list_queues),
     "thresholds": (["threshold"], lambda result: map(flatten_threshold, result.thresholds)),
     "failure_matrix": (["kind", "target"], _list_failure_cases),
+    "calls": (["caller", "callee"], lambda result: _dump(result.calls)),
+    "links": (["link"], lambda result: _dump(result.network.links)),
+    "link_traffic": (["link", "service", "direction", "overlay"], _list_link_traffic),
+    "tunnels": (["node", "device", "network"], lambda result: _dump(result.network.tunnels)),
+    "nat": (["node"], lambda result: _dump(result.network.nat)),
+    "ipvs": (["node"], lambda result: _dump(result.network.ipvs)),
+    "hosts": (["node"], lambda result: _dump(result.network.hosts)),
+    "backends": (["service", "task"], _list_backends),
+    "zone_traffic": (["source", "target"], lambda result: _dump(result.network.zone_traffic)),
+    "utilization_over_time": (["resource", "t_s"], _list_utilization_over_time),
 }
 
 

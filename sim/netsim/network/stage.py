@@ -22,6 +22,9 @@ class StageExecutionContext(IntEnum):
     LINK = 3  # A NIC transmit queue or a switch port.
 
 
+CPU_CONTEXTS = (StageExecutionContext.THREAD, StageExecutionContext.SOFTIRQ)
+
+
 def select_parallel_link_for_flow(flow_hash: int, link_count: int) -> int:
     """Select one of several parallel links for a flow (ECMP, RFC 2992).
 

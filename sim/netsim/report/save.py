@@ -35,12 +35,12 @@ def result_to_json(result: ResultData) -> str:
     """Serialize a result as the text of `result.json`.
 
     Identical simulations give identical text, except for the elapsed time in `wall_s`. To keep the
-    file short, each entry under `paths`, `inputs` and `samples` takes a single line.
+    file short, each entry under `paths`, `network`, `inputs` and `samples` takes a single line.
     """
     document = result_to_dict(result)
     paths = ",".join(f"\n  {_dump_json(path)}" for path in document.pop("paths"))
     compact = f',\n "paths": [{paths}\n ]'
-    for section in ("inputs", "samples"):
+    for section in ("network", "inputs", "samples"):
         items = document.pop(section).items()
         lines = ",".join(f"\n  {_dump_json(key)}: {_dump_json(value)}" for key, value in items)
         compact += f',\n "{section}": {{{lines}\n }}'

@@ -20,13 +20,14 @@ from netsim.results.metrics.cost_range import (
     load_network_stack_uncertainty,
 )
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
+from netsim.results.metrics.network import compute_network_metrics
 from netsim.results.metrics.node_groups import compute_node_group_metrics
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.request_path import trace_request_paths
 from netsim.results.metrics.resource_columns import ColumnarResourceMetrics
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.samples import collect_per_run_values_by_metric, explain_missing_values
-from netsim.results.metrics.services import compute_service_metrics
+from netsim.results.metrics.services import compute_call_metrics, compute_service_metrics
 from netsim.results.metrics.sessions import compute_session_metrics
 from netsim.results.metrics.timeseries import compute_timeseries
 from netsim.results.metrics.warmup_warnings import find_warmup_warnings
@@ -92,6 +93,7 @@ def build_result(
         services={
             name: compute_service_metrics(model, name, records) for name in scenario.services
         },
+        calls=list(compute_call_metrics(records)),
         queues={name: compute_queue_metrics(name, records) for name in first.queues},
         sessions={name: compute_session_metrics(name, records) for name in first.sessions},
         failovers=metrics.failovers,
@@ -110,6 +112,7 @@ def build_result(
             interval_method="t_interval" if len(records) > 1 else "batch_means",
         ),
         null_reasons=explain_missing_values(metrics),
+        network=compute_network_metrics(metrics),
         paths=trace_request_paths(model),
         inputs=scenario.to_input_data() or {},
         samples=samples,

@@ -20,6 +20,7 @@ from netsim.results.metrics.timeseries import WorkloadTimeSeriesRow
 from netsim.results.schema.base import ResultModel, SamplesByMetric
 from netsim.results.schema.failovers import FailoverMetrics, TimelineEvent
 from netsim.results.schema.manifest import Manifest, ScenarioIdentity
+from netsim.results.schema.network import NetworkMetrics
 from netsim.results.schema.resources import (
     Bottleneck,
     BurstCreditMetrics,
@@ -30,6 +31,7 @@ from netsim.results.schema.resources import (
 )
 from netsim.results.schema.services import (
     AutoscalingMetrics,
+    CallMetrics,
     JobMetrics,
     QueueMetrics,
     ServiceMetrics,
@@ -79,6 +81,8 @@ class ResultData(ResultModel):
     """The NICs that have burst credit, starting with the one that runs out first."""
     services: dict[str, JobMetrics | AutoscalingMetrics | ServiceMetrics] = {}
     """The metrics of each service, by name. Jobs and autoscaled services have additional ones."""
+    calls: list[CallMetrics] = []
+    """The rate and errors of the calls between services."""
     queues: dict[str, QueueMetrics] = {}
     """The metrics of each message queue, by name."""
     sessions: dict[str, SessionMetrics] = {}
@@ -95,6 +99,8 @@ class ResultData(ResultModel):
     """How the result was produced."""
     null_reasons: dict[str, Message] = {}
     """Why a value or its interval is null, by path. Resources are grouped as `resources.*`."""
+    network: NetworkMetrics = Field(default_factory=NetworkMetrics)
+    """The links, tunnels, NAT tables, IPVS load balancers and backends under load."""
     paths: list[RequestPath] = []
     """The network paths of the workloads' requests and of their calls; at most 8."""
     inputs: dict[str, Any] = {}

@@ -69,11 +69,13 @@ def describe_setup(model: Model, engine: str) -> Setup:
             WorkloadSetup(
                 name=name,
                 service=resolve_target_to_endpoint(scenario, load.to, load.from_),
+                source=str(load.from_),
                 description=_describe_workload(load),
             )
             for name, load in scenario.workloads.items()
         ],
         fabric=describe_fabric(model),
+        load_balancer=model.outside.load_balancer.effective_algorithm,
         docker=describe_docker_setup(model),
         assumptions=list(list_assumptions(model, engine)),
         validity=list(_list_model_validation_notes(scenario, engine)),

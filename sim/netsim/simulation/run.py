@@ -75,7 +75,7 @@ class SimulationRun:
             urgent event is due. Every process that reads it must then wait for an urgent event,
             such as `env.next_sample`, which rules out user code.
         is_trial: Whether this is an internal run, which splits the latency of only some requests
-            by cause. That is faster, and changes no other result.
+            by cause, and has no network record. That is faster, and changes no other result.
 
     Attributes:
         data_plane: None if the scenario has faults or operations but no load.
@@ -122,6 +122,8 @@ class SimulationRun:
             )
             if not keep_requests and _can_sample_latency_breakdowns(scenario, is_trial=is_trial):
                 self.data_plane.enable_latency_breakdown_sampling()
+            if not is_trial:
+                self.data_plane.enable_network_record()
             self.env.process(self._advance_data_plane(self.data_plane))
             self._start_monitors(self.data_plane)
         # The control plane accounts for the CPU time of background threads from their start.

@@ -67,6 +67,10 @@ class Switch:
         """Return a node's site, or "" if the fabric has no WAN."""
         return node.labels[self.spec.wan.label] if self.spec.wan is not None else ""
 
+    def zone_of(self, node: SwarmNode) -> str:
+        """Return the rack or else the site whose switch a node connects to, or "" for neither."""
+        return self.rack_of(node) or self.site_of(node)
+
     def list_spine_ports(self, rack: str, direction: str) -> tuple[str, ...]:
         """Return the names of a rack's links to ("up") or from ("down") each spine switch."""
         spines = self.spec.leaf_spine.spines if self.spec.leaf_spine is not None else 0
@@ -187,7 +191,7 @@ class Switch:
         ports: dict[str, list[str]] = {}
         taken: set[str] = set()
         for node in nodes:
-            switch_ports = ports.setdefault(self.rack_of(node) or self.site_of(node), [])
+            switch_ports = ports.setdefault(self.zone_of(node), [])
             switch_ports += [name for name in _switch_ports_of(node) if name not in taken]
             taken.update(switch_ports)
         buffers = {switch: (fabric.buffer, alpha, names) for switch, names in ports.items()}

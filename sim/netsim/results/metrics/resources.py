@@ -202,6 +202,10 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         """Return whether the resource exists, without creating its metrics."""
         return name in self._index_by_name
 
+    def get_table(self, run: int) -> ResourceTable:
+        """Return the counters of one run, including the totals of each node's CPUs."""
+        return self._tables[run]
+
     def get_kind(self, name: str) -> str:
         """Return the kind of a resource, such as "cpu", without creating its metrics."""
         table, row = self._find_table_rows_of_resource(self._index_by_name[name])[0]

@@ -23,6 +23,7 @@ from netsim.network.model.entities import PlacedService
 from netsim.results.records.accounts import Account, ConnectionUsage, Place
 from netsim.results.records.failures import FailedRequests
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
+from netsim.results.records.network import NetworkRecord
 from netsim.results.records.recovery_steps import Repair
 from netsim.results.schema.failovers import RecoveryState
 from netsim.scenario.schema.call_limits import CallLimit
@@ -483,6 +484,7 @@ class RunRecord:
         accounts: The work that has started, ended or is in progress at each place, over time.
         failures: The failed and stalled requests, by workload, cause and time.
         rate_steps: The changes of rates that the scenario does not have, in time order.
+        network: The counters of the network devices.
         down_nodes: The nodes that crashed and did not return.
         final_services: The services after the last fault or operation. Empty if there was none, or
             if the swarm may still change.
@@ -515,6 +517,7 @@ class RunRecord:
     accounts: dict[Place, Account] = field(default_factory=dict)
     failures: list[FailedRequests] = field(default_factory=list)
     rate_steps: Sequence[RateStep] = ()
+    network: NetworkRecord | None = None
     down_nodes: tuple[str, ...] = ()
     final_services: dict[str, PlacedService] = field(default_factory=dict)
 

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import ConfigDict
 
-from netsim.core.stats.intervals import Estimate
+from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate, require_keys
 
 
@@ -66,6 +66,19 @@ class AutoscalingMetrics(ServiceMetrics):
     """The highest desired number of replicas."""
     decisions: SampledEstimate
     """The number of times that the service was scaled."""
+
+
+class CallMetrics(ResultModel):
+    """The calls from one service to another. Retries are not counted separately."""
+
+    caller: str
+    """The service or container that makes the calls."""
+    callee: str
+    """The service, container or external service that it calls."""
+    rps: RoundedFloat
+    """The calls that started per second, averaged over the runs."""
+    error_rate: RoundedFloat
+    """The fraction of the finished calls of all runs that failed."""
 
 
 class QueueMetrics(ResultModel):

@@ -88,6 +88,8 @@ class WorkloadSetup(ResultModel):
     """The name of the workload."""
     service: str = ""
     """The service or container that receives the requests."""
+    source: str = ""
+    """The service, container or node that sends them, or `outside`."""
     description: Message
     """Its source, target, rate and connection settings."""
 
@@ -129,6 +131,8 @@ class Setup(ResultModel):
     """The workloads."""
     fabric: Message
     """The physical network between the nodes."""
+    load_balancer: str = ""
+    """The algorithm with which the external load balancer chooses a node."""
     docker: DockerSetup
     """The Docker Engine versions."""
     assumptions: list[Message]

@@ -26,6 +26,7 @@ from netsim.simulation.dataplane import (  # noqa: F401
 )
 from netsim.simulation.dataplane.accounting import Accounting
 from netsim.simulation.dataplane.collect import collect_run_record
+from netsim.simulation.dataplane.collect_network import collect_network_record
 from netsim.simulation.dataplane.command_registry import COMMAND_HANDLERS
 from netsim.simulation.dataplane.commands import DataPlaneCommand
 from netsim.simulation.dataplane.handlers import changes, meters, primitives
@@ -204,6 +205,10 @@ class DataPlane(DataPlaneState):
         """
         self.memory.run.latency_breakdown_sampling_mask = 0b111
 
+    def enable_network_record(self) -> None:
+        """Count whose traffic each link carries, and add `network` to the run's statistics."""
+        self.memory.run.settings.counts_delivered_traffic = 1
+
     def end_measured_period(self) -> None:
         """Stop recording statistics now instead of at the scenario's end. The load goes on."""
         self.memory.run.duration_ps = self.topology.request_stats.duration_ps = self.now_ps
@@ -269,6 +274,8 @@ class DataPlane(DataPlaneState):
             queue.depth_at_end_of_run = self.accounting.depth_by_queue[name]
         record.job_interruptions = self.redelivery.list_job_interruptions()
         record.sessions = session_control.collect_session_records(self.memory)
+        if self.memory.run.settings.counts_delivered_traffic:
+            record.network = collect_network_record(self.memory)
         return record
 
 

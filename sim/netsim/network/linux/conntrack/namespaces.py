@@ -133,7 +133,11 @@ def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
     """Mark a flow's conntrack entries as assured, which means that they cannot be evicted."""
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if flow.namespaces_with_entry_bitmask >> i & 1:
-            get_flow_namespace(tables, flow, i).unassured_entry_count -= 1
+            namespace = get_flow_namespace(tables, flow, i)
+            namespace.unassured_entry_count -= 1
+            node = conntrack_node_at(tables, namespace.node_id)
+            assured = namespace.count - namespace.unassured_entry_count
+            node.assured_peak = max(node.assured_peak, assured)
 
 
 def remove_conntrack_entry(

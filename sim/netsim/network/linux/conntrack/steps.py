@@ -34,6 +34,7 @@ from netsim.network.linux.conntrack.layout import (
     ConntrackState,
     TrackedFlow,
     balancer_at,
+    conntrack_node_at,
     flow_expiry_queue_at,
     namespace_at,
     persistence_template_at,
@@ -293,7 +294,7 @@ def create_conntrack_entries_for_syn(
         if flow.dest_id != NULL_ROW_INDEX and flow.active == 0:
             flow.active = 1
             set_connection_active(dest_at(tables, flow.dest_id), 1)
-    can_reuse_time_wait_nat_ports = port_count = 0
+    can_reuse_time_wait_nat_ports = port_count = nat_node_id = 0
     for i in range(MAX_NAMESPACES_PER_FLOW):
         namespace_id = get_namespace_id(tables, namespaces, flow.client_namespace_id, i)
         if namespace_id == 0:
@@ -301,6 +302,8 @@ def create_conntrack_entries_for_syn(
         namespace = namespace_at(tables, namespace_id)
         if i < SERVER_NAMESPACE_INDEX:  # Containers apply no source NAT.
             can_reuse_time_wait_nat_ports |= namespace.can_reuse_time_wait_nat_ports
+            if i == 0 or namespace.has_ipvs:
+                nat_node_id = namespace.node_id
             if i == 0 and nat_port_pool_id != NAT_PORT_POOL_PER_BACKEND:
                 port_count = namespace.masquerade_port_count
         if namespace.count >= namespace.max_entries:
@@ -308,6 +311,7 @@ def create_conntrack_entries_for_syn(
             if victim_id == NULL_ROW_INDEX:
                 schedule_gc_scan(tables, namespace, now_ps)
                 tables.last_full_node_id = namespace.node_id
+                conntrack_node_at(tables, namespace.node_id).table_full_count += now_ps >= 0
                 return RESULT_TABLE_FULL
             evict_flow(tables, victim_id)
     if nat_port_pool_id:
@@ -318,6 +322,8 @@ def create_conntrack_entries_for_syn(
             tables, flow.nat_port_pool_id, flow.port, can_reuse_time_wait_nat_ports, port_count
         )
         if port == 0:
+            if nat_node_id:
+                conntrack_node_at(tables, nat_node_id).no_nat_port_count += now_ps >= 0
             return RESULT_NO_NAT_PORT
         flow.nat_source_port = port
         insert_into_hash_table(tables, make_nat_tuple_key(flow.nat_port_pool_id, port), flow_id)

@@ -6,6 +6,7 @@ from netsim.simulation.dataplane.handlers.cpu import (
     add_softirq_work,
     compute_duration_with_steal_and_smt_ps,
 )
+from netsim.simulation.dataplane.handlers.delivered_traffic import count_delivered_packets
 from netsim.simulation.dataplane.handlers.nic_rx import select_ring
 from netsim.simulation.dataplane.handlers.nic_tx import (
     compute_sparse_flow_start_ps,
@@ -43,7 +44,10 @@ def charge_acks(
 
     The stage `tcp.ack` of the data has already paid for sending `prepaid_count` of them to a NIC.
     """
-    route, time_ps = run.routes[get_ack_route_id(run, conn, is_from_client)], Ps(0)
+    route_id = get_ack_route_id(run, conn, is_from_client)
+    if run.settings.counts_delivered_traffic:
+        count_delivered_packets(run, conn.connection_routes_id, route_id, count, 0)
+    route, time_ps = run.routes[route_id], Ps(0)
     for index in range(route.hop_count):
         hop = get_hop(run, route, index)
         if hop.context == StageExecutionContext.LINK:

@@ -4,6 +4,7 @@ from netsim.network.linux.conntrack.layout import RESULT_ACCEPTED, RESULT_NO_DES
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.simulation.dataplane.handlers import messages
 from netsim.simulation.dataplane.handlers.bulk import is_bulk_flow_data_skb
+from netsim.simulation.dataplane.handlers.delivered_traffic import count_delivered_skb
 from netsim.simulation.dataplane.handlers.failure_notes import (
     note_drop,
 )
@@ -71,6 +72,8 @@ def deliver_skb(run: RunState, skb_id: SkbId) -> None:
     add_elapsed_time_to_skb_latency(
         run, skb_id, LatencyComponent.WIRE, run.skbs[skb_id].last_packet_arrival_ps
     )
+    if run.settings.counts_delivered_traffic:
+        count_delivered_skb(run, run.skbs[skb_id])
     if is_bulk_flow_data_skb(run, skb_id):
         call_unit(run, Event.receive_bulk_skb(skb_id))
     else:

@@ -80,6 +80,7 @@ class RunSettings(Row, line=False):
 
     max_skb_bytes: int
     simulates_fin_packets: int  # False if closing a connection costs no CPU time on any node.
+    counts_delivered_traffic: int  # Internal runs need no `NetworkRecord`.
     dns_retry_ps: Ps
     max_dns_attempts: int
     resolver_burst_ps: Ps

@@ -1,0 +1,3 @@
+name: few-ports
+base: stock
+kernel: {version: 5.15, masquerade_ports: 300}
