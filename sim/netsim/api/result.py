@@ -85,7 +85,8 @@ class Result(ResultData):
         Args:
             name: "curve" (latency by load), "throughput", "errors" or "latency" (over time),
                 "failover" (phases), "attribution" (latency by component), "network"
-                (latency by network layer), "distribution", "resources" or "heatmap".
+                (latency by network layer), "utilization" (over time), "zones" (traffic between
+                racks), "distribution", "resources" or "heatmap".
 
         Returns:
             The figure. It has no traces if the result has no data for it.

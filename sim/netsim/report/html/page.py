@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import zlib
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING
@@ -87,6 +88,7 @@ def _create_environment() -> jinja2.Environment:
         upper_first=lambda text: text[:1].upper() + text[1:],
         timeline=lay_out_timeline,
         error_label=get_error_label,
+        compress=lambda html: base64.b64encode(zlib.compress(html.encode())).decode(),
         csv_uri=encode_csv_uri,
         data_points=list_data_points,
     )

@@ -9,7 +9,7 @@ from itertools import accumulate, cycle
 from math import isqrt
 from typing import TYPE_CHECKING
 
-from netsim.core.formatting import format_duration, format_rps
+from netsim.core.formatting import format_bit_rate, format_duration, format_rps
 from netsim.core.grouping import sum_by_key
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import charts
@@ -19,7 +19,11 @@ from netsim.report.html.network_layers import (
     sum_latency_by_network_layer,
 )
 from netsim.report.html.tiles import sort_workloads_by_importance
-from netsim.report.html.utilization import list_busiest_resources
+from netsim.report.html.utilization import (
+    IDLE_UTILIZATION_THRESHOLD,
+    format_resource_label,
+    list_busiest_resources,
+)
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import label_event
 from netsim.report.presentation.phases import PHASE_LABELS
@@ -36,6 +40,7 @@ MAX_LOAD_LABEL_LENGTH = 10
 #: More series than this are hard to distinguish in one chart.
 MAX_SERIES_PER_CHART = 4
 MAX_EVENT_MARKERS = 12
+MAX_ZONES_WITH_FIGURES = 5
 
 _ERROR_LABELS = {
     "refused": "Connection refused",
@@ -277,6 +282,50 @@ def build_resource_utilization_chart(result: ResultData) -> Figure:
     return charts.build_bar_chart({"Utilization": list_busiest_resources(result)}, "share")
 
 
+def build_utilization_over_time(result: ResultData) -> Figure:
+    """Plot the utilization of the busiest resource of each kind in one run, unless it is idle."""
+    figure = _create_time_figure(result, "share").update_yaxes(range=[0, 1.03])
+    series = sorted(result.network.utilization_over_time.items(), key=lambda item: -sum(item[1]))
+    for name, values in series[:MAX_SERIES_PER_CHART]:
+        if max(values) >= IDLE_UTILIZATION_THRESHOLD:
+            label = charts.escape_label(format_resource_label(name))
+            figure.add_scatter(name=label, x=result.network.times_s, y=values, mode="lines")
+    return figure.update_traces(line_width=1.8, showlegend=True)
+
+
+def build_zone_traffic_matrix(result: ResultData) -> Figure:
+    """Plot the traffic from each rack or site to each other one, and to and from the outside."""
+    network = result.network
+    rates = {(each.source, each.target): each.rate_bps for each in network.zone_traffic}
+    zones: list[str | None] = list(dict.fromkeys(host.zone for host in network.hosts))
+    if len(zones) < 2 or not rates:
+        return charts.create_figure()
+    zones += [None] * any(None in pair for pair in rates)
+    labels = [charts.escape_label(zone or "(outside)") for zone in zones]
+    rows = [[rates.get((source, target)) for target in zones] for source in zones]
+    axis = {"type": "category", "showgrid": False}
+    figure = charts.create_figure(
+        xaxis=axis | {"title": {"text": "To"}},
+        yaxis=axis | {"title": {"text": "From"}, "autorange": "reversed"},
+    )
+    has_figures = len(zones) <= MAX_ZONES_WITH_FIGURES
+    return figure.add_heatmap(
+        x=labels,
+        y=labels,
+        z=rows,
+        text=[[format_bit_rate(rate) if rate else "" for rate in row] for row in rows],
+        texttemplate="%{text}" if has_figures else None,
+        showscale=not has_figures,
+        zmin=0,
+        xgap=1,
+        ygap=1,
+        colorscale=(charts.HEATMAP_COLORS[0], (1, charts.BLUE)),
+        colorbar={"thickness": 8, "tickformat": "~s", "ticksuffix": "bit/s", "outlinewidth": 0},
+        hoverongaps=False,
+        hovertemplate="%{y} → %{x}: %{text}<extra></extra>",
+    )
+
+
 def build_node_heatmap(result: ResultData) -> Figure:
     """Plot a grid with one cell per node, colored by CPU utilization."""
     nodes = list(result.node_metrics.items())
@@ -319,6 +368,8 @@ FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
     "network": partial(_build_for_main_workload, build_network_breakdown),
     "distribution": lambda result: build_latency_distribution(select_workloads_to_chart(result)),
     "resources": build_resource_utilization_chart,
+    "utilization": build_utilization_over_time,
+    "zones": build_zone_traffic_matrix,
     "heatmap": build_node_heatmap,
 }
 

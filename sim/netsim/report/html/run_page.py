@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import run_charts, utilization
 from netsim.report.html.network_layers import group_hops_by_node
+from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import encode_csv_uri, render_page
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.tiles import list_run_tiles, sort_workloads_by_importance
@@ -45,7 +46,8 @@ def render_run(result: ResultData) -> str:
         services=services,
         service_map=lay_out_service_map(result.setup, list(services)),
         service_tables=[*list_session_tables(result), *list_service_tables(result)],
-        links=utilization.list_busy_links(result),
+        network_map=NetworkMap(result),
+        calls={(call.caller, call.callee): call for call in result.calls},
         nodes=utilization.build_node_table_rows(result),
         nodes_csv_uri=encode_csv_uri(node_rows, ("node", "cpu", "nic_tx", "nic_rx", "tasks")),
         group_hops_by_node=group_hops_by_node,
@@ -54,7 +56,7 @@ def render_run(result: ResultData) -> str:
 
 def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
     """Yield each chart of a run's HTML report, with the name by which the templates refer to it."""
-    names = ["curve", "distribution", "resources"]
+    names = ["curve", "distribution", "resources", "utilization", "zones"]
     if has_changes_over_time(result):
         names += ["throughput", "errors", "latency"]
     for name in names:

@@ -1,4 +1,4 @@
-"""The rows of the report's utilization tables: services, nodes, links and the busiest resources."""
+"""The rows of the report's utilization tables: services, nodes and the busiest resources."""
 
 from __future__ import annotations
 
@@ -154,13 +154,3 @@ def list_busiest_resources(result: ResultData) -> dict[str, float]:
         ):
             utilizations.setdefault(format_resource_label(name), value)
     return dict(list(utilizations.items())[:MAX_BUSIEST_RESOURCES])
-
-
-def list_busy_links(result: ResultData) -> dict[str, ResourceMetrics]:
-    """Return the NIC queues and switch ports that are not idle or that dropped packets."""
-    return {
-        name: resource
-        for name, resource in result.resource_metrics.items()
-        if resource.kind in ("nic_tx", "nic_rx", "switch")
-        and (resource.drops or (resource.utilization.value or 0) >= IDLE_UTILIZATION_THRESHOLD)
-    }

@@ -25,11 +25,11 @@ from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operatio
 from netsim.core.errors import Interrupted, NetsimError
 from netsim.core.interrupt import stop_simulations_on_event
 from netsim.report.hostnames import copy_result_with_node_hostnames
+from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import load_template
 from netsim.report.html.tiles import StatTile, list_run_tiles
 from netsim.report.presentation import build_run_view
 from netsim.report.presentation.view import RunView
-from netsim.report.server.cluster_map import build_cluster_map
 from netsim.report.text import plan as plan_wording
 from netsim.results.result import ResultData
 from netsim.results.versions import get_versions
@@ -156,7 +156,7 @@ class WhatIfSession:
             html = _render("summary", "details", summary=summary)
             if parts:
                 named = summary.result
-                html |= _render(*parts, result=named, map=build_cluster_map(named))
+                html |= _render(*parts, result=named, map=NetworkMap(named))
             publish({"stage": stage, **html, **self._render_baseline(overrides)})
 
         if question.action is None:

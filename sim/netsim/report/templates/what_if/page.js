@@ -92,7 +92,10 @@ function showTime() {
   const now = +$("#clock").value;
   const findNode = (name) => $$(".node").find((node) => node.dataset.node === name);
   const stop = (chip) => chip?.classList.add("stopped");
-  const mark = (node, state) => node && (node.dataset.state = node.querySelector(".state").textContent = state);
+  const mark = (node, state) => {
+    if (node) node.dataset.state = state;
+    node?.querySelector(".state")?.replaceChildren(state);
+  };
   $("#clock-label").textContent = `${now.toFixed(1)} s`;
   $$(".chip.good").forEach((chip) => chip.remove());
   $$(".chip.stopped").forEach((chip) => chip.classList.remove("stopped"));
@@ -111,7 +114,7 @@ function showTime() {
     if (what === "running") {
       const chip = Object.assign(document.createElement("span"), { className: "chip good", textContent: who });
       chip.dataset.task = who;
-      findNode(on).querySelector(".tasks").append(chip);
+      findNode(on).querySelector(".tasks")?.append(chip);
     } else if (what === "shutdown" || what === "failed") {
       stop($$(".chip:not(.stopped)", findNode(on)).find((chip) => chip.dataset.task === who));
     }

@@ -1,0 +1,211 @@
+"""Groups the devices of a result for the picture of the network. The browser lays them out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from statistics import fmean
+from typing import NamedTuple
+
+from netsim.core.grouping import group_by_key
+from netsim.core.messages import Message
+from netsim.core.stats.intervals import round_for_output
+from netsim.network.limits.base import Limit
+from netsim.results.result import ResultData
+from netsim.results.schema.network import (
+    HostMetrics,
+    IpvsMetrics,
+    LinkMetrics,
+    NatMetrics,
+    TunnelMetrics,
+)
+from netsim.results.schema.setup import NodeGroupSetup
+
+_LABEL_BY_LIMIT = {
+    "conntrack": "conntrack",
+    "snat-ports": "NAT ports",
+    "masqueraded-ports": "NAT ports",
+    "client-ports": "ports",
+}
+_LABEL_BY_TASK_RESOURCE = {
+    "workers": "workers",
+    "threads": "threads",
+    "cpu_limit": "CPU limit",
+    "pool": "pool",
+}
+
+
+class Gauge(NamedTuple):
+    """The utilization of one resource of a node. It is calculated if there is a `limit`."""
+
+    label: str
+    utilization: float
+    limit: Limit | None = None
+
+
+class Backend(NamedTuple):
+    """A task with its request rate, and the ratio of that rate to the mean of its service."""
+
+    task: str
+    service: str
+    node: str
+    rps: float
+    ratio: float
+
+
+class Cable(NamedTuple):
+    """Both directions and all parallel links of a node, hypervisor, rack or site."""
+
+    key: str
+    links: list[LinkMetrics]
+
+    @property
+    def busiest(self) -> LinkMetrics:
+        """The link with the highest utilization."""
+        return max(self.links, key=lambda link: round_for_output(link.utilization))
+
+    @property
+    def drops(self) -> int:
+        """The drops of all links."""
+        return sum(link.drops for link in self.links)
+
+
+@dataclass
+class MapNode:
+    """A node with its devices. `key` identifies it on the page, and `tasks` are sorted by load."""
+
+    key: str
+    host: HostMetrics
+    hardware: NodeGroupSetup
+    cable: Cable
+    tunnels: list[TunnelMetrics]
+    nat: NatMetrics | None
+    ipvs: IpvsMetrics | None
+    tasks: list[Backend]
+    gauges: list[Gauge] = field(default_factory=list)
+
+    @property
+    def fullest(self) -> Gauge:
+        """The resource that gives the node its color."""
+        return max(self.gauges, key=lambda gauge: gauge.utilization)
+
+    @property
+    def drops(self) -> int:
+        """The drops inside the node, without those of its links."""
+        in_tables = self.nat.conntrack_drops + self.nat.port_drops if self.nat else 0
+        return self.host.rx_drops + in_tables
+
+
+class NetworkMap:
+    """The parts of the picture, and the place of the result's bottleneck in it.
+
+    Attributes:
+        cables: The links, by their kind and owner.
+        backends: The tasks of each service, the busiest first.
+        nodes: The nodes, by name.
+        zones: The nodes of each rack or site, by node group.
+        link: The bottleneck if it is a link.
+        node: The node that has the bottleneck, if it is no link.
+        limit: The bottleneck if it is a calculated limit.
+        selected: The cable or node whose details are shown at first.
+    """
+
+    def __init__(self, result: ResultData) -> None:
+        self.result, links = result, result.network.links
+        by_owner = group_by_key(((link.kind, link.owner), link) for link in links)
+        self.cables = {key: Cable(f"c{n}", by_owner[key]) for n, key in enumerate(by_owner)}
+        self.backends = dict(self._list_backends())
+        self.nodes = {node.host.node: node for node in self._list_nodes()}
+        by_zone = group_by_key((node.host.zone, node) for node in self.nodes.values())
+        self.zones = {
+            zone: group_by_key((node.host.group, node) for node in nodes)
+            for zone, nodes in by_zone.items()
+        }
+        self.link = next((each for each in links if each.link == result.bottleneck.resource), None)
+        self.node: MapNode | None = None
+        self.limit: Limit | None = None
+        self._add_calculated_limits()
+        self._add_bottleneck()
+        cable = self.link and self.cables[self.link.kind, self.link.owner]
+        fullest = max(self.nodes.values(), key=lambda node: node.fullest.utilization, default=None)
+        self.selected = cable or self.node or fullest
+
+    def _list_backends(self) -> Iterator[tuple[str, list[Backend]]]:
+        for service, each in self.result.network.backends.items():
+            mean_rps = fmean(each.rps) or 1.0
+            rows = sorted(zip(each.rps, each.tasks, each.nodes, strict=True), key=lambda x: -x[0])
+            yield service, [Backend(task, service, on, x, x / mean_rps) for x, task, on in rows]
+
+    def _list_nodes(self) -> Iterator[MapNode]:
+        network = self.result.network
+        groups = {group.group: group for group in self.result.setup.nodes}
+        tunnels = group_by_key((each.node, each) for each in network.tunnels)
+        tasks = group_by_key((x.node, x) for each in self.backends.values() for x in each)
+        nat, ipvs = {x.node: x for x in network.nat}, {x.node: x for x in network.ipvs}
+        for number, host in enumerate(network.hosts):
+            name = host.node
+            gauges = [Gauge("CPU", host.cpu), Gauge("RX queue", host.rx_queue)]
+            if table := nat.get(name):
+                gauges.append(Gauge("conntrack", table.conntrack_entries / table.conntrack_max))
+            yield MapNode(
+                f"n{number}",
+                host,
+                groups[host.group],
+                self.cables["node", name],
+                sorted(tunnels.get(name, []), key=lambda each: -each.tx_bps - each.rx_bps),
+                table,
+                ipvs.get(name),
+                sorted(tasks.get(name, []), key=lambda each: -each.rps),
+                gauges,
+            )
+
+    def _find_nodes(self, where: str) -> list[MapNode]:
+        """Return a node or the nodes of a service. For `SOURCE -> TARGET`, those of the source."""
+        name = where.partition(" -> ")[0]
+        names = [name, *(task.node for task in self.backends.get(name, []))]
+        return [self.nodes[each] for each in dict.fromkeys(names) if each in self.nodes]
+
+    def _add_calculated_limits(self) -> None:
+        for limit in self.result.limits:
+            if limit.max and limit.id in _LABEL_BY_LIMIT:
+                gauge = Gauge(_LABEL_BY_LIMIT[limit.id], min(1, limit.used / limit.max), limit)
+                for node in self._find_nodes(limit.where):
+                    node.gauges.append(gauge)
+
+    def _add_bottleneck(self) -> None:
+        result, name = self.result, self.result.bottleneck.resource or ""
+        busy = result.network.bottleneck_utilization
+        if busy is None:
+            where = name.rpartition("/")[0]
+            limits = (each for each in result.limits if each.where == where and each.max)
+            factor = 1 + (result.bottleneck.headroom.value or 0)
+            self.limit = min(
+                limits, key=lambda each: abs(each.used * factor / (each.max or 1) - 1), default=None
+            )
+            self.node = next(iter(self._find_nodes(where)), None)
+        elif not self.link and (resource := result.all_resources.get(name)):
+            self.node = self.nodes.get(resource.node)
+            if self.node and resource.kind in _LABEL_BY_TASK_RESOURCE:
+                self.node.gauges.append(Gauge(_LABEL_BY_TASK_RESOURCE[resource.kind], busy))
+
+    def find_cause_of_node_load(self) -> Message | None:
+        """Return the result's first slowdown that concerns the node with the bottleneck."""
+        if self.node is None:
+            return None
+        hottest = {x.service for x in self.node.tasks if x == self.backends[x.service][0]}
+        host = self.node.host
+        for slowdown in self.result.summary.slowdowns:
+            params = slowdown.params
+            place = params.get("group"), params.get("zone", host.zone)
+            if place == (host.group, host.zone) or params.get("service") in hottest:
+                return slowdown
+        return None
+
+    def rank_balanced_services(self) -> list[list[Backend]]:
+        """Return the tasks of each service that has several and has load, the least even first.
+
+        The busiest task's excess is measured in standard deviations of a Poisson count, so that
+        services with few requests do not lead by chance.
+        """
+        services = (tasks for tasks in self.backends.values() if tasks[1:] and tasks[0].rps)
+        return sorted(services, key=lambda x: (1 - x[0].ratio) * (x[0].rps / x[0].ratio) ** 0.5)
