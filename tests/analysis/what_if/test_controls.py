@@ -41,6 +41,22 @@ def test_every_number_is_read_back_from_the_changed_scenario() -> None:
     assert {path: changed[path] for path in values} == values
 
 
+def test_links_can_be_changed_together_with_the_machine_type() -> None:
+    file = REPO_ROOT / "tests/data/network_limits/uplink.yaml"
+    controls = {each.path: each for each in list_adjustable_settings(netsim.load(file))}
+    values = {
+        "nodes.data.nic.rate": 2.5,
+        "nodes.data.machine": controls["nodes.data.machine"].choices[0],
+        "fabric.leaf_spine.spines": 4,
+        "fabric.leaf_spine.uplink": 0.4,
+    }
+
+    changed = netsim.load(file, build_overrides(netsim.load(file), values))
+
+    assert changed.nodes["data"].nic.rate == 2.5e9
+    assert (changed.fabric.leaf_spine.spines, changed.fabric.leaf_spine.uplink) == (4, 4e8)
+
+
 def change_small_swarm(
     web: str, values: dict[str, float | str | None], extra: str = ""
 ) -> netsim.Scenario:
@@ -52,6 +68,7 @@ def test_every_choice_is_read_back_from_the_changed_scenario() -> None:
     values = {
         "services.api.update_config.order": "start-first",
         "services.web.ports": "host",
+        "services.api.ipvs.scheduler": "lc",
         "networks.shop.encrypted": "true",
     }
 

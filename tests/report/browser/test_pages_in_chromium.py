@@ -5,14 +5,17 @@ from __future__ import annotations
 import base64
 from collections.abc import Iterator
 from pathlib import Path
+from string import ascii_lowercase
 
 import pytest
 
+import netsim
 from netsim.core.stats.intervals import Estimate
 from netsim.report.html.run_page import render_run
 from netsim.report.presentation import build_run_view
 from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.summary import Capacity, CurvePoint
+from tests.network_limits import FOLDER, simulate_limit
 from tests.report.browser.chromium import CHROMIUM_PATH, ChromiumTab, launch_chromium
 from tests.report.hostile_results import make_hostile
 from tests.report.html.sample_pages import ANALYSIS_PAGES, REALISTIC_PAGES
@@ -30,6 +33,17 @@ LIST_LAYOUT_PROBLEMS = """
     if (each.scrollWidth > each.clientWidth + 1)
       problems.push(`clipped: ${each.innerText.slice(0, 80)}`);
   if (document.documentElement.scrollWidth > innerWidth) problems.push("horizontal overflow");
+  const boxes = ".device, .switch, .pill, .host, .nic, .legend, .inspector";
+  const parts = [...document.querySelectorAll(`.network :is(${boxes})`)].map((each) => {
+    const name = each.title || each.innerText;
+    if (!each.matches(".drops") && each.scrollWidth > each.clientWidth + 1)
+      problems.push(`clipped: ${name}`);
+    return { name, ...each.getBoundingClientRect().toJSON() };
+  });
+  for (const [index, a] of parts.entries())
+    for (const b of parts.slice(0, index))
+      if (Math.min(a.right - b.left, b.right - a.left, a.bottom - b.top, b.bottom - a.top) > 1.5)
+        problems.push(`overlap: ${a.name} and ${b.name}`);
   for (const chart of document.querySelectorAll(".chart")) {
     if (!chart.checkVisibility()) continue;
     const frame = chart.getBoundingClientRect();
@@ -110,7 +124,34 @@ def test_realistic_page_is_readable_and_small(tab: ChromiumTab, name: str) -> No
         tab.open(page, size)
         assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
         assert tab.list_console_problems() == []
-    assert len(page) <= 2 * len(REALISTIC_PAGES["quickstart"]())
+    assert len(page) <= 1.5 * len(REALISTIC_PAGES["quickstart"]())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("nodes", "racks"), [(11, 2), (40, 3), (1000, 20)])
+def test_network_fits_each_screen_and_its_parts_can_be_selected(
+    tab: ChromiumTab, nodes: int, racks: int
+) -> None:
+    values = {
+        "nodes.data.count": nodes - 6,
+        "nodes.data.labels.rack": list(ascii_lowercase[:racks]),
+        "swarm.default_addr_pool_mask_length": 20,
+    }
+    page = render_run(netsim.run(netsim.load(FOLDER / "uplink.yaml", values), advice="none"))
+    select = """new Promise(resolve => {
+      const inspector = document.querySelector(".inspector");
+      new MutationObserver(() => resolve(inspector.innerText))
+        .observe(inspector, {childList: true});
+      document.querySelector("[data-node=app-2] .%s").click();
+    })"""
+
+    for size in DESKTOP_SIZE, PHONE_SIZE:
+        tab.open(page, size)
+        assert "Responses of store" in tab.evaluate(select % "nic")
+        assert {"app-2", "VXLAN", "NAT", "IPVS"} <= set(tab.evaluate(select % "host").split())
+        assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []
+        assert tab.list_console_problems() == []
+    assert len(page) <= 1.5 * len(render_run(simulate_limit("encryption")))
 
 
 @pytest.mark.slow
@@ -202,7 +243,7 @@ def test_zooming_one_time_series_zooms_all_of_them(tab: ChromiumTab) -> None:
         })()"""
     )
 
-    assert ranges == [[2, 4]] * 3
+    assert ranges == [[2, 4]] * 4
 
 
 @pytest.mark.slow

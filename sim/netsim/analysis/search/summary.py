@@ -52,7 +52,6 @@ from netsim.results.metrics.health_checks import (
     is_health_check_cause,
     list_unhealthy_services,
 )
-from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.summary import Capacity, CurvePoint, LoadStatus, Recommendation, Summary
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.peaks import get_peak_rates, has_constant_load
@@ -88,7 +87,7 @@ def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
         hostnames={
             k: x.hostname for k, x in trial.model.nodes.items() if x.hostname and x.hostname != k
         },
-        **_describe_load(scenario, records),
+        **_describe_load(scenario, verdict),
     )
     summary = _add_causes(
         summary, (explain_health_check_timeouts(*x) for x in unhealthy if x[1].healthcheck)
@@ -150,7 +149,7 @@ class Summarizer:
             if not (failing := _list_workloads_that_hide_capacity(limit)):
                 break
             base = replace(base, left_out=(*base.left_out, *failing))
-            others = _describe_load(replace(base, event="none").loaded, written.records)
+            others = _describe_load(replace(base, event="none").loaded, self.verdict)
             summary = summary.model_copy(update={**others, "failing_workloads": base.left_out})
 
     def add_recommendations(self) -> None:
@@ -271,8 +270,8 @@ class Summarizer:
                 )
 
 
-def _describe_load(scenario: Scenario, records: Sequence[RunRecord]) -> dict[str, Any]:
-    workload = _choose_main_workload(scenario, records[0])
+def _describe_load(scenario: Scenario, verdict: Sequence[Evidence]) -> dict[str, Any]:
+    workload, records = _choose_main_workload(scenario, verdict), verdict[0].records
     return {
         "workload": workload,
         "load_rps": compute_load_rps(scenario, records) if workload else None,
@@ -349,19 +348,21 @@ def _iter_curve(found: MaxLoad, workload: str | None) -> Iterator[CurvePoint]:
             )
 
 
-def _choose_main_workload(scenario: Scenario, record: RunRecord) -> str | None:
+def _choose_main_workload(scenario: Scenario, verdict: Sequence[Evidence]) -> str | None:
     """Choose the workload that the result's summary reports on.
 
-    This is the first workload that a threshold names. If no threshold names one, it is the workload
-    with the most requests. Return None if no workload sent any requests.
+    This is the one whose check decides the verdict, or comes closest to it. If no check names one,
+    it is the workload with the most requests. Return None if no workload sent any requests.
     """
+    record = verdict[0].records[0]
     rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
     rates |= get_peak_rates(scenario) if not any(rates.values()) else {}
+    checks = (x for each in verdict for x in each.checks if x.status != "pass" or not x.implicit)
     named = [
         name
-        for text in scenario.thresholds
+        for check in sorted(checks, key=lambda each: each.severity, reverse=True)
         for name in rates
-        if is_threshold_of_workload(text, name)
+        if check.worst_match == name or is_threshold_of_workload(check.metric, name)
     ]
     if named:
         return named[0]

@@ -19,7 +19,7 @@ from netsim.scenario.load_factor import compute_load_factor_for_rate
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import Healthcheck, ServiceSpec
+from netsim.scenario.schema.services import IPVS_SCHEDULERS, Healthcheck, ServiceSpec
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 ControlKind = Literal[
@@ -37,6 +37,10 @@ ControlKind = Literal[
     "start_period_s",
     "port_mode",
     "encrypted",
+    "nic_gbps",
+    "uplink_gbps",
+    "spines",
+    "scheduler",
 ]
 #: The load can be divided or multiplied by up to this factor. The page's slider has the same range.
 MAX_LOAD_FACTOR = 32
@@ -45,7 +49,8 @@ MAX_LOAD_FACTOR = 32
 MAX_COUNT_FACTOR, MIN_NODE_OR_REPLICA_SLIDER_LIMIT = 4, 50
 MAX_CORES, MAX_CPU_TIME_MS = 256, 10_000
 MIN_CHECK_INTERVAL_S, MAX_CHECK_TIME_S = 0.5, 600
-_INTEGER_KINDS = ("count", "cores", "replicas", "workers")
+MIN_LINK_GBPS, MAX_LINK_GBPS, MAX_SPINES = 0.001, 800, 16
+_INTEGER_KINDS = ("spines", "count", "cores", "replicas", "workers")
 #: These node group keys take precedence over a machine type, so choosing a type removes them.
 _KEYS_SET_BY_MACHINE = ("cores", "cpu_baseline", "cpu_model", "memory", "nic", "price")
 
@@ -129,6 +134,11 @@ def list_adjustable_settings(scenario: Scenario) -> Iterator[Control]:
         )
         yield Control("cores", name, f"{path}.cores", group.cores, 1, max(MAX_CORES, group.cores))
         yield Control("machine", name, f"{path}.machine", group.machine, choices=machines)
+        yield _build_rate_control("nic_gbps", name, f"{path}.nic.rate", group.nic.rate)
+    if racks := scenario.fabric.leaf_spine:
+        path, high = "fabric.leaf_spine", max(MAX_SPINES, racks.spines)
+        yield Control("spines", "the racks", f"{path}.spines", racks.spines, 1, high)
+        yield _build_rate_control("uplink_gbps", "the racks", f"{path}.uplink", racks.uplink)
     for name, service in scenario.services.items():
         yield from _list_adjustable_service_settings(name, service)
         yield from _list_adjustable_deployment_settings(name, service)
@@ -136,6 +146,12 @@ def list_adjustable_settings(scenario: Scenario) -> Iterator[Control]:
         if network.driver == "overlay":
             path, value = f"networks.{name}.encrypted", str(is_encrypted(network)).lower()
             yield Control("encrypted", name, path, value, choices=("false", "true"))
+
+
+def _build_rate_control(kind: ControlKind, subject: str, path: str, rate_bps: int) -> Control:
+    gbps = rate_bps / 1e9
+    bounds = min(MIN_LINK_GBPS, gbps), max(MAX_LINK_GBPS, gbps)
+    return Control(kind, subject, path, gbps, *bounds, "VALUEGbit")
 
 
 def _get_node_or_replica_slider_limit(count: int) -> int:
@@ -180,6 +196,11 @@ def _list_adjustable_deployment_settings(name: str, service: ServiceSpec) -> Ite
         )
         key, high_s = f"{path}.healthcheck.start_period", max(MAX_CHECK_TIME_S, period_s)
         yield Control("start_period_s", name, key, period_s, 0, high_s, "VALUEs")
+    if service.endpoint_mode == "vip":
+        names = tuple(dict.fromkeys((*IPVS_SCHEDULERS, service.ipvs.scheduler)))
+        yield Control(
+            "scheduler", name, f"{path}.ipvs.scheduler", service.ipvs.scheduler, choices=names
+        )
     if modes := {port.mode for port in service.ports}:
         mode = modes.pop() if len(modes) == 1 else None
         yield Control("port_mode", name, f"{path}.ports", mode, choices=("ingress", "host"))
@@ -221,6 +242,9 @@ def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]
             written = scenario.to_input_data()["nodes"][control.subject] or {}
             for key in filter(written.__contains__, _KEYS_SET_BY_MACHINE):
                 texts.setdefault(f"nodes.{control.subject}.{key}", "null")
+    for nic in (f"nodes.{name}.nic" for name in scenario.nodes):
+        if nic in texts and f"{nic}.rate" in texts:  # A new machine type has removed the old NIC.
+            texts[nic] = _format_mapping({"rate": texts.pop(f"{nic}.rate")})
     for name, service in scenario.services.items():
         texts.update(_merge_healthcheck_changes(f"services.{name}.healthcheck", service, texts))
     return Overrides(texts, load=load, load_rps=load_rps)

@@ -6,6 +6,7 @@ from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING
 
 from netsim.analysis.compare.result import ComparisonData, MetricChange
+from netsim.analysis.compare.summary_diff import MAX_LOAD_METRIC_NAME
 from netsim.core.formatting import format_quantity, format_signed_percent
 from netsim.report.html import charts
 from netsim.report.html.network_layers import sum_latency_by_component
@@ -39,9 +40,13 @@ def render_comparison(comparison: ComparisonData) -> str:
             )
     judged = [change for change in comparison.differences if change.can_be_regression]
     limited = {each.metric for each in after.thresholds if not each.implicit}
-    # A metric with a threshold comes first, and the default percentile before the other ones.
+    # After the max load come the metrics with a threshold, and then the default percentile.
     judged.sort(
-        key=lambda change: (not _is_limited(change, limited), not change.metric.endswith(".p99"))
+        key=lambda change: (
+            change.metric != MAX_LOAD_METRIC_NAME,
+            not _is_limited(change, limited),
+            not change.metric.endswith(".p99"),
+        )
     )
     return render_page(
         "compare.html.j2",

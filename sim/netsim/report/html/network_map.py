@@ -21,11 +21,12 @@ from netsim.results.schema.network import (
 )
 from netsim.results.schema.setup import NodeGroupSetup
 
+LIGHT_UTILIZATION = 0.1
 _LABEL_BY_LIMIT = {
     "conntrack": "conntrack",
     "snat-ports": "NAT ports",
     "masqueraded-ports": "NAT ports",
-    "client-ports": "ports",
+    "client-ports": "client ports",
 }
 _LABEL_BY_TASK_RESOURCE = {
     "workers": "workers",
@@ -51,6 +52,7 @@ class Backend(NamedTuple):
     node: str
     rps: float
     ratio: float
+    is_initial: bool
 
 
 class Cable(NamedTuple):
@@ -86,8 +88,13 @@ class MapNode:
 
     @property
     def fullest(self) -> Gauge:
-        """The resource that gives the node its color."""
-        return max(self.gauges, key=lambda gauge: gauge.utilization)
+        """The resource that gives the node its color. For an almost idle node, its CPU."""
+        return max(self.gauges, key=lambda gauge: max(gauge.utilization, LIGHT_UTILIZATION))
+
+    @property
+    def initial_tasks(self) -> list[str]:
+        """The names of the tasks that it ran at the start."""
+        return sorted(each.task for each in self.tasks if each.is_initial)
 
     @property
     def drops(self) -> int:
@@ -133,8 +140,12 @@ class NetworkMap:
     def _list_backends(self) -> Iterator[tuple[str, list[Backend]]]:
         for service, each in self.result.network.backends.items():
             mean_rps = fmean(each.rps) or 1.0
-            rows = sorted(zip(each.rps, each.tasks, each.nodes, strict=True), key=lambda x: -x[0])
-            yield service, [Backend(task, service, on, x, x / mean_rps) for x, task, on in rows]
+            count = self.result.services[service].replicas if service in self.result.services else 1
+            rows = enumerate(zip(each.tasks, each.nodes, each.rps, strict=True))
+            tasks = (
+                Backend(x, service, on, rps, rps / mean_rps, n < count) for n, (x, on, rps) in rows
+            )
+            yield service, sorted(tasks, key=lambda task: -task.rps)
 
     def _list_nodes(self) -> Iterator[MapNode]:
         network = self.result.network

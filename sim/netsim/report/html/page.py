@@ -16,6 +16,7 @@ from netsim.report.html.charts import create_figure, list_data_points
 from netsim.report.html.run_charts import get_error_label
 from netsim.report.html.timeline import lay_out_timeline
 from netsim.report.html.utilization import format_resource_label, format_utilization
+from netsim.report.presentation.view import Detail
 from netsim.report.template_cache import open_template_cache
 from netsim.results.io import format_csv
 from netsim.results.versions import get_versions
@@ -92,4 +93,5 @@ def _create_environment() -> jinja2.Environment:
         csv_uri=encode_csv_uri,
         data_points=list_data_points,
     )
+    environment.tests["detail"] = lambda sentence: isinstance(sentence, Detail)
     return environment

@@ -313,8 +313,12 @@ def build_zone_traffic_matrix(result: ResultData) -> Figure:
         x=labels,
         y=labels,
         z=rows,
-        text=[[format_bit_rate(rate) if rate else "" for rate in row] for row in rows],
+        text=[
+            [format_bit_rate(rate).replace(" ", "<br>") if rate else "" for rate in row]
+            for row in rows
+        ],
         texttemplate="%{text}" if has_figures else None,
+        textfont={"size": 11},
         showscale=not has_figures,
         zmin=0,
         xgap=1,

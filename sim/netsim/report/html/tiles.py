@@ -102,6 +102,16 @@ def _has_worst_crash_as_fault(result: ResultData) -> bool:
     return (row.failed_requests.value or 0) < MAX_SIMILAR_IMPACT_RATIO * max(failed, default=0)
 
 
+def _choose_latency_statistic(result: ResultData, workload: str) -> str:
+    """Return the percentile whose threshold is the closest to failing, or else `p99`."""
+    severities = {
+        name: threshold.severity
+        for name in result.workload_metrics[workload].latency_s
+        if (threshold := find_absolute_threshold_for_metric(result, f"{workload}.latency.{name}"))
+    }
+    return max(severities, key=severities.__getitem__, default="p99")
+
+
 def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
     workload = result.workload_metrics[name]
 
@@ -123,12 +133,13 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
             "Transfer speed", "speed", format_bit_rate(workload.speed_bps.value), detail
         )
         return
-    p50_s, p99_s = (workload.latency_s[percentile].value for percentile in ("p50", "p99"))
-    if p99_s is not None:
-        median = f"p50 is {format_duration(p50_s)}"
+    statistic = _choose_latency_statistic(result, name)
+    if (latency_s := workload.latency_s[statistic].value) is not None:
+        median = f"p50 is {format_duration(workload.latency_s['p50'].value)}"
         if peak_s := result.summary.peak_latency_s.get("p99"):
             median += f"; p99 at the peak is {format_duration(peak_s)}"
-        yield build_tile("p99 latency", "latency.p99", format_duration(p99_s), median)
+        value = format_duration(latency_s)
+        yield build_tile(f"{statistic} latency", f"latency.{statistic}", value, median)
     if workload.failed or result.price is None:
         detail = f"including {name_all_events(result)}" if result.failovers else "with all nodes up"
         error_rate = workload.error_rate.value

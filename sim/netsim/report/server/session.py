@@ -156,7 +156,7 @@ class WhatIfSession:
             html = _render("summary", "details", summary=summary)
             if parts:
                 named = summary.result
-                html |= _render(*parts, result=named, map=NetworkMap(named))
+                html |= _render(*parts, result=named, stage=stage, map=NetworkMap(named))
             publish({"stage": stage, **html, **self._render_baseline(overrides)})
 
         if question.action is None:

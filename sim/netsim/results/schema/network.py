@@ -130,7 +130,7 @@ class BackendMetrics(ResultModel):
     """The load on the tasks of a service. Each list has a value for each task."""
 
     tasks: list[str]
-    """The names, including those of tasks that ran for only a part of the run."""
+    """The names. Tasks that started during the run come last."""
     nodes: list[str]
     """The nodes."""
     rps: list[RoundedFloat]

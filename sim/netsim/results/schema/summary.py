@@ -160,7 +160,7 @@ class Summary(ResultModel):
     overload_reason: Message | None = None
     """Why the current load is not sustained."""
     workload: str | None = None
-    """The main workload, which the curve and the recommendations describe."""
+    """The workload that is closest to failing, which the curve and the recommendations describe."""
     load_rps: RoundedFloat | None = None
     """The current load in requests per second: the sum of the workloads from outside, or of all
     workloads if there are none. Profiles count with the peak of their sum."""

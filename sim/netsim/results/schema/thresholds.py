@@ -53,6 +53,12 @@ class ThresholdResult(ResultModel):
     """The column in that line, or 0."""
 
     @property
+    def severity(self) -> tuple[int, float]:
+        """A key that sorts from the clearest pass to the clearest failure."""
+        margin = 1.0 if self.margin is None else self.margin
+        return ("pass", "inconclusive", "fail").index(self.status), -margin
+
+    @property
     def estimate(self) -> Estimate:
         """The measured value with its confidence interval."""
         return Estimate(self.value, self.low, self.high)
