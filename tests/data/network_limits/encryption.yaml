@@ -11,4 +11,4 @@ services:
   reader: {networks: [sealed], placement: {constraints: [node.role == manager]}}
   store: {networks: [sealed], placement: {constraints: [node.role == worker]}, work: {cpu: 100us}}
 load:
-  reads: {from: reader, to: store, users: 4, think_time: 0s, response_size: 256KiB}
+  reads: {from: reader, to: store, users: 4, think_time: 0s, response_size: 256KiB, connection: {pool: 4}}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import chain
+
 import pytest
 
 from netsim.core.stats.intervals import Estimate
@@ -22,14 +24,15 @@ from netsim.report.html.utilization import (
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.results.schema.setup import PathStage
+from tests.network_limits import simulate_limit
 from tests.report.simulated_results import simulate
 
 
 @pytest.mark.parametrize("name", FIGURE_BUILDERS)
 def test_every_figure_has_data_for_some_result(name: str) -> None:
-    kinds = ("steady", "fault", "no_load")
+    results = chain([simulate_limit("uplink")], map(simulate, ("steady", "fault", "no_load")))
 
-    assert any(build_figure(simulate(kind), name).data for kind in kinds)
+    assert any(build_figure(result, name).data for result in results)
 
 
 def test_unknown_figure_name_is_rejected_with_the_choices() -> None:
