@@ -149,7 +149,7 @@ class Experiment:
         """Return the experiment whose load goes through these fractions of this one's."""
         usual, length = self.build(), self.length
         assert length is not None
-        step_ps = round(max(RAMP_STEP_FRACTION * usual.duration, length.min_warmup_ps))
+        step_ps = round(RAMP_STEP_FRACTION * max(usual.duration, length.min_warmup_ps))
         period = RunPeriod(usual.warmup_ps, len(fractions) * step_ps)
         return replace(self, ramp=tuple(fractions), period=period)
 

@@ -34,7 +34,8 @@ BACKLOG_FACTOR, MIN_BACKLOG_REQUESTS = 2, 20
 BUSY_OBSERVATION_S = 5
 
 #: "busy" also keeps the full load just after the event, and again once the swarm has recovered.
-Gating = Literal["none", "idle", "busy"]
+#: "outage" keeps it only while requests fail, as the figures of a lasting outage are lower bounds.
+Gating = Literal["none", "idle", "busy", "outage"]
 
 _LISTINGS = CommandKind.BACKEND_ADD, CommandKind.DNS_RECORD_ADD
 _REMOVALS = (
@@ -111,14 +112,14 @@ class LoadGate:
         subjects: The nodes that crash and the services on them, or the service that is updated.
         at_s: The time of the event.
         slowest_s: The longest that a request usually takes.
-        is_busy: See `Gating`.
+        mode: See `Gating`.
     """
 
     reach: WorkloadReach
     subjects: Collection[str]
     at_s: float
     slowest_s: float
-    is_busy: bool
+    mode: Gating
 
     def __post_init__(self) -> None:
         """Start with all workloads at their full rate."""
@@ -138,11 +139,12 @@ class LoadGate:
         self._open(run, [x for x in self.reach.gated if failed[x] > self._failed[x]], now_s, 1)
         self._failed = failed
         is_over = now_s > self.at_s and not run.swarm.failovers.has_unrecovered_failovers()
-        if self.is_busy and is_over:
-            self.is_busy = False
+        if self.mode == "busy" and is_over:
+            self.mode = "idle"
             self._open(run, self.reach.gated, now_s + BUSY_OBSERVATION_S, 0)
         due = [name for name, until_s in self._until_s.items() if until_s <= now_s]
-        unsafe = self._list_unsafe(run, sum(counts)) if self._touched.intersection(due) else ()
+        is_watched = self.mode != "outage" and self._touched.intersection(due)
+        unsafe = self._list_unsafe(run, sum(counts)) if is_watched else ()
         for name in (each for each in due if each not in unsafe):
             rate = run.scenario.load[name].rate
             assert rate is not None
@@ -168,7 +170,9 @@ class LoadGate:
         is_entry = not set(self.subjects).isdisjoint(run.model.entry_nodes())
         hit = self.reach.list_reaching([*self.subjects, *["outside"] * is_entry])
         self._open(run, hit, self.at_s, 1)
-        self._open(run, self.reach.gated * self.is_busy, self.at_s + BUSY_OBSERVATION_S, 0)
+        self._open(run, self.reach.gated * (self.mode == "busy"), self.at_s + BUSY_OBSERVATION_S, 0)
+        if self.mode == "outage":
+            return
         starts = CommandKind.TASK_CREATED, CommandKind.TASK_LISTENING
         run.swarm.channel.subscribe(partial(self._on_command, run), *starts, *_LISTINGS, *_REMOVALS)
 
@@ -193,7 +197,9 @@ class LoadGate:
             if name not in self._until_s:
                 run.scale_rate(name, 1.0)
             wait_s = timeouts * (run.scenario.load[name].timeout or 0) / PS_PER_S
-            is_for_good = is_slow or name in self.reach.unpredictable
+            is_for_good = is_slow or (
+                name in self.reach.unpredictable and not (wait_s and self.mode == "outage")
+            )
             until_s = float("inf") if is_for_good else at_s + wait_s + 1
             self._until_s[name] = max(until_s, self._until_s.get(name, 0.0))
             self._touched.add(name)

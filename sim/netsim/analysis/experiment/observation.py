@@ -279,7 +279,7 @@ class Observation:
             subjects,
             self._lead_s,
             self._slowest_s,
-            self.gating == "busy",
+            self.gating,
         )
 
         def is_finished(run: SimulationRun) -> bool:

@@ -43,7 +43,7 @@ REQUIRED_KINDS = ("zone", "node", "update")
 #: Updates last long and fail few requests, so they get only this part of the work that is left.
 UPDATE_BUDGET_SHARE = 1 / 3
 #: A gated workload that an event reaches has its full rate for about this part of the time.
-GATED_TIME_FRACTION = 0.5
+GATED_TIME_FRACTION, OUTAGE_TIME_FRACTION = 0.5, 0.2
 #: What it costs the control plane to replace a task, in events.
 REPLACEMENT_COST_IN_EVENTS = 30_000
 
@@ -209,8 +209,13 @@ class FailureMatrix:
         ]
         for kind in dict.fromkeys((*kinds, *REQUIRED_KINDS)):
             cases = [each for each in self.series if each.case.description.kind == kind]
-            is_choice = kind == "update" and kind not in kinds and bool(required)
-            most = left * (UPDATE_BUDGET_SHARE if is_choice else 1)
+            is_choice = kind not in kinds
+            most = left * (
+                UPDATE_BUDGET_SHARE if is_choice and kind == "update" and required else 1
+            )
+            if is_choice and kind == "zone" and cases and cases[0].prediction.is_ongoing:
+                # Screening is certain of this outcome, and a run would only add a lower bound.
+                most = min(most, self.runner.effort.partial_matrix_events)
             fitting = (x for x in (cases if kind == "update" else cases[:1]) if x.work <= most)
             if worst := next(fitting, None):
                 required.append(worst)
@@ -323,7 +328,9 @@ def _estimate_gated_share(series: CaseSeries, reach: WorkloadReach) -> float:
     failing = reach.list_reaching(series.prediction.screening.services_down)
     shares = dict.fromkeys(reach.gated, TRICKLE_FRACTION)
     for name in reach.gated if series.peak.gating == "busy" else shares.keys() & touched:
-        shares[name] = 1 if name in (*failing, *reach.unpredictable) else GATED_TIME_FRACTION
+        share = 1 if name in reach.unpredictable else GATED_TIME_FRACTION
+        share = OUTAGE_TIME_FRACTION if series.peak.gating == "outage" else share
+        shares[name] = 1 if name in failing else share
     requests = traffic.requests_by_workload
     return sum(shares.get(x, 1) * rps for x, rps in requests.items()) / (
         sum(requests.values()) or 1

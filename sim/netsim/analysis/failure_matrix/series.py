@@ -92,7 +92,9 @@ class CaseSeries:
         prediction = self.prediction
         if self.case.drained:
             return "none"
-        if prediction.is_ongoing or "utilization" not in prediction.screening.doubts:
+        if prediction.is_ongoing:
+            return "outage"
+        if "utilization" not in prediction.screening.doubts:
             return "idle"
         has_room = prediction.screening.utilization < MAX_GATED_UTILIZATION
         return "busy" if has_room and prediction.outcome == "recovered" else "none"

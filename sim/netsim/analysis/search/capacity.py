@@ -21,7 +21,13 @@ from netsim.analysis.advice.explain import predict_capacity
 from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
-from netsim.analysis.experiment.ramp import RAMP_FRACTIONS, Step, can_ramp, find_crossing
+from netsim.analysis.experiment.ramp import (
+    COARSE_RAMP_FRACTIONS,
+    RAMP_FRACTIONS,
+    Step,
+    can_ramp,
+    find_crossing,
+)
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.run_length import (
     EXPENSIVE_EVENTS,
@@ -177,7 +183,7 @@ class LoadSearch:
             self.peaks[index] = replace(self.peaks[index], length=length)
         guess = self._discount_chance(guess) if is_coarse else guess
         space = self._build_space(guess)
-        steps = self._climb(space, guess)
+        steps = self._climb(space, guess, COARSE_RAMP_FRACTIONS if is_coarse else RAMP_FRACTIONS)
         search = self._search_coarsely if is_coarse else self._search_finely
         bracket, guess = search(space, guess, steps)
         estimate = self._estimate(bracket, guess, is_coarse=is_coarse)
@@ -207,7 +213,7 @@ class LoadSearch:
             is_long and events >= self.runner.effort.large_scenario_events
         )
 
-    def _climb(self, space: SearchSpace, guess: float) -> list[Step]:
+    def _climb(self, space: SearchSpace, guess: float, fractions: Sequence[float]) -> list[Step]:
         """Return the steps of a ramp through the expected max load, if one can show it."""
         peak, is_calculated = self.peaks[0], self._exhausted and guess >= self._bound
         if (
@@ -222,9 +228,9 @@ class LoadSearch:
             guess >= 1 and self._evidence[1.0].for_users.leaning == "fail"
         ):
             return []
-        count = 1 + sum(guess * each < self._bound for each in RAMP_FRACTIONS)
+        count = 1 + sum(guess * each < self._bound for each in fractions)
         with suppress(ScenarioError):
-            return self.runner.climb(peak.at_load(guess).rising(RAMP_FRACTIONS[:count]))
+            return self.runner.climb(peak.at_load(guess).rising(fractions[:count]))
         return []
 
     def _locate(self, space: SearchSpace, guess: float) -> tuple[float, bool]:

@@ -184,8 +184,11 @@ class Summarizer:
             for x in matrix.series
         )
         is_tried = self.summary.load_status != "ok" or self.runner.effort.level == "full"
-        if is_tight and self._limits and not (is_tried or self.summary.recommendations):
-            self._raise_max_load(self._limits[-1])
+        for limit in self._limits[-1:] if is_tight and not is_tried else ():
+            length = limit.found.limiting_peak.length
+            is_slow = length and length.is_very_expensive(limit.found.sustained)
+            if not (is_slow or self.summary.recommendations):
+                self._raise_max_load(limit)
 
     @property
     def _budget(self) -> float:
