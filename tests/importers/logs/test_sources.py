@@ -68,7 +68,7 @@ def test_all_k6_summary_formats_agree() -> None:
     assert [item.duration_s for item in actual] == pytest.approx(
         [actual[0].duration_s] * 3, rel=0.02
     )
-    assert not any(item.counts for item in actual)
+    assert all(len(item.counts) == 1 for item in actual)
     assert all("arrival times" in " ".join(item.hints) for item in actual)
 
 
