@@ -531,7 +531,7 @@ def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[SectionC
             "max_time": f"The time limit ended the runs before they reached ±{target}. {worst}",
             "no_data": f"The precision of ±{target} cannot be checked: a run measured nothing.",
             "decided": Detail(
-                f"The simulation stopped early because all thresholds were decided. {worst} "
+                f"This large scenario got fewer or shorter runs. {worst} "
                 "Pass --runs to simulate the scenario in full."
             ),
         }[precision.stopped_by]
