@@ -32,6 +32,7 @@ from netsim.core.jit.records import (
 )
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at, tracked_flow_at
 from netsim.network.linux.ipvs.layout import dest_at
+from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.events.queue import move_heap_events_to_wheel
 from netsim.simulation.dataplane.handlers.opcodes import (
     PacketKind,
@@ -44,12 +45,14 @@ from netsim.simulation.dataplane.tables import (
     PREFETCH_QUEUE_SIZE,
     TIMING_WHEEL_BUCKET_COUNT,
     ConnectionRow,
+    HopRow,
     RunState,
 )
-from netsim.simulation.dataplane.tables.ids import AttemptId, HopId, Ps
+from netsim.simulation.dataplane.tables.ids import AttemptId, HopId, LinkId, NodeId, Ps
 
 #: How many buckets of the timing wheel a walk starts before its event. Each has about one event.
-LOOKAHEAD_BUCKETS = 256
+#: A walk needs about ten steps, and rows that are loaded much earlier leave a small L2 cache again.
+LOOKAHEAD_BUCKETS = 96
 #: The buckets between two steps of a walk. This must divide 64.
 BUCKETS_PER_STEP = 8
 CACHE_LINES_PER_LATENCY_BREAKDOWN = LATENCY_BREAKDOWN_INT64_COUNT // INT64_WORDS_PER_CACHE_LINE
@@ -60,12 +63,13 @@ class PrefetchStep:
 
     (
         EVENT,  # event
-        SKB,  # skb
+        SKB,  # skb; whether it is about to enter a link
         STREAM,  # TCP stream
         TRANSFER,  # message of a stream; whether it is the response
         BUSY_CORE,  # core
         BUSY_THREAD,  # thread
         WAKING_THREAD,  # thread
+        NODE,  # node that receives a packet; the flow hash
         RING,  # receive ring; the ID of its core
         SERVED_ATTEMPT,  # attempt that its server is about to continue; server ID
         NEXT_CALL,  # the same, once its URL route handler is loaded
@@ -76,7 +80,7 @@ class PrefetchStep:
         CONNECTION,  # connection; whether the message is the response
         RECEIVER,  # the same, once its routes, flow and receiver are loaded
         ROUTE,  # route; the ID of the worker that takes the message, or `NULL_ROW_INDEX`
-    ) = range(17)
+    ) = range(18)
 
 
 @always_inline
@@ -97,6 +101,29 @@ def prefetch_if_due_soon(run: RunState, wait_ps: Ps, step: int, row_id: Any, ope
         wait_ps >> run.event_queue.wheel_bucket_width_ps_log2 < LOOKAHEAD_BUCKETS + BUCKETS_PER_STEP
     ):
         prefetch_row(run, run, 1, step, row_id, operand)
+
+
+@always_inline
+def prefetch_hop_queue(run: RunState, hop: HopRow, flow_hash: int) -> None:
+    """Load the link of a hop, or start a walk to its receive ring and core."""
+    row_id = hop.link_or_node_id
+    if hop.context == StageExecutionContext.LINK:
+        prefetch(run.links[row_id], 2)
+        # Links and their counters are in the same order, so the link need not be read.
+        prefetch(run.resources[run.links[LinkId(0)].resource_counters_id + row_id], 1)
+    elif hop.context == StageExecutionContext.SOFTIRQ:
+        prefetch_row(run, run.nodes[row_id], 2, PrefetchStep.NODE, row_id, flow_hash)
+
+
+@always_inline
+def prefetch_ring(run: RunState, node_id: NodeId, flow_hash: int) -> None:
+    """Load the receive ring and the core that process a flow's packets on a node."""
+    node = run.nodes[node_id]
+    queue = flow_hash % node.rx_queue_count
+    ring_id = node.first_ring_id + queue
+    core_id = node.first_core_id + min(queue, node.core_count - 1)  # Usually the right core.
+    prefetch(run.cores[core_id], 2)
+    prefetch_row(run, run.rings[ring_id], 1, PrefetchStep.RING, ring_id, core_id)
 
 
 @event(unit="prefetch")
@@ -140,7 +167,8 @@ def prefetch_event_rows(run: RunState, step: int, row_id: Any, operand: Any) -> 
             Event.handle_rx_ring_arrival.opcode,
             Event.deliver_skb.opcode,
         ):
-            prefetch_row(run, run.skbs[row_id], 2, PrefetchStep.SKB, row_id)
+            operand = op == Event.handle_link_arrival.opcode
+            prefetch_row(run, run.skbs[row_id], 2, PrefetchStep.SKB, row_id, operand)
             prefetch(run.hops[HopId(queued.first_operand)], 2)
         elif op & HOLDS_STREAM:
             prefetch_row(run, run.tcp_streams[row_id], 6, PrefetchStep.STREAM, row_id)
@@ -157,7 +185,8 @@ def prefetch_event_rows(run: RunState, step: int, row_id: Any, operand: Any) -> 
         prefetch(run.routes[skb.route_id], 3)
         if skb.accounting:
             prefetch(run.skb_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
-        if skb.kind == PacketKind.DATA:
+        # A link takes so long for several packets that a later event starts another walk.
+        if skb.kind == PacketKind.DATA and not (operand and skb.packet_count > 1):
             prefetch_row(run, run.tcp_streams[skb.owner_id], 6, PrefetchStep.STREAM, skb.owner_id)
     elif step == PrefetchStep.STREAM:
         stream = run.tcp_streams[row_id]
@@ -168,7 +197,7 @@ def prefetch_event_rows(run: RunState, step: int, row_id: Any, operand: Any) -> 
             prefetch_row(run, run.transfers[row_id], 1, PrefetchStep.TRANSFER, row_id, operand)
     elif step == PrefetchStep.TRANSFER:
         row_id = run.transfers[row_id].attempt_id
-        prefetch_row(run, run.attempts[row_id], 4, PrefetchStep.MESSAGE, row_id, operand)
+        prefetch_row(run, run.attempts[row_id], 5, PrefetchStep.MESSAGE, row_id, operand)
     elif step == PrefetchStep.BUSY_CORE:
         core = run.cores[row_id]
         prefetch(run.resources[core.resource_counters_id], 1)
@@ -178,16 +207,18 @@ def prefetch_event_rows(run: RunState, step: int, row_id: Any, operand: Any) -> 
     elif step == PrefetchStep.BUSY_THREAD:
         thread = run.threads[row_id]
         op, row_id = thread.completion_opcode, thread.completion_object_id
-        prefetch(run.servers[thread.server_id], 2)
+        prefetch(run.servers[thread.server_id], 3)
         if op == Event.start_app_non_cpu_wait.opcode:
             operand = thread.server_id
-            prefetch_row(run, run.attempts[row_id], 3, PrefetchStep.SERVED_ATTEMPT, row_id, operand)
+            prefetch_row(run, run.attempts[row_id], 5, PrefetchStep.SERVED_ATTEMPT, row_id, operand)
         elif op & HOLDS_ATTEMPT:
             operand = op != Event.finish_request_write.opcode
-            prefetch_row(run, run.attempts[row_id], 3, PrefetchStep.MESSAGE, row_id, operand)
+            prefetch_row(run, run.attempts[row_id], 5, PrefetchStep.MESSAGE, row_id, operand)
     elif step == PrefetchStep.WAKING_THREAD:
         thread = run.threads[row_id]
         prefetch(get_core(run, thread.node_id, max(0, thread.core_index)), 2)
+    elif step == PrefetchStep.NODE:
+        prefetch_ring(run, row_id, operand)
     elif step == PrefetchStep.RING:
         prefetch(run.resources[run.rings[row_id].resource_counters_id], 1)
         prefetch(run.queue_entries[run.rings[row_id].waiting_skbs.head], 1)
@@ -226,9 +257,9 @@ def prefetch_request_rows(run: RunState, step: int, row_id: Any, operand: Any) -
             prefetch(run.request_breakdowns[row_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
         if server_id >= 0:
             row_id = request.parent_attempt_id
-            prefetch(run.servers[server_id], 2)
+            prefetch(run.servers[server_id], 3)
             prefetch_row(
-                run, run.attempts[row_id], 3, PrefetchStep.SERVED_ATTEMPT, row_id, server_id
+                run, run.attempts[row_id], 5, PrefetchStep.SERVED_ATTEMPT, row_id, server_id
             )
     elif step == PrefetchStep.CLIENT:
         slot_id = run.clients[row_id].pool.first_idle_pool_slot_id
@@ -249,6 +280,8 @@ def prefetch_attempt_message(run: RunState, attempt_id: AttemptId, is_response: 
     if is_response and attempt.reference_count > 0:
         request_id = attempt.request_id
         prefetch(run.pool_slots[attempt.slot_id], 2)
+        if not attempt.skips_latency_breakdown:
+            prefetch(run.attempt_breakdowns[attempt_id], CACHE_LINES_PER_LATENCY_BREAKDOWN)
         prefetch_row(run, run.requests[request_id], 3, PrefetchStep.CALLER, request_id, client_id)
 
 
@@ -269,7 +302,7 @@ def prefetch_message_rows(run: RunState, step: int, row_id: Any, operand: Any) -
     if step == PrefetchStep.CONNECTION:
         prefetch(conn.client_socket, 3)
         prefetch(tracked_flow_at(conntrack_state_at(run.conntrack_tables_address), conn.flow_id), 2)
-        prefetch(run.servers[conn.server_id], 2)
+        prefetch(run.servers[conn.server_id], 3)
         routes = run.connection_routes_table[conn.connection_routes_id]
         prefetch_row(run, routes, 1, PrefetchStep.RECEIVER, row_id, operand)
         return
@@ -285,16 +318,14 @@ def prefetch_message_rows(run: RunState, step: int, row_id: Any, operand: Any) -
         prefetch(run.url_route_handlers[server.first_url_route_handler_id], 2)
         prefetch(run.workers[worker_id], 1)
     prefetch_row(run, run.routes[route_id], 3, PrefetchStep.ROUTE, route_id, worker_id)
-    if operand:
+    if not operand and not conn.server_socket.is_interactive:  # It acknowledges at once.
+        route_id = routes.request_ack_route_id
+        prefetch_row(run, run.routes[route_id], 3, PrefetchStep.ROUTE, route_id, NULL_ROW_INDEX)
+    if operand or conn.client_socket.ack_due_ps < run.now_ps:  # See `charge_overdue_ack`.
         route_id = routes.response_ack_route_id
         prefetch_row(run, run.routes[route_id], 3, PrefetchStep.ROUTE, route_id, NULL_ROW_INDEX)
     if node_id >= 0:
-        node = run.nodes[node_id]
-        queue = conn.flow_hash % node.rx_queue_count
-        ring_id = node.first_ring_id + queue
-        core_id = node.first_core_id + min(queue, node.core_count - 1)  # Usually the right core.
-        prefetch(run.cores[core_id], 2)
-        prefetch_row(run, run.rings[ring_id], 1, PrefetchStep.RING, ring_id, core_id)
+        prefetch_ring(run, node_id, conn.flow_hash)
 
 
 @accesses_free_rows

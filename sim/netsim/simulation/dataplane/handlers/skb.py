@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from netsim.core.jit.compiled import always_inline, find_lowest_set_bit
+from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, prefetch
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     init_row,
@@ -15,6 +15,7 @@ from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
 from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers.opcodes import PacketKind
+from netsim.simulation.dataplane.handlers.prefetch import prefetch_hop_queue
 from netsim.simulation.dataplane.handlers.primitives import (
     clear_latency_breakdown,
     is_in_measured_period,
@@ -310,6 +311,10 @@ def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:
         hop = run.hops[hop_id]
         context = hop.context
         if context != StageExecutionContext.DELAY:
+            if run.units.prefetch:  # Most such events are due too soon for a walk to find them.
+                prefetch_hop_queue(run, hop, skb.flow_hash)
+                prefetch(get_hop(run, route, skb.next_hop_index + 1), 1)
+                prefetch(get_hop(run, route, min(skb.next_hop_index + 2, route.hop_count)), 2)
             key = derive_key(skb.entity_key, RandomKeyPurpose.HOP, skb.next_hop_index)
             if context == StageExecutionContext.LINK:
                 schedule_event(
