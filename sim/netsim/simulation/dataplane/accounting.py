@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from itertools import takewhile
 
 import numpy as np
 
@@ -92,7 +93,8 @@ class Accounting:
         memory, usage = self._memory, {}
         clients = memory.view_table("clients", tables.ClientRow)
         opened, delayed = clients["socket"]["opened_connection_count"], clients["socket"]["delayed"]
-        places = ((place, row) for place, table, row in self._iter_rows() if table == 0)
+        client_rows = takewhile(lambda each: each[1] == 0, self._iter_rows())
+        places = ((place, row) for place, _, row in client_rows)
         for place, rows in group_by_key(places).items():
             client, network = memory.builder.client_and_network_by_row[rows[0]]
             usage[place] = ConnectionUsage(
@@ -107,12 +109,15 @@ class Accounting:
     def _iter_rows(self) -> Iterator[tuple[Place, int, int]]:
         """Yield each place with the position of its table in a reading, and one of its rows."""
         builder, topology = self._memory.builder, self._memory.topology
-        scenario = topology.scenario
+        scenario, places = topology.scenario, dict[SimulatedClient | None, Place]()
         for client, row in builder.client_ids.items():
-            if call := client.call:
+            if client.like in places:
+                yield places[client.like], 0, row
+            elif call := client.call:
                 callee = resolve_target_to_endpoint(scenario, call.to)
                 caller = topology.servers[client.source].task.endpoint
-                yield Place("call" if call.wait else "async_call", callee, caller), 0, row
+                places[client] = Place("call" if call.wait else "async_call", callee, caller)
+                yield places[client], 0, row
             elif not client.delivered_queue and (
                 (name := client.name.partition("@")[0]) in scenario.workloads
             ):

@@ -187,20 +187,22 @@ def fill_packet_from_broadcast_queue(queues, node):
         pick_distinct_random_indices(
             queues, ties_needed, queues.message_count_by_transmits_left[node, cutoff]
         )
-    size = ties_taken = ties_seen = message = 0
-    while size < packet_size:
-        remaining_transmit_counts = queues.remaining_transmit_counts[node, message]
-        is_included = remaining_transmit_counts > cutoff
-        if remaining_transmit_counts == cutoff and ties_taken < ties_needed:
-            is_included = queues.sampled_indices[ties_taken] == ties_seen
-            ties_taken += int(is_included)
-            ties_seen += 1
-        if is_included:
-            queues.message_indices_in_last_packet[size] = message
-            size += 1
-            set_transmits_left(queues, node, message, remaining_transmit_counts - 1)
+    ties_taken = ties_seen = message = 0
+    for size in range(packet_size):
+        next_tie = queues.remaining_transmit_counts.shape[1]
+        if ties_taken < ties_needed:
+            next_tie = queues.sampled_indices[ties_taken]
+        while True:  # Ties are counted without a branch, which the CPU could not predict.
+            remaining = queues.remaining_transmit_counts[node, message]
+            ties_seen += int(remaining == cutoff)
+            if remaining > cutoff or ties_seen > next_tie:
+                break
+            message += 1
+        ties_taken += int(remaining == cutoff)
+        queues.message_indices_in_last_packet[size] = message
+        set_transmits_left(queues, node, message, remaining - 1)
         message += 1
-    return size
+    return packet_size
 
 
 def count_sent_packet(queues, node, header_bytes, message_count):

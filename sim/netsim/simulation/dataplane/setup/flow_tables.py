@@ -471,13 +471,14 @@ class ConntrackAndIpvsRegistry:
         A caller with `discovery` sees the change at its next poll.
         """
         kind, operation = BACKEND_CHANGE_BY_COMMAND_KIND[command.kind]
-        weight = command.value * self.model.tasks[command.subject].ipvs_weight
+        weight = command.value and command.value * self.model.tasks[command.subject].ipvs_weight
         change = BackendChange(kind, operation, command.subject, weight, command.network)
         nodes = range(len(self.model.nodes)) if command.nodes is None else command.nodes.tolist()
         if (endpoint := self.model.tasks[change.task].endpoint) not in self._past_changes:
             self._past_changes[endpoint] = [[] for _ in self.model.nodes]
+        past = self._past_changes[endpoint]
         for node in nodes:
-            self._past_changes[endpoint][node].append(change)
+            past[node].append(change)
         for copies in self._copies.get(endpoint, {}).values():
             if not self._does_change_apply_to_list(copies, change):
                 continue

@@ -29,6 +29,7 @@ class WorkloadSenders:
         self.clients_by_node: dict[str, list[SimulatedClient]] = {}
         #: By task that has yet to start: its workloads and their clients.
         self._future_clients: dict[str, list[tuple[str, SimulatedClient]]] = {}
+        self._slots: dict[SimulatedClient, tuple[str | None, object]] = {}
         self._pool_sizes: dict[str, int] = {}  # By workload, for each of its clients.
         self._socket_ids: dict[str, list[int]] = {}  # By UDP workload, one for each flow.
         for name in self.names:
@@ -106,6 +107,7 @@ class WorkloadSenders:
         client.opens_on_demand |= load.client is not None
         if source in self.topology.servers:
             self.topology.servers[source].other_clients.append(client)
+            self._slots[client] = self._get_client_replica_slot(client)
         else:
             self.clients_by_node.setdefault(source, []).append(client)
         self.builder.add_client(client)
@@ -155,11 +157,8 @@ class WorkloadSenders:
         It replaces the client of the task's predecessor, which had the same replica number (or the
         same node, in a global service). Without a predecessor, it joins the existing clients.
         """
-        clients, slot = self.clients[workload], self._get_client_replica_slot(new)
-        index = next(
-            (i for i, old in enumerate(clients) if self._get_client_replica_slot(old) == slot),
-            len(clients),
-        )
+        clients, slot = self.clients[workload], self._slots[new]
+        index = [*map(self._slots.get, clients), slot].index(slot)
         clients[index : index + 1] = [new]
         self._distribute_load_over_active_clients(workload)
 
@@ -168,9 +167,7 @@ class WorkloadSenders:
         for workload, clients in self.clients.items():
             if self.topology.scenario.load[workload].from_ == service:
                 clients[:] = [
-                    client
-                    for client in clients
-                    if self._get_client_replica_slot(client) != (service, slot)
+                    client for client in clients if self._slots[client] != (service, slot)
                 ]
                 self._distribute_load_over_active_clients(workload)
 
