@@ -89,6 +89,17 @@ def apply_presets(scenario: Scenario) -> Scenario:
     return result if applied else scenario
 
 
+def apply_connection_limits(scenario: Scenario) -> Scenario:
+    """Add the presets' limits on connections, which apply once no caller's pool is assumed."""
+
+    def add_limit(name: str, spec: EndpointSpec) -> EndpointSpec:
+        limit = _apply_preset(scenario, name, spec, []).work.connections
+        is_new = limit != spec.work.connections
+        return spec.replace(work=spec.work.replace(connections=limit)) if is_new else spec
+
+    return transform_endpoints(scenario, add_limit)
+
+
 def _apply_preset(
     scenario: Scenario, name: str, spec: EndpointSpec, applied: list[AppliedPreset]
 ) -> EndpointSpec:

@@ -9,9 +9,11 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.advice.catalog import load_change_catalog
+from netsim.analysis.advice.client_settings import change_connection
 from netsim.analysis.advice.remedies import PROPOSERS
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.loading import load
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.report.messages import render
@@ -105,3 +107,14 @@ def test_overrides_of_fault_remedies_match_the_simulated_values(kind: str) -> No
             break
 
     assert checked
+
+
+def test_larger_pool_meets_the_connection_limit_of_its_database() -> None:
+    scenario = load(EXAMPLE_FILES["quickstart"], {"services.api.calls": "[{to: db}]"})
+    pool = scenario.services["api"].calls[0].connection.replace(pool=128)
+    step = message("change.pool", client="api", callee="db", old=64, new=128)
+
+    change = change_connection([("services", "api", "calls", 0, "connection")], pool, step)
+
+    assert scenario.services["db"].work.connections is None
+    assert change.apply_to(scenario).services["db"].work.connections == 100  # PostgreSQL's default

@@ -26,6 +26,7 @@ from netsim.scenario.safety import (
     is_singleton,
 )
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.software_presets import apply_connection_limits
 
 _REPLICA_CHANGES = {"change.replicas", "change.spare_replicas"}
 _KEYS_THAT_CHANGE_THE_PRICE = (("cores",), ("memory",), ("nic", "rate"), ("nic", "burst"))
@@ -124,7 +125,9 @@ class ScenarioChange(NamedTuple):
             for path in self.values_by_key_path
             if path[0] == "nodes" and path[2:4] in _KEYS_THAT_CHANGE_THE_PRICE
         }
-        return replace_values(scenario, {**self.values_by_key_path, **unknown_prices})
+        changed = replace_values(scenario, {**self.values_by_key_path, **unknown_prices})
+        has_new_pool = any("connection" in path for path in self.values_by_key_path)
+        return apply_connection_limits(changed) if has_new_pool else changed
 
     def is_allowed(self, scenario: Scenario) -> bool:
         """Return False if this could lose data, repeat work, or alter an assumed service."""
