@@ -3,6 +3,8 @@
 An edit replaces a span of the text, at positions that PyYAML's parser reports. The result is parsed
 again, and must differ from the original in that value alone. Other users of an anchor therefore
 keep their values.
+
+Round-trip libraries are not used because they reformat other lines.
 """
 
 from __future__ import annotations

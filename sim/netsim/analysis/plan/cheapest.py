@@ -3,6 +3,9 @@
 Arithmetic gives the smallest count of each type that could work. Once some candidate has passed,
 one failure of the largest cheaper count is enough to rule out a whole type. Like `--min-nodes`,
 this assumes that adding a node never makes a passing cluster fail.
+
+Services are sized once, on ample hardware. Repeating that for each type would multiply the runs,
+although it could find a cheaper mix of more and smaller replicas.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 It is a greedy search (hill climbing) with backward elimination. A goal is simulated, the causes
 that the simulation recorded propose changes, and the cheapest change that helps is kept. In the
 end, each change is left out in turn, and stays only if a goal suffers without it.
+
+It is greedy because each step costs simulations.
 """
 
 from __future__ import annotations

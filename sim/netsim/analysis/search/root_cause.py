@@ -1,4 +1,8 @@
-"""Identifies the bottleneck by relieving one candidate at a time and simulating the load again."""
+"""Identifies the bottleneck by relieving one candidate at a time and simulating the load again.
+
+Utilization shows what is busy, not what limits the load: a full worker pool may be waiting for a
+full core.
+"""
 
 from __future__ import annotations
 

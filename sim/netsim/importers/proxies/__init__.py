@@ -8,4 +8,7 @@ Read the modules in this order:
 3. `rules` converts directives to scenario keys, with the tables in `data/proxies`.
 
 `netsim.importers.stack.proxies` connects the result to the services of a stack.
+
+The keys are merged at each load instead of being copied by `netsim import`, so they cannot go
+stale. Only nginx has a library that parses its syntax and keeps line numbers.
 """

@@ -10,4 +10,6 @@ Read the modules in this order:
 4. `statistics` adds up the calls of each route, and `timing` measures each service's own time.
 5. `application` runs these steps. `importer` writes the result into a draft scenario, using
    `naming`, `calls`, `work` and `load`.
+
+Calls are counted instead of spans, because instrumentations record one call as up to three spans.
 """

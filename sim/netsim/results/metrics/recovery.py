@@ -2,6 +2,9 @@
 
 The control plane knows when all tasks run again. That is not recovery if requests still fail or
 hang, if a closed loop has lost throughput, or if a backlog of requests or messages remains.
+
+A blocked user counts with the requests that it did not send. Otherwise a closed loop that hangs for
+an hour would lose one request.
 """
 
 from __future__ import annotations

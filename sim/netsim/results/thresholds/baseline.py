@@ -1,4 +1,7 @@
-"""Thresholds relative to an earlier result, such as `users.latency.p99 < baseline + 5%`."""
+"""Thresholds relative to an earlier result, such as `users.latency.p99 < baseline + 5%`.
+
+Runs are compared in pairs, because the noise that both results share would hide a small change.
+"""
 
 from __future__ import annotations
 

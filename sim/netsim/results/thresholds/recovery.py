@@ -1,4 +1,8 @@
-"""The default check that a workload is served again after the last fault or operation."""
+"""The default check that a workload is served again after the last fault or operation.
+
+How much an outage may cost is the user's decision, so errors during a fault do not fail a run.
+Errors that outlast it do.
+"""
 
 from __future__ import annotations
 

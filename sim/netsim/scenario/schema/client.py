@@ -1,4 +1,8 @@
-"""The settings that calls and workloads share, and the rule by which presets supply them."""
+"""The settings that calls and workloads share, and the rule by which presets supply them.
+
+Writing out a default changes no run, except for a pool: a written one is a fact instead of an
+assumption, so the connection limit of the callee applies.
+"""
 
 from typing import Annotated, Any
 

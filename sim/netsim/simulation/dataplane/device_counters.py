@@ -1,4 +1,8 @@
-"""Connects the devices of `netsim.network.devices` to the counters of a running data plane."""
+"""Connects the devices of `netsim.network.devices` to the counters of a running data plane.
+
+Traffic is counted per hop, so that one increment covers all its devices. Reading a counter adds up
+the hops, and never writes to the simulation.
+"""
 
 from __future__ import annotations
 

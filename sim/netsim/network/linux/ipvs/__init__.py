@@ -8,4 +8,7 @@
 4. The scheduler chooses from the list (`lists`), by a hash (`hashing`, `buckets`) or from a cache
    (`cache`).
 5. `service` then counts the connection, which is what the load-based schedulers compare.
+
+The schedulers are not in `devices`, because they are compiled code that shares its records with
+conntrack.
 """
