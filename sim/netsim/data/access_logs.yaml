@@ -166,6 +166,7 @@ k6:
   json: {data.time: at iso, data.value: total ms, data.tags.status: status, data.tags.method: method, data.tags.url: path}
   known_by: [data.time, data.value, data.tags.url]
   only: {metric: http_req_duration, type: Point}
+  skip: {data.tags.group: &preparation '::(setup|teardown)(::|$)'}  # These requests are not load.
   left: {status: [0]}
   unknown: [&test "the load from real users, because a test sent these requests", response sizes]
   switch_on: {}
@@ -177,6 +178,7 @@ k6-csv:
   json: {timestamp: at s, metric_value: total ms, status: status, method: method, url: path}
   known_by: [timestamp, metric_value, url]
   only: {metric_name: http_req_duration}
+  skip: {group: *preparation}
   left: {status: [0]}
   unknown: [*test, response sizes]
   switch_on: {}

@@ -15,6 +15,7 @@ import pytest
 import netsim
 from netsim.cli.main import main
 from netsim.importers.logs.sources import read_traffic
+from netsim.importers.logs.traffic import Traffic
 from tests.helpers import REPO_ROOT
 
 FILES = REPO_ROOT / "tests" / "data" / "requests"
@@ -79,3 +80,50 @@ def test_latency_that_contradicts_the_simulation_is_reported(
     result = netsim.run(import_test(tmp_path, requests), runs=1, advice="none")
 
     assert any(each.code == "contradicts-measurement" for each in result.findings) == is_reported
+
+
+@pytest.mark.parametrize(
+    ("name", "rate_per_s", "failed"),
+    [
+        ("k6-shared-summary.json", 17.6, 0),  # One user, who did 176 of 10,000 iterations in 10 s.
+        ("k6-shared-points.json.gz", 17.6, 0),
+        ("k6-hang-summary.json", 20, 40),  # Every fifth request got no response.
+        ("k6-setup-points.json.gz", 20, 0),  # setup() took 10 s.
+        ("k6-refused-summary.json", 20, 121),
+        ("locust-reset_stats.csv", 20, 0),
+    ],
+)
+def test_rate_is_that_of_the_steady_part(name: str, rate_per_s: float, failed: int) -> None:
+    traffic = read_traffic(FILES / name)
+
+    assert traffic.find_peak_request_rate()[0] == pytest.approx(rate_per_s, rel=0.03)
+    assert (traffic.errors, traffic.dropped) == (failed, 0)
+    assert min(traffic.counts) >= 0
+
+
+def test_ramps_of_a_load_test_are_left_out() -> None:
+    ramp = list(range(0, 100, 2))
+    counts = [*ramp, *[100] * 60, *ramp[::-1]]
+    traffic = Traffic("k6", sum(counts), 0, 0, 0, 0, 0, counts=counts, is_client_side=True)
+
+    assert traffic.find_peak_request_rate()[0] == pytest.approx(100, rel=0.03)
+
+
+@pytest.mark.parametrize(("test", "is_assumed"), [("setup", True), ("timeouts", False)])
+def test_summary_with_idle_time_gives_an_assumed_load(
+    tmp_path: Path, test: str, *, is_assumed: bool
+) -> None:
+    scenario = netsim.load(import_test(tmp_path, FILES / f"k6-{test}-summary.json"))
+
+    assert scenario.is_load_assumed == is_assumed
+
+
+def test_refused_connections_have_neither_size_nor_latency() -> None:
+    traffic = read_traffic(FILES / "k6-refused-summary.json")
+
+    assert traffic.response_bytes == 10_160
+    assert traffic.latency_s["p50"] > 0.05  # The server waits that long.
+
+
+def test_compressed_csv_file_is_read() -> None:
+    assert read_traffic(FILES / "k6-plain.csv.gz").requests == 201

@@ -93,12 +93,19 @@ def apply_recorded_load(
         if traffic.connections:
             each = round(traffic.requests / traffic.connections)
             settings["connection"] = "new" if each < 2 else {"pool": 1000, "requests": each}
-        if load is None and rate:
+        if load is None and traffic.rate_doubt:
+            draft.record_assumption(f"load.{name}.rate", str(settings["rate"]), traffic.rate_doubt)
+        elif load is None and rate:
             dropped = f" and {traffic.dropped:,} that it dropped" if traffic.dropped else ""
             draft.measurement_comment_by_path[f"load.{name}.rate"] = (
                 f"measured: {traffic.requests:,} requests {traffic.origin}{dropped}, "
                 f"averaged over {when}"
             )
+    if load is None and traffic.rate_doubt:
+        draft.header_comment_sentences.append(
+            f"The load of {rate:.3g} req/s is uncertain: {traffic.rate_doubt}. Specify it with "
+            "--load, or import the file from `k6 run --out json`"
+        )
     if rate:
         draft.duration_s = max(
             draft.duration_s, min(MAX_DURATION_S, round(MIN_REQUESTS_PER_RUN / rate))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from typing import Any
 
@@ -20,6 +21,7 @@ def extract_json_fields(
     ]
     needed = [path.split(".") for path in log_format.program_info["known_by"]]
     only = (log_format.program_info.get("only") or {}).items()
+    skipped = log_format.program_info.get("skip", {}).items()
     fields: dict[str, list[bytes]] = {name: [] for _, name in field_paths}
     others = 0
     for record in objects:
@@ -27,6 +29,9 @@ def extract_json_fields(
             others += all(get_nested_value(record, [path]) is not None for path, _ in only)
             continue
         if any(get_nested_value(record, path) is None for path in needed):
+            continue
+        if any(re.match(x, str(get_nested_value(record, at.split(".")))) for at, x in skipped):
+            others += 1
             continue
         for path, name in field_paths:
             value = get_nested_value(record, path)

@@ -28,6 +28,7 @@ _LOCUST_LATENCY_KEYS = {
 }
 _K6_ITERATION_COUNTERS = ("dropped_iterations", "iterations")
 _K6_ITERATION_PATTERN = re.compile(rb'(?:^|"metric": ?")((?:dropped_)?iterations)[",]')
+_K6_VALUE_PATTERN = re.compile(rb'(?:^\w+,[^,]*,|"value": ?)(\d+)')
 #: A saturated test has this many users waiting, and this fraction of its peak number of users. A
 #: ramp has half of its users on average.
 MIN_WAITING_USERS, MIN_WAITING_USER_FRACTION = 4, 0.4
@@ -35,6 +36,13 @@ MIN_WAITING_USERS, MIN_WAITING_USER_FRACTION = 4, 0.4
 SATURATED_LATENCY_FACTOR, SATURATED_LATENCY_S = 5.0, 1.0
 #: Failed requests are timeouts if they took this many times as long as the others.
 TIMEOUT_LATENCY_FACTOR = 3.0
+#: Users who are busy for this share of a test never wait for an arrival. Below the second share,
+#: the test spent a noticeable time with fewer than all of its users.
+CLOSED_LOOP_BUSY_SHARE, STEADY_BUSY_SHARE = 0.95, 0.8
+#: The users at the end of a test hang if they are this many times the usual number, plus as many.
+HUNG_USER_FACTOR = 3
+#: How long k6 waits for unfinished iterations: the default of `gracefulStop`.
+K6_GRACEFUL_STOP_S = 30
 
 
 def read_k6_summary(path: Path) -> Traffic:
@@ -53,22 +61,23 @@ def read_k6_summary(path: Path) -> Traffic:
         if requested.get("rate")
         else (data.get("config") or {}).get("duration") or data["state"]["testRunDurationMs"] / 1000
     )
-    latency = _extract_latency_statistics(times, _K6_LATENCY_KEYS)
-    received = known.get("data_received", {}).get("count")
     failed = _count_failed_k6_requests(known.get("http_req_failed", {}))
+    served = known.get("http_req_duration{expected_response:true}", times)
+    failed_ms = times.get("avg", 0) * count - served.get("avg", 0) * (count - failed)
+    # Neither a timeout nor a refused connection, whose duration is 0, has a response.
+    ratio = failed_ms / failed / served["avg"] if 0 < failed < count and served.get("avg") else 1
+    was_refused = times.get("min") == 0 and ratio < 1 / TIMEOUT_LATENCY_FACTOR
+    responses = count - failed * (was_refused or ratio > TIMEOUT_LATENCY_FACTOR)
+    times = served if was_refused else times
+    latency = _extract_latency_statistics(times, _K6_LATENCY_KEYS)
     traffic = _make_load_test_traffic("k6", count, failed, seconds, latency)
+    if received := known.get("data_received", {}).get("count"):
+        traffic.response_bytes = _round_to_four_digits(received / responses)
     users = known.get("vus", {}).get("max") or known.get("vus_max", {}).get("max", 0)
     _detect_saturation(traffic, users, times.get("min", 0) / 1000)
+    _check_against_users(traffic, known)
     if not traffic.is_saturated and latency:
-        traffic.span_s = _estimate_test_duration_s(seconds, max(latency.values()))
-    # If the failed requests were slow, they timed out and received nothing.
-    successful_ms = known.get("http_req_duration{expected_response:true}", times).get("avg", 0)
-    failed_ms = times.get("avg", 0) * count - successful_ms * (count - failed)
-    has_timeouts = failed < count and failed_ms > TIMEOUT_LATENCY_FACTOR * successful_ms * failed
-    responses = count - failed * has_timeouts
-    traffic.response_bytes = _round_to_four_digits(received / responses) if received else None
-    dropped, iterations = (known.get(name, {}).get("count", 0) for name in _K6_ITERATION_COUNTERS)
-    _add_dropped_requests(traffic, dropped, iterations)
+        traffic.span_s = _estimate_test_duration_s(traffic.step_s, max(latency.values()))
     traffic.hints += [
         "a summary has no arrival times to match with CPU usage: run k6 with --out json",
         "response sizes include headers and are not broken down by route",
@@ -78,6 +87,37 @@ def read_k6_summary(path: Path) -> Traffic:
             "the summary has no p99: run k6 with --summary-trend-stats 'avg,med,p(90),p(99)'"
         )
     return traffic
+
+
+def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, Any]]) -> None:
+    """Correct or question the rate in a k6 summary, which does not show when the test was steady.
+
+    By Little's law, the rate of iterations times their duration is the mean number of busy users.
+    """
+    dropped, iterations = (metrics.get(name, {}).get("count", 0) for name in _K6_ITERATION_COUNTERS)
+    busy = iterations * metrics.get("iteration_duration", {}).get("avg", 0) / 1000 / traffic.step_s
+    fewest, most, last = (metrics.get("vus", {}).get(key, 0) for key in ("min", "max", "value"))
+    allocated = metrics.get("vus_max", {}).get("max")
+    if dropped and busy >= CLOSED_LOOP_BUSY_SHARE * most > 0:
+        traffic.rate_doubt = (
+            f"k6 dropped {dropped:,} iterations, which are load only with an arrival-rate executor"
+        )
+        return
+    _add_dropped_requests(traffic, dropped, iterations)
+    if not (busy and most) or traffic.is_saturated:
+        return
+    if last > HUNG_USER_FACTOR * (busy + 1) and traffic.step_s > K6_GRACEFUL_STOP_S + 1:
+        traffic.requests, traffic.errors = traffic.requests + last, traffic.errors + last
+        traffic.step_s, traffic.counts = traffic.step_s - K6_GRACEFUL_STOP_S, [traffic.requests]
+        traffic.rate_doubt = (
+            f"{last} users were still active at the end, so as many requests count as failed, "
+            f"and a graceful stop of {K6_GRACEFUL_STOP_S} s is left out"
+        )
+    elif busy < STEADY_BUSY_SHARE * most and (not fewest or most == allocated) and not dropped:
+        traffic.rate_doubt = (
+            f"on average, only {busy:.3g} of up to {most} users were busy, so the test may "
+            "include setup() or a ramp"
+        )
 
 
 def add_dropped_k6_iterations(traffic: Traffic, path: Path) -> Traffic:
@@ -90,7 +130,8 @@ def add_dropped_k6_iterations(traffic: Traffic, path: Path) -> Traffic:
     with open_log(path) as file:
         for line in file:
             if (match := _K6_ITERATION_PATTERN.search(line)) and b'"Metric"' not in line:
-                counts[match[1].decode()] += 1
+                # A missed arrival has a point of its own. Work left at `maxDuration` shares one.
+                counts[match[1].decode()] += _K6_VALUE_PATTERN.findall(line)[:1] == [b"1"]
     _add_dropped_requests(traffic, *counts.values())
     return traffic
 
@@ -164,6 +205,9 @@ def read_locust_tables(path: Path) -> Traffic:
         _read_csv_rows(path.with_name(f"{stem}{end}")) for end in (".csv", "_history.csv")
     )
     values = [item for item in history if item["Name"] == "Aggregated"]
+    # With --reset-stats, the totals start again when all users have been spawned.
+    resets = np.flatnonzero(np.diff([int(item["Total Request Count"]) for item in values]) < 0)
+    values = values[resets[-1] + 1 :] if len(resets) else values
     total = next((item for item in stats if item["Name"] == "Aggregated"), None)
     if total is not None:
         names, last, before = _LOCUST_LATENCY_KEYS | {"p90": ("90%",), "p99": ("99%",)}, total, ""
@@ -178,10 +222,15 @@ def read_locust_tables(path: Path) -> Traffic:
         "locust", count, failed, seconds, _extract_latency_statistics(last, names)
     )
     traffic.response_bytes = _round_to_four_digits(float(last[f"{before}Average Content Size"]))
+    traffic.hints.append(
+        "Locust measures responses after decompression: if they were compressed, set response_size"
+    )
     if values:
         users = max(int(item["User Count"]) for item in values)
         _detect_saturation(traffic, users, float(last[f"{before}Min Response Time"]) / 1000)
         traffic.start_s, traffic.step_s, traffic.counts = _count_arrivals_per_second(values)
+        if len(resets) and sum(traffic.counts):  # The first row already has some requests.
+            traffic.span_s = count * len(traffic.counts) / sum(traffic.counts)
     else:
         traffic.hints.append(
             f"arrival times are unknown: put {stem}_history.csv in the same directory"

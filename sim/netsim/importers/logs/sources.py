@@ -6,6 +6,7 @@ Every kind of file becomes a `Traffic`, whose hints say what the file does not c
 from __future__ import annotations
 
 import csv
+import io
 import json
 import os
 import re
@@ -124,7 +125,7 @@ def _fill_missing_har_body_size(entry: Any) -> Any:
 
 def _read_k6_csv(path: Path) -> Traffic:
     def rows() -> Iterator[Any]:
-        with path.open(newline="", encoding="utf-8") as file:
+        with io.TextIOWrapper(open_log(path), "utf-8", newline="") as file:
             for row in csv.DictReader(file):
                 stamp = row["timestamp"]
                 # Unix time, with a precision that depends on K6_CSV_TIME_FORMAT.

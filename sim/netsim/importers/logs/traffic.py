@@ -26,6 +26,9 @@ COLD_START_FRACTION, COLD_START_LATENCY_FACTOR = 0.2, 3.0
 MIN_REQUESTS_TO_DETECT_COLD_START = 50
 #: After this many normal requests, a slow one is a pause, such as for garbage collection.
 MAX_REQUESTS_BEFORE_COLD_START = 10
+#: The steady part of a load test has at least this many steps and this fraction of all steps. Its
+#: requests exceed the test's average by this many standard deviations.
+MIN_PLATEAU_STEPS, MIN_PLATEAU_FRACTION, MIN_PLATEAU_Z_SCORE = 5, 0.1, 4
 
 
 @dataclass(slots=True)
@@ -58,6 +61,7 @@ class Traffic:
         ignored: The number of requests that the other fields leave out, by reason: `earlier` or
             `later` than the recording, or in a `cold_start`.
         hints: What the file does not contain, and how to log it.
+        rate_doubt: Why the rate may not be that of a load test's steady part, if it may not.
     """
 
     program: str
@@ -82,6 +86,7 @@ class Traffic:
     is_saturated: Annotated[bool, Field(alias="saturated")] = False
     ignored: dict[str, int] = field(default_factory=dict)
     hints: list[str] = field(default_factory=list)
+    rate_doubt: str = ""
 
     @property
     def duration_s(self) -> float:
@@ -112,7 +117,12 @@ class Traffic:
         """Return the request rate of the busiest hour in req/s, and a phrase naming that hour.
 
         For a short log, the rate is the average over the whole log, including dropped requests.
+        The ramps and pauses at both ends of a load test are left out.
         """
+        steady = _trim_ramps(self.counts) if self.is_client_side and not self.dropped else None
+        if steady:
+            steady_s = len(steady) * self.step_s
+            return sum(steady) / steady_s, f"its steady {steady_s:.0f} s"
         if self.duration_s < 2 * SECONDS_PER_HOUR:
             return (
                 (self.requests + self.dropped) / self.duration_s if self.counts else 0.0,
@@ -132,6 +142,22 @@ class Traffic:
     def to_dict(self) -> dict[str, Any]:
         """Return the summary as plain data, with the JSON keys that `netsim record` writes."""
         return dict(TypeAdapter(Traffic).dump_python(self, by_alias=True))
+
+
+def _trim_ramps(counts: list[int]) -> list[int] | None:
+    """Return the steps from the first to the last at the highest sustained rate.
+
+    The result is None unless their rate is clearly above that of all steps.
+    """
+    width = max(MIN_PLATEAU_STEPS, round(MIN_PLATEAU_FRACTION * len(counts)))
+    if len(counts) < 2 * width:
+        return None
+    sums = np.convolve(counts, np.ones(width), "valid")
+    # The highest of many Poisson counts lies about two standard deviations above their mean.
+    high = np.flatnonzero(sums >= sums.max() - 2 * np.sqrt(sums.max()))
+    steady = counts[high[0] : high[-1] + width]
+    expected = len(steady) * np.mean(counts)
+    return steady if sum(steady) > expected + MIN_PLATEAU_Z_SCORE * np.sqrt(expected) else None
 
 
 def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> Traffic:
