@@ -19,7 +19,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import MAX_LOAD_FACTOR, MaxLoad
 from netsim.importers.stack.assumption_comments import replace_assumed_values
-from netsim.importers.stack.draft import EXTERNAL_CLIENT_POOL_SIZE
+from netsim.importers.stack.estimates import EXTERNAL_CLIENT_POOL_SIZE
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits.connections import check_ephemeral_port_exhaustion

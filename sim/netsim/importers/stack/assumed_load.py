@@ -5,15 +5,13 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from graphlib import TopologicalSorter
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any
 
 from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration, parse_events_per_second, parse_fraction
+from netsim.importers.stack.draft import ScenarioDraft, ServiceCapacity
 from netsim.scenario.schema.targets import Target
-
-if TYPE_CHECKING:
-    from netsim.importers.stack.draft import ScenarioDraft
 
 #: An assumed load keeps every service below this utilization, so that it cannot cause an overload.
 MAX_ASSUMED_UTILIZATION = 0.6
@@ -22,13 +20,6 @@ MAX_ASSUMED_UTILIZATION = 0.6
 MAX_QUEUEABLE_SERVICE_TIME_S = 0.4
 #: The time that a worker waits for the network in each call between two services.
 CALL_ROUND_TRIP_S = 0.0002
-
-
-class ServiceCapacity(NamedTuple):
-    """The total CPUs and the total concurrent requests available to all tasks of a service."""
-
-    cpus: float
-    workers: float
 
 
 def compute_request_rate_by_service(draft: ScenarioDraft) -> dict[str, float]:

@@ -10,7 +10,8 @@ from typing import Any
 from netsim.core.messages import MessageRenderer
 from netsim.importers.stack.call_graph import StackCall, infer_calls, list_proxies
 from netsim.importers.stack.container_facts import list_container_facts
-from netsim.importers.stack.draft import ScenarioDraft, build_scenario_draft
+from netsim.importers.stack.draft import ScenarioDraft
+from netsim.importers.stack.estimates import build_scenario_draft
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.lint import collect_findings

@@ -7,12 +7,9 @@ from collections.abc import Mapping
 from itertools import count
 from typing import Any
 
-from netsim.importers.stack.draft import (
-    DEFAULT_CLIENT_TIMEOUT,
-    EXTERNAL_CLIENT_POOL_SIZE,
-    ScenarioDraft,
-)
+from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.stack.entry_points import pick_public_port
+from netsim.importers.stack.estimates import DEFAULT_CLIENT_TIMEOUT, EXTERNAL_CLIENT_POOL_SIZE
 from netsim.importers.stack.importer import ImportedStack
 from netsim.importers.traces.application import TracedApplication
 from netsim.importers.traces.requests import Endpoint

@@ -1,0 +1,556 @@
+"""Estimates what a stack file does not specify: nodes, CPU time per request, calls and load.
+
+Each assumption has a range and a reason, so that the user can replace it and the analysis can vary
+it to see whether it matters.
+"""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from netsim.core.formatting import join_with_conjunction
+from netsim.core.units import parse_events_per_second, parse_memory
+from netsim.importers.stack.assumed_load import find_sustainable_rate
+from netsim.importers.stack.call_graph import (
+    CONFIDENCE_ASSUMED,
+    CONFIDENCE_INFERRED,
+    StackCall,
+    list_proxies,
+)
+from netsim.importers.stack.conventions import (
+    get_external_kinds,
+    is_for_operators,
+)
+from netsim.importers.stack.draft import ScenarioDraft, ServiceCapacity, format_location
+from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
+from netsim.importers.stack.external import find_external_addresses
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.nodes import estimate_cluster_nodes
+from netsim.importers.stack.programs import (
+    identify_service,
+    infer_service_role,
+    read_service_options,
+)
+from netsim.importers.stack.proxies import OUTER_TRAEFIK, StackProxy
+from netsim.importers.stack.proxy_calls import plan_upstreams
+from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX, StackService, parse_constraints
+from netsim.importers.stack.translate import (
+    StackTranslator,
+    read_open_file_limit,
+    sanitize_network_name,
+)
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
+from netsim.scenario.engine_versions import get_default_release, get_engine_behavior_value
+from netsim.scenario.programs import identify_program
+from netsim.scenario.schema.targets import Target
+
+#: Assumed load in req/s, for ordinary stacks and for stacks that serve a language model.
+DEFAULT_RPS, DEFAULT_LLM_RPS = 50.0, 1.0
+#: Assumed client timeout, for ordinary stacks and for stacks that serve a language model.
+DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
+#: Assumed connections of all external clients, and of each task of a background worker.
+EXTERNAL_CLIENT_POOL_SIZE, WORKER_CONNECTION_POOL_SIZE = 1000, 10
+#: All simulated nodes report this platform.
+_ASSUMED_NODE_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
+#: Assumed share of a proxy's requests that goes to all dashboards and tools together, in percent.
+OPERATOR_TRAFFIC_PERCENT = 1
+#: The open files of an assumed proxy. Traefik, Caddy and HAProxy raise the default themselves.
+EXTERNAL_PROXY_OPEN_FILES = 65_536
+
+
+def build_scenario_draft(
+    stack: Stack,
+    translator: StackTranslator,
+    graph: Sequence[StackCall],
+    size: tuple[int, int] | None = None,
+    load: float | None = None,
+) -> ScenarioDraft:
+    """Estimate everything that a scenario needs in addition to the stack file.
+
+    Args:
+        stack: The stack.
+        translator: The stack's services and networks as scenario keys.
+        graph: The calls between the services.
+        size: The number of nodes and the CPUs per node, or None to assume them.
+        load: The total load in req/s, or None to assume it.
+    """
+    machines = estimate_cluster_nodes(stack, size)
+    draft = ScenarioDraft(machines.groups, replica_sets=translator.translate_replica_sets())
+    reason = "; ".join(["nodes are not in the stack file", *machines.sizing_reasons])
+    for group, settings in machines.groups.items() if size is None else ():
+        count, cores = str(settings["count"]), str(settings["cores"])
+        draft.record_assumption(f"nodes.{group}.count", count, reason)
+        draft.record_assumption(
+            f"nodes.{group}.cores",
+            cores,
+            reason,
+            (str(max(2, machines.min_cores)), str(max(16, int(cores)))),
+        )
+    tree = build_call_tree(stack, graph, machines.unschedulable_services)
+    _add_services(draft, stack, translator, tree)
+    _add_external_services(draft, stack, translator)
+    _add_job_queues(draft, stack, translator, graph)
+    for name in machines.unschedulable_services:
+        if "global" not in stack.services[name].mode:
+            draft.services[translator.names[name]]["replicas"] = 0
+        draft.header_comment_sentences.append(
+            f"{name} has 0 replicas here, because no node meets its constraints"
+        )
+    models = any(infer_service_role(stack.services[name]) == "model" for name in tree.calls)
+    _add_workloads(draft, stack, translator, tree, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
+    _reduce_operator_traffic(draft, stack, translator)
+    _fit_load_to_limits(draft, stack, translator, is_rate_assumed=load is None)
+    if models:
+        for settings in draft.load.values():
+            settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
+    _apply_replica_sets_to_draft(draft)
+    _add_header_remarks(draft, stack, tree)
+    return draft
+
+
+def _apply_replica_sets_to_draft(draft: ScenarioDraft) -> None:
+    """Adapt a draft scenario to its replica sets (database services with one elected primary).
+
+    Internal workloads that target a member are sent to its replica set instead. The estimates for
+    the first member, such as its CPU time, are copied to the other members.
+    """
+    for workload in draft.load.values():
+        if workload["from"] != "outside":
+            workload["to"] = draft.get_target_name(str(workload["to"]))
+    for settings in draft.replica_sets.values():
+        first, *others = settings["members"]
+        estimates = [each for each in draft.assumptions if each.path[:2] == ("services", first)]
+        for name in others:
+            for each in estimates:
+                key = str(each.path[2])
+                draft.services[name][key] = draft.services[first][key]
+                draft.assumptions.append(each._replace(path=("services", name, *each.path[2:])))
+
+
+def _add_services(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator, tree: CallTree
+) -> None:
+    """Add the services of a stack to a draft scenario.
+
+    Each service that receives requests gets an estimated CPU time and its calls to other services.
+    """
+    proxies = list_proxies(stack)
+    routes = {
+        name: tuple(call.to for call in calls)
+        for name, calls in tree.calls.items()
+        if calls[1:]
+        and (
+            infer_service_role(stack.services[name]) == "proxy"
+            or proxies.get(name, StackProxy()).calls
+        )
+    }
+    for name, service in stack.services.items():
+        settings = draft.services.setdefault(translator.names[name], {})
+        if name in tree.calls and not any(
+            entry_point.is_background and entry_point.service == name
+            for entry_point in tree.entry_points
+        ):
+            _set_assumed_cpu_and_memory(
+                draft,
+                translator.names[name],
+                service,
+                _find_typical_cpu_and_memory(stack, tree, name),
+            )
+            proxy = proxies.get(name, StackProxy())
+            callees = [call.to for call in tree.calls[name] if not call.shared_name]
+            upstreams = plan_upstreams(proxy, callees, translator.names, routes)
+            draft.upstreams[translator.names[name]] = upstreams
+            pooled = {member for each in upstreams.values() for member in each.members[1:]}
+            calls = [
+                replace(
+                    call,
+                    to=translator.names[call.to],
+                    count=_get_call_cost(stack, call).get("count", 1),
+                )
+                for call in tree.calls[name]
+                if translator.names[call.to] not in pooled
+            ]
+            if len(calls) < 2 or name not in routes:
+                draft.calls[translator.names[name]] = calls
+            else:
+                settings["routes"] = _build_equal_share_proxy_routes(
+                    draft, name, [call.to for call in calls]
+                )
+        _adapt_constraints(draft, translator.names[name], service)
+        if service.mode.endswith("-job"):
+            settings["image"] = {"job_duration": "30s"}
+            path = f"services.{translator.names[name]}.image.job_duration"
+            draft.record_assumption(path, "30s", "run time of one task of this job", ("1s", "1h"))
+
+
+def _add_external_services(draft: ScenarioDraft, stack: Stack, translator: StackTranslator) -> None:
+    """Add the calls that leave the swarm, for the services that receive requests."""
+    names: dict[tuple[str, str], str] = {}
+    for service in stack.services.values():
+        if (calls := draft.calls.get(translator.names[service.name])) is None:
+            continue
+        for kind, host, key, node in find_external_addresses(stack, service):
+            facts = get_external_kinds()[kind]
+            if (kind, host) not in names:
+                options = (f"external-{kind}-{n}".removesuffix("-1") for n in itertools.count(1))
+                name = next(x for x in options if x not in (*draft.services, *draft.external))
+                names[kind, host] = name
+                draft.external[name] = {each: facts[each] for each in ("rtt", "response_time")}
+                reason = f"{key} of {service.name} points outside the swarm; rtt is assumed too"
+                path = f"external.{name}.response_time"
+                draft.record_assumption(path, facts["response_time"], reason)
+            cost = identify_service(service).facts["cost"].get("calls", {}).get(kind, {})
+            evidence = key, node.file, node.line, CONFIDENCE_ASSUMED
+            call = StackCall(service.name, names[kind, host], *evidence, "request")
+            calls.append(replace(call, count=cost.get("count", 1), share=facts["share"]))
+
+
+def _add_job_queues(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator, graph: Sequence[StackCall]
+) -> None:
+    """Add a message queue to a draft for each worker with a known job library, such as Celery.
+
+    The queue's broker is a RabbitMQ or Redis service that the worker calls. No service publishes to
+    the queue, because a stack file shows neither the rate nor the duration of jobs.
+    """
+    for name, service in stack.services.items():
+        brokers = [
+            call
+            for call in graph
+            if call.source == name
+            and identify_service(stack.services[call.to]).name in ("rabbitmq", "redis")
+            and stack.services[call.to].has_tasks
+            and stack.list_shared_networks(name, call.to)
+        ]
+        if brokers and "queue.ack" in identify_service(service).facts:
+            # Redis is often only the result backend or a cache.
+            call = max(brokers, key=lambda c: ("broker" in c.evidence.lower(), c.kind == "queue"))
+            queue = f"{translator.names[name][:58]}-jobs"
+            draft.queues[queue] = {"at": translator.names[call.to]}
+            draft.services[translator.names[name]]["consume"] = queue
+            draft.header_comment_sentences.append(
+                f"{name} is assumed to be fully busy when it dies. Its jobs are simulated if "
+                f"another service has {{publish: {queue}}} in its calls"
+            )
+
+
+def _get_call_cost(stack: Stack, call: StackCall) -> dict[str, Any]:
+    """Look up how often a known program typically calls a backend, and the CPU time of a call.
+
+    The values come from the calling program's file in `data/software` and depend on the backend's
+    role, such as "database". The result is empty if the file has none for that role.
+    """
+    costs = identify_service(stack.services[call.source]).facts["cost"].get("calls", {})
+    return dict(costs.get(infer_service_role(stack.services[call.to]), {}))
+
+
+def _find_typical_cpu_and_memory(
+    stack: Stack, tree: CallTree, name: str
+) -> tuple[dict[str, Any], str]:
+    """Return the typical CPU time and memory of the service `name`, from `data/software`.
+
+    The second item is a phrase for comments that says what the figures were taken from.
+    """
+    program = identify_service(stack.services[name])
+    for call in (call for calls in tree.calls.values() for call in calls if call.to == name):
+        if program.is_stateful and (cost := _get_call_cost(stack, call)):
+            return cost, f"call from {identify_service(stack.services[call.source]).cost_basis}"
+    return program.facts["cost"], f"request of {program.cost_basis}"
+
+
+def _set_assumed_cpu_and_memory(
+    draft: ScenarioDraft, name: str, service: StackService, basis: tuple[dict[str, Any], str]
+) -> None:
+    """Set a service's assumed CPU time and memory use in a draft scenario.
+
+    `basis` is the result of `_find_typical_cpu_and_memory`. The memory is set only if it is known
+    and fits within the service's memory limit.
+    """
+    cost, subject = basis
+    low, value, high = cost["cpu"]
+    draft.services[name]["work"] = {"cpu": {"exponential": {"mean": value}}}
+    path = f"services.{name}.work.cpu.exponential.mean"
+    draft.record_assumption(path, value, f"CPU time per {subject}", (low, high))
+    if memory := cost.get("memory"):
+        limit = service.get_text_at_path("deploy", "resources", "limits", "memory")
+        if limit.isdecimal() and 0 < int(limit) < parse_memory(memory):
+            draft.header_comment_sentences.append(
+                f"The memory limit of {name} is below the {memory} measured for its program"
+            )
+        else:
+            draft.services[name]["memory"] = memory
+            draft.record_assumption(f"services.{name}.memory", memory, "measured for this program")
+
+
+def _adapt_constraints(draft: ScenarioDraft, name: str, service: StackService) -> None:
+    """Remove a service's CPU architecture and OS constraints that the simulated nodes cannot meet.
+
+    Otherwise, the service could not be scheduled. A constraint on a node ID is replaced by one on
+    an assumed hostname. `name` is its name in the draft scenario.
+    """
+    rules = [
+        rule[:3] for rule in parse_constraints(service) if rule[0] not in ("node.id", "node.ip")
+    ]
+    kept = [
+        f"{key} {operator} {value}"
+        for key, operator, value in rules
+        if key not in _ASSUMED_NODE_PLATFORM
+        or value == "amd64"
+        or (value.casefold() == _ASSUMED_NODE_PLATFORM[key]) == (operator == "==")
+    ]
+    if len(kept) < len(rules) or any(NODE_ID_HOSTNAME_PREFIX in rule for rule in kept):
+        draft.services[name]["placement"] = {"constraints": kept}
+    if len(kept) < len(rules):
+        draft.header_comment_sentences.append(
+            f"The nodes are assumed to have the platform that {name} requires"
+        )
+
+
+def _get_open_file_limit(service: StackService) -> int:
+    """Return how many files a task of a service can open on the default Docker Engine version."""
+    default = get_engine_behavior_value("open_files", get_default_release())
+    return read_open_file_limit(service) or int(
+        identify_service(service).facts.get("open_files", default)
+    )
+
+
+def _fit_load_to_limits(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator, *, is_rate_assumed: bool
+) -> None:
+    """Reduce the workloads of a draft scenario so that they do not overload its services.
+
+    Each workload's connection pool is capped at its share of the target's limits on connections and
+    open files. If the request rates are estimates (`is_rate_assumed`), they are also lowered until
+    the services have enough CPUs and workers.
+    """
+    cores = int(str(next(iter(draft.nodes.values()))["cores"]))
+    for service in stack.services.values():
+        name, tasks = translator.names[service.name], service.task_count or 1
+        options = read_service_options(stack, service).values
+        settings = identify_service(service).compute_settings(options, cores)
+        cpus = min(service.get_cpus("limits") or cores, settings.get("work.threads", cores))
+        draft.capacities[name] = ServiceCapacity(
+            tasks * cpus, tasks * settings.get("work.workers", math.inf)
+        )
+        workloads: Any = [w for w in draft.load.values() if Target.parse_url(w["to"]).name == name]
+        clients = sum(
+            stack.services[w["from"]].task_count if w["from"] in stack.services else 1
+            for w in workloads
+        )
+        # Half of the file descriptors are left for the service's own calls and files. The limits
+        # are those of one task, so that a change in replicas does not change the clients.
+        limit = min(settings.get("work.connections", math.inf), _get_open_file_limit(service) // 2)
+        for workload in workloads:
+            share = max(1, limit // max(1, clients))
+            workload["connection"]["pool"] = min(workload["connection"]["pool"], share)
+    if is_rate_assumed and draft.load:
+        rate = sum(parse_events_per_second(each["rate"]) for each in draft.load.values())
+        draft.scale_load(find_sustainable_rate(draft, draft.capacities, cores, rate) / rate)
+
+
+def _add_workloads(
+    draft: ScenarioDraft,
+    stack: Stack,
+    translator: StackTranslator,
+    tree: CallTree,
+    load: float | None,
+    default_rps: float,
+) -> None:
+    """Add workloads to a draft scenario for the services at which requests enter the stack.
+
+    `load` is the total request rate in req/s. If it is None, `default_rps` is assumed.
+    """
+    if not tree.entry_points:
+        return
+    if tree.entry_points[0].is_background:
+        _add_background_workloads(draft, translator, tree, load, default_rps)
+        return
+    outer = [entry_point for entry_point in tree.entry_points if entry_point.port is None]
+    entry_points = [each for each in tree.entry_points if each.port is not None]
+    rate = (load or default_rps) / len(tree.entry_points)
+    reason = "" if load else "the load is not in the stack file"
+    if outer:
+        used = {port.published for each in stack.services.values() for port in each.ports}
+        first, free = outer[0], next(n for n in range(80, 65536) if n not in used)
+        _add_external_proxy_service(draft, stack, translator, outer, free)
+        evidence = f"{first.service}: {first.evidence}"
+        entry_points.insert(
+            0, StackEntryPoint(EXTERNAL_PROXY_SERVICE_NAME, free, first.line, evidence)
+        )
+    for entry_point in entry_points:
+        target = translator.names.get(entry_point.service, entry_point.service)
+        _add_workload(
+            draft,
+            "users" if len(entry_points) == 1 else f"users-of-{target}",
+            "outside",
+            f"{target}:{entry_point.port}",
+            rate * (1 if entry_point.service in stack.services else len(outer)),
+            reason and f"{reason}; {entry_point.evidence}",
+        )
+
+
+def _build_equal_share_proxy_routes(
+    draft: ScenarioDraft, proxy: str, targets: Sequence[str]
+) -> dict[str, object]:
+    """Return routes that split a proxy's requests equally between its backends."""
+    draft.header_comment_sentences.append(
+        f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
+    )
+    return {f"/{target}": {"calls": [{"to": draft.get_target_name(target)}]} for target in targets}
+
+
+def _reduce_operator_traffic(
+    draft: ScenarioDraft, stack: Stack, translator: StackTranslator
+) -> None:
+    """Give a small share to the routes that lead to dashboards and tools, if a proxy has others."""
+    tools = {
+        translator.names[name] for name, each in stack.services.items() if is_for_operators(each)
+    }
+    for proxy, settings in draft.services.items():
+        routes: Any = settings.get("routes", {})
+        minor = [
+            name
+            for name, route in routes.items()
+            for call in route.get("calls", ())[-1:]
+            if isinstance(call["to"], str) and Target.parse_url(call["to"]).name in tools
+        ]
+        if 0 < len(minor) < len(routes):
+            for name in minor:
+                routes[name]["share"] = f"{OPERATOR_TRAFFIC_PERCENT / len(minor):.2g}%"
+            draft.header_comment_sentences.append(
+                f"Dashboards and tools get {OPERATOR_TRAFFIC_PERCENT}% of the requests of {proxy}"
+            )
+
+
+def _add_background_workloads(
+    draft: ScenarioDraft,
+    translator: StackTranslator,
+    tree: CallTree,
+    load: float | None,
+    default_rps: float,
+) -> None:
+    """Add a workload to a draft scenario for each call that a background worker makes.
+
+    The workloads share the total rate `load` equally, or `default_rps` if `load` is None. Both are
+    in req/s.
+    """
+    pairs = [
+        (entry_point.service, call.to)
+        for entry_point in tree.entry_points
+        for call in tree.calls[entry_point.service]
+    ]
+    for source, target in pairs:
+        name = f"{translator.names[source]}-to-{translator.names[target]}"
+        reason = f"the rate of calls from {source} to {target} is not in the stack file"
+        _add_workload(
+            draft,
+            name,
+            translator.names[source],
+            translator.names[target],
+            (load or default_rps) / len(pairs),
+            reason,
+        )
+
+
+def _add_workload(
+    draft: ScenarioDraft, name: str, source: str, target: str, rate: float, reason: str
+) -> None:
+    value = f"{rate:.4g}/s"
+    draft.load[name] = {
+        "from": source,
+        "to": target,
+        "rate": value,
+        "connection": {
+            "pool": EXTERNAL_CLIENT_POOL_SIZE
+            if source == "outside"
+            else WORKER_CONNECTION_POOL_SIZE
+        },
+        "timeout": DEFAULT_CLIENT_TIMEOUT,
+    }
+    if reason:
+        draft.record_assumption(f"load.{name}.rate", value, reason)
+
+
+def _add_external_proxy_service(
+    draft: ScenarioDraft,
+    stack: Stack,
+    translator: StackTranslator,
+    entry_points: Sequence[StackEntryPoint],
+    port: int,
+) -> None:
+    """Add a service that stands in for a reverse proxy that is deployed in another stack.
+
+    The proxy forwards external requests to the entry points of the imported stack.
+    """
+    networks: list[str] = []
+    for entry_point in entry_points:
+        service = stack.services[entry_point.service]
+        shared = [name for name in service.networks if stack.is_external("networks", name)] or list(
+            service.networks
+        )
+        networks += (
+            [sanitize_network_name(shared[0])]
+            if not set(map(sanitize_network_name, service.networks)) & set(networks)
+            else []
+        )
+    low, value, high = identify_program("", software="proxy").facts["cost"]["cpu"]
+    settings: dict[str, object] = {
+        "networks": networks,
+        "ports": [f"{port}:80"],
+        "ulimits": {"nofile": EXTERNAL_PROXY_OPEN_FILES},
+        "work": {"cpu": {"exponential": {"mean": value}}},
+    }
+    if len(entry_points) > 1:
+        settings["routes"] = _build_equal_share_proxy_routes(
+            draft,
+            EXTERNAL_PROXY_SERVICE_NAME,
+            [translator.names[entry_point.service] for entry_point in entry_points],
+        )
+    traefik = list_proxies(stack).get(OUTER_TRAEFIK, StackProxy())
+    upstreams = plan_upstreams(traefik, [e.service for e in entry_points], translator.names, {})
+    if any(each.settings for each in upstreams.values()):
+        draft.upstreams[EXTERNAL_PROXY_SERVICE_NAME] = upstreams
+        settings["software"] = "traefik"
+    draft.services[EXTERNAL_PROXY_SERVICE_NAME] = settings
+    path = f"services.{EXTERNAL_PROXY_SERVICE_NAME}.work.cpu.exponential.mean"
+    draft.record_assumption(path, value, "CPU time per request of a proxy", (low, high))
+    if len(entry_points) == 1:
+        first = entry_points[0]
+        call = StackCall(
+            EXTERNAL_PROXY_SERVICE_NAME,
+            translator.names[first.service],
+            first.evidence,
+            stack.services[first.service].location[0],
+            first.line,
+            CONFIDENCE_INFERRED,
+            "request",
+        )
+        draft.calls[EXTERNAL_PROXY_SERVICE_NAME] = [call]
+
+
+def _add_header_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> None:
+    for call in tree.cyclic_calls:
+        draft.header_comment_sentences.append(
+            f"The call from {call.source} to {call.to} "
+            f"({format_location(call.file, call.line)}) is omitted, "
+            "because it forms a cycle"
+        )
+    replicated = {
+        name
+        for each in draft.replica_sets.values()
+        for name in (*each["members"], *each.get("voters", ()))
+    }
+    idle = [
+        name
+        for name, service in stack.services.items()
+        if name not in tree.calls and name not in replicated and service.task_count
+    ]
+    if idle and tree.entry_points:
+        draft.header_comment_sentences.append(
+            f"No request reaches {join_with_conjunction(idle, 'or', 8)}, so no CPU time "
+            "is simulated there"
+        )
