@@ -77,7 +77,7 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
         problem = f"{file} is a scenario, which lists its own nodes"
         help = "use --set nodes.GROUP.count=N and --set nodes.GROUP.cores=N"
         raise ScenarioError([Problem("--nodes", 0, 0, "BAD_VALUE", "", problem, help)])
-    scenario = loads(text, name, overrides, source=file)
+    scenario = loads(text, name, overrides, source=file, given_files=files)
     scenario._merged_files = tuple(files[1:])
     return scenario
 
@@ -103,6 +103,7 @@ def loads(
     overrides: Mapping[str, object] | Overrides | None = None,
     *,
     source: str | None = None,
+    given_files: Sequence[str] = (),
 ) -> Scenario:
     """Read and validate a scenario from a string.
 
@@ -111,6 +112,7 @@ def loads(
         file: The file name to show in problems.
         overrides: New values by key path; see `load`.
         source: The path that the text was read from, if any. Stack files are relative to it.
+        given_files: Files that the text may name although they are outside its repository.
 
     Returns:
         The validated scenario.
@@ -123,6 +125,7 @@ def loads(
         file,
         overrides,
         source=source,
+        given_files=given_files,
         driver_checks=NetworkDriverValidator,
         include=_merge_stack_files,
     )

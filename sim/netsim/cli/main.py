@@ -86,7 +86,16 @@ def _print_version(*, requested: bool) -> None:
 
 @app.callback()
 def declare_global_options(
+    context: typer.Context,
     *,
+    allow_read: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--allow-read",
+            metavar="DIR",
+            help="Let input files name files in DIR, outside their repository.",
+        ),
+    ] = None,
     debug: Annotated[
         bool, typer.Option("--debug", help="Print the traceback of an internal error.")
     ] = False,
@@ -98,6 +107,12 @@ def declare_global_options(
     ] = False,
 ) -> None:
     """Simulate a Docker Swarm cluster to predict its capacity, bottlenecks and failover."""
+    if allow_read:
+        from netsim.scenario.named_files import ALLOWED_FOLDERS_VARIABLE
+
+        old = os.environ.get(ALLOWED_FOLDERS_VARIABLE, "")
+        os.environ[ALLOWED_FOLDERS_VARIABLE] = os.pathsep.join([old, *allow_read])
+        context.call_on_close(lambda: os.environ.update({ALLOWED_FOLDERS_VARIABLE: old}))
 
 
 def main(argv: list[str] | None = None) -> int:

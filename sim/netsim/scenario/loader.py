@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Mapping
+import os
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
+from itertools import chain
 from typing import Literal, Protocol
 
 from pydantic import ValidationError
@@ -24,6 +27,7 @@ from netsim.scenario.load_factor import (
     scale_scenario_load,
 )
 from netsim.scenario.load_series import inline_csv_rates
+from netsim.scenario.named_files import check_named_files
 from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
@@ -35,8 +39,10 @@ from netsim.scenario.replica_sets import (
     find_unused_sentinels,
     resolve_replica_set_targets,
 )
+from netsim.scenario.sanitize import sanitize_strings
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
+from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.validation.collector import DriverCheckerFactory
 from netsim.scenario.validation.partial import (
     UNKNOWN_NAME_ERROR_CODES,
@@ -72,6 +78,10 @@ class IncludedStack(Protocol):
     def assumptions(self) -> tuple[Assumption, ...]:
         """The scenario values that the importer estimated and marked with `# assumed` comments."""
 
+    @property
+    def variables(self) -> SubstitutedValues:
+        """The values that the stack files got from the environment."""
+
     def update_assumptions(self, tree: YamlNode, *, is_load_given: bool) -> IncludedStack:
         """Return a copy whose `assumptions` lists only the estimated values that are still in use.
 
@@ -92,6 +102,7 @@ def parse_scenario(
     driver_checks: DriverCheckerFactory,
     include: IncludeStackCallback | None = None,
     source: str | None = None,
+    given_files: Sequence[str] = (),
 ) -> Scenario:
     """Parse and validate a scenario. Most code calls `netsim.analysis.loading.loads` instead.
 
@@ -102,6 +113,7 @@ def parse_scenario(
         driver_checks: The checks that depend on network drivers.
         include: Resolves the `stack` key. If None, stack files are not read.
         source: The path that the text was read from, if any.
+        given_files: The files on the command line, which the text may name wherever they are.
 
     Returns:
         The validated scenario.
@@ -114,17 +126,21 @@ def parse_scenario(
     tree = parse_yaml(text, file, problems)
     overrides = Overrides.coerce(overrides).convert_to_yaml(problems)
     apply_overrides(tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES), problems)
+    confine = partial(_confine_named_files, tree, source, overrides, given_files, problems)
+    confine([(key,) for key in KEYS_NAMING_INCLUDED_FILES])
     stack = include(tree, text, source or file, problems) if include else None
     apply_overrides(
         tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), problems
     )
     stack = stack and stack.update_assumptions(tree, is_load_given=overrides.load_rps is not None)
+    confine([("nodes", "*", "profile"), ("load", "*", "rate")])
     csv_text, speeds = inline_csv_rates(tree, problems)
     replace_hostnames_with_node_names(tree)
     _restore_version_strings(tree)
 
     scenario = _build_scenario(tree, driver_checks, problems)
     if scenario is None or problems:
+        problems = list(map(stack.variables.hide_in_problem, problems)) if stack else problems
         raise ScenarioError(_sort_problems(problems, file))
     scenario._tree, scenario._source = tree, source
     scenario = apply_presets(resolve_node_port_targets(scenario))
@@ -154,6 +170,30 @@ def parse_scenario(
     if overrides.load_rps is not None:
         factor *= compute_load_factor_for_rate(scenario, overrides.load_rps)
     return scenario if factor == 1 else scale_scenario_load(scenario, factor)
+
+
+def _confine_named_files(
+    tree: YamlNode,
+    source: str | None,
+    overrides: Overrides,
+    given_files: Sequence[str],
+    problems: list[Problem],
+    patterns: Sequence[tuple[str, ...]],
+) -> None:
+    """Raise `ScenarioError` if a file, and not the command line, names a file that it may not."""
+    if source is None:
+        return
+    folder = os.path.dirname(source)
+    options = {f"--add {path}" for path in overrides.add}
+    options |= {f"--set {path}" for path in overrides.set if path not in overrides.from_file}
+
+    def is_trusted(node: YamlNode) -> bool:
+        path = os.path.abspath(os.path.join(folder, str(node.value)))
+        return node.file in options or path in map(os.path.abspath, given_files)
+
+    found = [check_named_files(tree, folder, *each, is_trusted=is_trusted) for each in patterns]
+    if refused := list(chain(*found)):
+        raise ScenarioError([*problems, *refused])
 
 
 def add_event(
@@ -227,7 +267,7 @@ def _build_scenario(
         return None
     scenario: Scenario | None
     try:
-        scenario, is_partial = Scenario.model_validate(tree.to_python()), False
+        scenario, is_partial = Scenario.model_validate(sanitize_strings(tree.to_python())), False
     except ValidationError as error:
         problems += translate_schema_errors(tree, error)
         scenario, is_partial = build_scenario_without_invalid_values(tree), True

@@ -26,6 +26,8 @@ class Overrides:
         load: The factor by which all workloads are multiplied, as with `--load 2x`.
         load_rps: The total request rate to scale the workloads to, as with `--load 120/s`.
         nodes: The cluster on which to run a stack file, as with `--nodes 3x4`.
+        from_file: The paths in `set` that come from a sweep file. Like a scenario, their values
+            can name only files in the repository.
 
     Example:
         >>> Overrides(set={"services.web.replicas": 4}, load=2).describe()
@@ -37,6 +39,7 @@ class Overrides:
     load: float = 1.0
     load_rps: float | None = None
     nodes: str | None = None
+    from_file: tuple[str, ...] = ()
 
     @classmethod
     def coerce(cls, overrides: Overrides | Mapping[str, object] | None) -> Overrides:

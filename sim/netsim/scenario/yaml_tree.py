@@ -25,7 +25,7 @@ from netsim.scenario.problems import (
     format_yaml_value,
     shorten_text,
 )
-from netsim.scenario.sanitize import escape_control_characters
+from netsim.scenario.sanitize import escape_control_characters, sanitize_strings
 
 MAX_FILE_BYTES = 4 * 2**20
 MAX_VALUES_PER_DOCUMENT = 50_000
@@ -503,7 +503,7 @@ class _TreeBuilder:
             text = f"expected a name as the key, got {format_yaml_value(node.to_python())}"
             self._report("BAD_KEY", text, position)
             return None
-        return (node.value if isinstance(node.value, str) else node.text), position
+        return sanitize_strings(node.value if isinstance(node.value, str) else node.text), position
 
     def _add_entry(
         self, parent: _UnfinishedYamlCollection, key: str, position: LineAndColumn, node: YamlNode

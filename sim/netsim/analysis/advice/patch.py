@@ -148,9 +148,10 @@ class Patcher:
         for change in manual:
             overrides = overrides.with_values(change.cli_overrides)
             overrides = replace(overrides, add={**overrides.add, **change.cli_additions})
+        files = (self._source, *self._original.merged_files)
         with substitute_files(texts):
             text = texts[self._scenario_file] if self._scenario_file else self._generate_scenario()
-            return loads(text, self._source, overrides, source=self._source)
+            return loads(text, self._source, overrides, source=self._source, given_files=files)
 
     def _generate_scenario(self) -> str:
         """Import the edited stack, but keep the load and nodes that were assumed before."""

@@ -23,6 +23,7 @@ from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
 from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER
 from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.key_paths import select_override_path_problems
+from netsim.scenario.named_files import check_named_files
 from netsim.scenario.overrides import Overrides, parse_load_option, to_yaml_text
 from netsim.scenario.problems import (
     PathTuple,
@@ -117,6 +118,8 @@ def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:
     file = os.fspath(path)
     problems: list[Problem] = []
     tree = parse_yaml(read_text(file), file, problems)
+    if refused := list(check_named_files(tree, os.path.dirname(file), "sweep", "scenario")):
+        raise ScenarioError([*problems, *refused])
     spec = _SweepReader(tree, problems).read(Path(file).parent)
     if spec is None or problems:
         raise ScenarioError(
@@ -320,6 +323,7 @@ class _SweepReader:
 
 def apply_point(base: Overrides, values: Mapping[str, str]) -> Overrides:
     """Return some overrides with the values of a point. The path `load` also takes `--load`."""
+    base = replace(base, from_file=(*base.from_file, *values))
     if (scaling := parse_load_option(values.get("load", ""))) is None:
         return base.with_values(values)
     base = base.with_values({path: value for path, value in values.items() if path != "load"})

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import os
 import re
-import tempfile
 from collections import deque
 from collections.abc import Iterator
-from contextlib import suppress
 from functools import cached_property
 from itertools import islice
 from pathlib import Path
@@ -16,6 +14,7 @@ from typing import Any, NamedTuple
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.named_files import find_checkout, is_shared_folder, may_read
 
 MAX_FILE_BYTES = 500_000
 #: The size of all files that are read from one repository.
@@ -57,22 +56,18 @@ class Repository:
     def __init__(self, folder: str | None = None) -> None:
         """Find the repository that contains `folder`. None gives a repository without files."""
         self.folder = os.path.normpath(folder or ".")
-        top = None if folder is None else _find_checkout(self.folder)
+        top = None if folder is None else find_checkout(self.folder)
         self.is_checkout = top is not None
         self.root = top or self.folder
         self.notes: list[Finding] = []
-        self._real_root = None if folder is None else os.path.realpath(self.root)
+        self._has_files = folder is not None
         self._files: dict[str, SourceFile | None] = {}
         self._listings: dict[str, list[str]] = {}
         self._bytes_left = MAX_TOTAL_BYTES
 
     def contains(self, path: str) -> bool:
-        """Return whether a path is inside the repository once its links are resolved."""
-        with suppress(ValueError, OSError):
-            real = Path(os.path.realpath(path))
-            if self._real_root is not None:
-                return ".git" not in real.relative_to(self._real_root).parts
-        return False
+        """Return whether a path is one that the stack may name."""
+        return self._has_files and may_read(path, self.root)
 
     def is_file(self, path: str) -> bool:
         """Return whether a path is a regular file of the repository."""
@@ -90,7 +85,7 @@ class Repository:
         return self._files[path]
 
     def _read(self, path: str) -> SourceFile | None:
-        if self._real_root is None or not os.path.isfile(path):  # Opening a pipe would block.
+        if not self._has_files or not os.path.isfile(path):  # Opening a pipe would block.
             return None
         name, limit = os.path.basename(path), min(MAX_FILE_BYTES, self._bytes_left)
         if not self.contains(path):
@@ -172,7 +167,7 @@ class Repository:
         found = []
         for folder in dict.fromkeys((self.project, top)):
             if folder not in self._listings:
-                self._listings[folder] = [] if _is_shared_folder(folder) else [*self.walk(folder)]
+                self._listings[folder] = [] if is_shared_folder(folder) else [*self.walk(folder)]
             found += [p for p in self._listings[folder] if matches(p.rpartition(os.sep)[2])]
         return list(dict.fromkeys(map(os.path.normpath, found)))
 
@@ -183,22 +178,3 @@ def _scan(folder: str) -> list[os.DirEntry[str]]:
             return sorted(islice(entries, MAX_FOLDER_ENTRIES), key=lambda entry: entry.name)
     except OSError:
         return []
-
-
-def _is_shared_folder(folder: str) -> bool:
-    """Return whether a directory holds unrelated things, as a home directory does."""
-    shared = (os.sep, os.path.expanduser("~"), tempfile.gettempdir())
-    return os.path.realpath(folder) in map(os.path.realpath, shared)
-
-
-def _find_checkout(folder: str) -> str | None:
-    """Return the nearest directory at or above `folder` that is the top of a checkout."""
-    parents: list[str] = []
-    while not _is_shared_folder(folder) and len(parents) < 32:
-        parents.append(folder)
-        folder = os.path.normpath(os.path.join(folder, os.pardir))
-    for markers in load_conventions()["root_markers"]:
-        for parent in parents:
-            if any(os.path.exists(os.path.join(parent, name)) for name in markers):
-                return parent
-    return None

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from netsim.core.messages import Message, message
-from netsim.importers.stack.interpolation import read_env_file
+from netsim.importers.stack.interpolation import read_dotenv
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT
 from netsim.scenario.findings import (
@@ -86,6 +86,16 @@ def _find_base_file(stack: Stack, services: Sequence[str]) -> str | None:
     return None
 
 
+def merge_missing_variables(stack: Stack, findings: Sequence[Finding]) -> list[Finding]:
+    """Replace Docker's errors for required variables by the first, with a fix that lists all."""
+    errors = [x for x in findings if "required variable" in str(x.detail.params.get("error"))]
+    if not errors:
+        return list(findings)
+    fix = _suggest_exporting_variables(stack, stack.missing_required_variables)
+    first = errors[0].model_copy(update={"remedy": fix})
+    return [first if x is errors[0] else x for x in findings if x not in errors[1:]]
+
+
 def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterator[Finding]:
     """Combine all reasons why Docker would reject a stack into one summary finding.
 
@@ -140,7 +150,7 @@ def find_empty_secrets(stack: Stack) -> Iterator[Finding]:
 
 def _suggest_exporting_variables(stack: Stack, names: Sequence[str]) -> Message:
     """Suggest how to set variables for `docker stack deploy`, which does not read `.env`."""
-    dotenv = read_env_file(os.path.join(stack.folder, ".env"))
+    dotenv = read_dotenv(stack.folder)
     others = [name for name in names if not dotenv.get(name)]
     return message("stack_fix.export", from_dotenv=len(others) < len(names), variables=others)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.core.messages import message
@@ -30,6 +30,7 @@ from netsim.scenario.problems import (
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.types import NAME_REGEX
+from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.validation.file_kind import read_scenario_or_stack_file
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
@@ -45,6 +46,7 @@ class IncludedStackMetadata:
         files: The paths of the stack files.
         source: The path of the scenario.
         ignore_rules: The `x-netsim` rules in the stack files.
+        variables: The values that the stack files got from the environment.
     """
 
     text: str = ""
@@ -53,6 +55,7 @@ class IncludedStackMetadata:
     files: tuple[str, ...] = ()
     source: str = ""
     ignore_rules: tuple[IgnoreRule, ...] = ()
+    variables: SubstitutedValues = field(default_factory=SubstitutedValues)
 
     def update_assumptions(self, tree: YamlNode, *, is_load_given: bool) -> IncludedStackMetadata:
         """Return a copy whose `assumptions` lists only the estimated values that are still in use.
@@ -128,6 +131,7 @@ def merge_stack_into_scenario(
         stack.files,
         source,
         tuple(stack.ignore_rules),
+        stack.variables,
     )
 
 

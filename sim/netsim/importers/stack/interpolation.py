@@ -16,7 +16,9 @@ from typing import Any
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
+from netsim.scenario.named_files import may_read
 from netsim.scenario.problems import PathTuple, ScenarioError
+from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
 _VARIABLE_EXPRESSION_PATTERN = r"[_a-zA-Z][_a-zA-Z0-9]*(?::?[-?][^}]*)?"
@@ -43,6 +45,7 @@ class VariableInterpolator:
         unset_variable_paths: The paths of all uses of these variables.
         missing_required_variables: The variables without a value that are marked with `?` or `:?`,
             or that a constraint or mount needs.
+        substituted: The values that were used.
     """
 
     values: Mapping[str, str]
@@ -50,6 +53,7 @@ class VariableInterpolator:
     unset_variables: dict[str, YamlNode] = field(default_factory=dict)
     unset_variable_paths: dict[str, list[PathTuple]] = field(default_factory=dict)
     missing_required_variables: list[str] = field(default_factory=list)
+    substituted: SubstitutedValues = field(default_factory=SubstitutedValues)
 
     def interpolate(self, node: YamlNode, path: PathTuple = ()) -> YamlNode:
         """Return a copy of a YAML tree with its `${VARIABLE}` references replaced by their values.
@@ -81,7 +85,7 @@ class VariableInterpolator:
         Variables that the `.env` file in `folder` defines get a separate warning, because `docker
         stack deploy` does not read that file.
         """
-        dotenv = read_env_file(os.path.join(folder, ".env"))
+        dotenv = read_dotenv(folder)
         in_dotenv = [name for name in self.unset_variables if name in dotenv]
         others = [name for name in self.unset_variables if name not in dotenv]
         if in_dotenv:
@@ -121,15 +125,13 @@ class VariableInterpolator:
                 )
                 return ""
             filled, missing = self._evaluate_expression(name, node)
+            if (variable := re.split(r"\W", name)[0]) in self.values:
+                self.substituted.setdefault((node.file, node.line), {})[variable] = filled
             if missing or name in self.unset_variables:
-                empty.append(re.split(r"\W", name)[0])
+                empty.append(variable)
             if name in self.unset_variables:
                 self.unset_variable_paths.setdefault(name, []).append(path)
-            fix = message(
-                "stack_fix.export",
-                from_dotenv=False,
-                variables=self.missing_required_variables[-1:],
-            )
+            fix = message("stack_fix.export", from_dotenv=False, variables=[variable])
             error = (f"{format_key_path_like_docker(path)}: {missing}", fix) if missing else None
             return filled
 
@@ -192,6 +194,11 @@ def _insert_placeholder(text: str, path: PathTuple, variable: str) -> str | None
         return f"{rule} {value}" if rule.endswith(("==", "!=")) else None
     is_mount = path[0] == "services" and path[2:-1] == ("volumes",)
     return f"/{name}{text}" if is_mount and text.startswith(":/") else None
+
+
+def read_dotenv(folder: str) -> dict[str, str]:
+    """Read the `.env` file in a directory, unless it is a link that leaves the repository."""
+    return read_env_file(path) if may_read(path := os.path.join(folder, ".env"), folder) else {}
 
 
 def read_env_file(path: str) -> dict[str, str]:

@@ -24,6 +24,7 @@ from netsim.importers.stack.deploy_checks import (
     FINDING_EMPTY_SECRET,
     find_deploy_errors,
     find_empty_secrets,
+    merge_missing_variables,
     summarize_deploy_errors,
 )
 from netsim.importers.stack.entry_points import build_call_tree
@@ -104,6 +105,10 @@ def collect_findings(
             stack.ignore_rules,
         )
     )
+    unique = [
+        stack.variables.hide_in_finding(each) if each.severity == "error" else each
+        for each in merge_missing_variables(stack, unique)
+    ]
     first = {FINDING_REFUSED_BY_DOCKER: 0, FINDING_EMPTY_SECRET: 1, "external-resource": 2}
     return [
         *drop_ignored_findings(summarize_deploy_errors(stack, unique), stack.ignore_rules),

@@ -30,6 +30,7 @@ from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
+from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.validation.file_kind import reject_non_scenario_file
 from netsim.scenario.yaml_tree import (
     YamlEntry,
@@ -63,6 +64,7 @@ class Stack:
         parts: If this combines several stacks on one swarm, those stacks by name.
         origins: The one of those stacks that each service comes from.
         repository: The files around the stack file. Each of `parts` has its own.
+        variables: The values that the files got from the environment.
     """
 
     files: tuple[str, ...]
@@ -81,6 +83,7 @@ class Stack:
     #: Holds the result of `list_proxies`, which parses files.
     proxy_cache: dict[str, Any] | None = field(default=None, init=False, compare=False)
     repository: Repository = field(default_factory=Repository)
+    variables: SubstitutedValues = field(default_factory=SubstitutedValues)
 
     @property
     def folder(self) -> str:
@@ -199,6 +202,7 @@ def parse_stack(
         unread,
         misspelled,
         repository=repository,
+        variables=interpolator.substituted,
     )
 
 

@@ -17,6 +17,7 @@ from netsim.importers.stack.normalize import (
 )
 from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.service import StackService
+from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.yaml_tree import YamlEntry
 
 
@@ -42,7 +43,17 @@ def combine_stacks(stacks: Mapping[str, Stack]) -> Stack:
     ]
     files = tuple(file for stack in stacks.values() for file in stack.files)
     sections = {"networks": networks, "volumes": {}, "configs": {}, "secrets": {}}
-    return Stack(files, services, sections, (), ignore_rules=rules, parts=stacks, origins=origins)
+    used = SubstitutedValues(x for stack in stacks.values() for x in stack.variables.items())
+    return Stack(
+        files,
+        services,
+        sections,
+        (),
+        ignore_rules=rules,
+        parts=stacks,
+        origins=origins,
+        variables=used,
+    )
 
 
 def _get_network_name(prefix: str, stack: Stack, key: str) -> str:

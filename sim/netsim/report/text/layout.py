@@ -32,7 +32,7 @@ def wrap(text: str, prefix: str = " " * INDENT_COLUMNS) -> str:
     """
     text = _UNBREAKABLE_PATTERN.sub(lambda match: match[0].replace(" ", _PLACEHOLDER), text)
     return textwrap.fill(
-        text,
+        text.replace(" ::", f"{_PLACEHOLDER}::"),  # It would start a GitHub workflow command.
         max(get_output_width(), len(prefix) + 30),
         initial_indent=prefix,
         subsequent_indent=" " * len(prefix),

@@ -1,0 +1,46 @@
+"""Keeps the values of environment variables, which can be secrets, out of error messages."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import Any
+
+from netsim.core.messages import Message
+from netsim.scenario.findings import Finding
+from netsim.scenario.problems import Problem
+
+#: Shorter text, such as a replica count, also occurs in messages by chance.
+MIN_HIDDEN_LENGTH = 4
+
+
+class SubstitutedValues(dict[tuple[str, int], dict[str, str]]):
+    """The names and values of the variables that were substituted, by file and line."""
+
+    def hide_in_problem(self, problem: Problem) -> Problem:
+        """Return a problem with `${NAME}` in place of each value on its line."""
+        values = self.get((problem.file, problem.line), {})
+        text, help = _hide((problem.message, problem.help), values)
+        return replace(problem, message=text, help=help)
+
+    def hide_in_finding(self, finding: Finding) -> Finding:
+        """Return a finding with `${NAME}` in place of each value on its line."""
+        values = self.get((finding.file, finding.line), {})
+        detail, remedy = _hide((finding.detail, finding.remedy), values)
+        return finding.model_copy(update={"detail": detail, "remedy": remedy})
+
+
+def _hide(item: Any, values: dict[str, str]) -> Any:
+    if isinstance(item, tuple):
+        return tuple(_hide(each, values) for each in item)
+    if isinstance(item, Message):
+        return Message(code=item.code, params={k: _hide(x, values) for k, x in item.params.items()})
+    for name, value in values.items() if isinstance(item, str) else ():
+        # A message can quote one field of a value, or shorten it.
+        shortened = [word for word in re.findall(r"(\w+)(?:\.\.\.|…)", item) if word in value]
+        parts = [
+            x for x in (value, *re.split(r"\W", value), *shortened) if x[MIN_HIDDEN_LENGTH - 1 :]
+        ]
+        if pattern := "|".join(map(re.escape, sorted(parts, key=len, reverse=True))):
+            item = re.sub(pattern, f"${{{name}}}", item, flags=re.IGNORECASE)
+    return item
