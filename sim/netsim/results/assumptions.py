@@ -54,13 +54,15 @@ def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
 def _describe_imported_clients(scenario: Scenario) -> Iterator[Message]:
     """Yield the client settings of an imported scenario, which no stack file specifies."""
     clients = group_by_key(
-        ((load.connection.kind == "pool" and load.connection.size, load.timeout), name)
+        ((load.connection.max_kept_connections, load.connection.new_share, load.timeout), name)
         for name, load in scenario.load.items()
         if scenario.assumptions and load.bulk is None and load.datagram is None
     )
-    for (pool, timeout_ps), names in clients.items():
+    for (pool, new_share, timeout_ps), names in clients.items():
         timeout_s = timeout_ps and timeout_ps / PS_PER_S
-        yield message("modeling.client", workloads=names, pool=int(pool), timeout_s=timeout_s)
+        yield message(
+            "modeling.client", workloads=names, pool=pool, new_share=new_share, timeout_s=timeout_s
+        )
 
 
 def _describe_assumed_pools(scenario: Scenario) -> Iterator[Message]:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Name of the service that an importer adds for a reverse proxy in another stack.
 EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
@@ -26,3 +26,32 @@ class Assumption(NamedTuple):
     low: str
     high: str
     reason: str
+
+
+GuessKind = Literal["proxy", "label", "role", "stop", "startup", "client"]
+
+
+class Guess(NamedTuple):
+    """A fact about the user's system that has a few possible values, of which netsim chose one.
+
+    Attributes:
+        kind: What the fact is about.
+        paths: The scenario keys that state it. Setting them confirms it.
+        values: The chosen value and then its alternatives, as `--set` takes them.
+        implied: Further `--set` options that come with the alternatives.
+    """
+
+    kind: GuessKind
+    paths: tuple[PathTuple, ...]
+    values: tuple[str, ...]
+    implied: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def subject(self) -> str:
+        """The service, label or first workload that it is about."""
+        return str(self.paths[0][-1 if self.kind == "label" else 1])
+
+    def to_overrides(self, value: str) -> dict[str, str]:
+        """Return the `--set` options that state one of its values."""
+        implied = dict(self.implied) if value != self.values[0] else {}
+        return dict.fromkeys(map(format_key_path, self.paths), value) | implied

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator
 
 from netsim.core.messages import message
@@ -52,7 +51,7 @@ def find_ineffective_schedulers(scenario: Scenario) -> Iterator[Finding]:
     reconnected = {
         resolve_target_to_endpoint(scenario, target, source)
         for _, source, client in iter_clients(scenario)
-        if (client.connection.max_requests_per_connection or math.inf) < _LONG_LIVED_REQUEST_COUNT
+        if client.connection.connects_per_request > 1 / _LONG_LIVED_REQUEST_COUNT
         for target in list_targets(client.to)
     }
     for name, service in scenario.services.items():

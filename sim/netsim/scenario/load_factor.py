@@ -35,7 +35,9 @@ def scale_scenario_load(
     if not (factor > 0 and math.isfinite(factor)):
         raise ValueError(f"the load factor must be positive, got {factor:g}")
     load = {
-        name: _scale_workload(workload, factor) if only is None or name in only else workload
+        name: _scale_workload(workload, factor).fit_pool_to_rate()
+        if only is None or name in only
+        else workload
         for name, workload in scenario.workloads.items()
     }
     scaled = scenario.with_workloads(load)

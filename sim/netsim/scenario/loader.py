@@ -13,12 +13,13 @@ from typing import Literal, Protocol
 from pydantic import ValidationError
 
 from netsim.scenario.aliases import resolve_network_aliases
-from netsim.scenario.assumptions import Assumption
+from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.call_graph import resolve_node_port_targets
 from netsim.scenario.clients import find_ineffective_schedulers, find_misleading_client_defaults
 from netsim.scenario.default_network import attach_default_network
 from netsim.scenario.engine_versions import convert_float_to_release_string
 from netsim.scenario.findings import Finding
+from netsim.scenario.guesses import list_guesses
 from netsim.scenario.hostnames import replace_hostnames_with_node_names
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings, read_ignore_rules
 from netsim.scenario.key_paths import apply_overrides
@@ -77,6 +78,10 @@ class IncludedStack(Protocol):
     @property
     def assumptions(self) -> tuple[Assumption, ...]:
         """The scenario values that the importer estimated and marked with `# assumed` comments."""
+
+    @property
+    def guesses(self) -> tuple[Guess, ...]:
+        """The discrete values that the importer chose."""
 
     @property
     def variables(self) -> SubstitutedValues:
@@ -145,7 +150,7 @@ def parse_scenario(
     scenario._tree, scenario._source = tree, source
     scenario = apply_presets(resolve_node_port_targets(scenario))
     scenario = inherit_proxy_sizes(replace_values(scenario, speeds))
-    scenario = scenario.with_workloads(scenario.load)
+    scenario = scenario.with_workloads({k: x.fit_pool_to_rate() for k, x in scenario.load.items()})
 
     all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()
     scenario._sha256 = hashlib.sha256(all_text.encode("utf-8", "surrogatepass")).hexdigest()
@@ -163,6 +168,7 @@ def parse_scenario(
     ]
     if stack is not None:
         scenario._assumptions = stack.assumptions
+        scenario._guesses = list_guesses(scenario, stack.guesses)
         rules, findings = [*stack.ignore_rules, *rules], [*stack.findings, *findings]
     scenario._ignore_rules = tuple(rules)
     scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))

@@ -72,6 +72,12 @@ class Program(NamedTuple):
         """Whether two copies must never run at once, as with a scheduler of periodic jobs."""
         return bool(self.facts.get("singleton"))
 
+    def is_stop_guessed(self, options: Mapping[str, object]) -> bool:
+        """Return whether neither its preset nor `options` say what the stop signal does to it."""
+        entry = self.facts.get("image.shutdown_time")
+        depends_on_code = entry and "sigterm_handler" in entry.get("formula", "")
+        return "sigterm_handler" not in options if depends_on_code else not entry
+
     def parse_option(self, name: str, text: str) -> int | str | None:
         """Parse the value of the option `name`, such as a worker count. None if invalid."""
         option = self.facts["options"][name]
@@ -164,27 +170,32 @@ def merge_program_files(*names: str) -> dict[str, Any]:
 
 
 @cache
-def identify_program(image: str, service: str = "", software: str | None = None) -> Program:
+def identify_program(
+    image: str, service: str = "", software: str | None = None, role: str | None = None
+) -> Program:
     """Identify what a service runs. An unknown program is taken to be a custom application.
 
     Args:
         image: An image reference, with or without registry, tag and digest.
         service: The name of the service, which can show the role of a custom image.
         software: The name of the program, if it is known. It takes precedence over the image.
+        role: Its role, if that is known. It takes precedence over the name of the service.
     """
     name = "" if software == DISABLED_PRESET_NAME else software or _find_program_for_image(image)
-    role = merge_program_files(name).get("role")
+    by_image = list(_match_image_families(image))
+    stated = [(role, name)] if role and role != "app" else []
+    role = merge_program_files(name).get("role", role)
     matches = (
         (family, part)
-        for family, part in (*_match_image_families(image), *_match_name_families(service))
+        for family, part in (*by_image, *_match_name_families(service), *stated)
         if role in (None, merge_program_files("app", family)["role"])
     )
     family, product = next(matches, ("", name))
     facts = merge_program_files("app", name, family)
-    files = [
-        load_program_files()[each] for each in _list_inherited_program_files("app", name, family)
-    ]
-    cost_basis = [file["description"] for file in files if "cost" in file][-1]
+    # A gateway in Java costs what Java does, and not what nginx does.
+    costed = ("app", name) if name and (family, product) not in by_image else ("app", name, family)
+    files = [load_program_files()[each] for each in _list_inherited_program_files(*costed)]
+    facts["cost"], cost_basis = [(x["cost"], x["description"]) for x in files if "cost" in x][-1]
     if name:
         facts["description"] = load_program_files()[name]["description"]
     if software == DISABLED_PRESET_NAME:
@@ -198,7 +209,7 @@ def identify_endpoint(scenario: Scenario, name: str) -> Program:
     The evidence is its `software` setting, its image and its name.
     """
     spec = scenario.services.get(name) or scenario.containers[name]
-    return identify_program(spec.image.name, name, spec.software)
+    return identify_program(spec.image.name, name, spec.software, getattr(spec, "role", None))
 
 
 def parse_image_version(image: str) -> tuple[float, ...]:

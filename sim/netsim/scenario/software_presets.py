@@ -19,7 +19,6 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.call_graph import (
     iter_endpoint_calls,
@@ -40,18 +39,18 @@ from netsim.scenario.schema.client import merge_client_settings
 from netsim.scenario.schema.connection import drop_pool_for_channel
 from netsim.scenario.schema.events import OperationSpec, parse_service_update
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import EndpointSpec, Image
+from netsim.scenario.schema.services import (
+    MIN_DRAIN_TIME_PS,
+    UNLIMITED_DRAIN_TIMEOUT,
+    EndpointSpec,
+    Image,
+)
 from netsim.scenario.schema.software import (
     AppliedPreset,
     PresetValue,
 )
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.schema.work import CallSpec
-
-#: A graceful shutdown takes at least this long, which lets the last responses reach their clients.
-MIN_DRAIN_TIME_PS = PS_PER_S
-#: For a program that waits for its last request until it is killed.
-UNLIMITED_DRAIN_TIMEOUT = "24h"
 
 #: Values in scenario notation, by key.
 _ValuesByKey = dict[str, Any]
@@ -184,6 +183,8 @@ def _apply_to_operation(scenario: Scenario, operation: OperationSpec) -> Operati
             # The stop signal takes the same path, such as through a shell.
             time_ps = old.shutdown_time
             image["shutdown_time"] = "never" if time_ps is None else format_exact_duration(time_ps)
+            if old.drain_timeout and "shutdown_time" not in changes["image"]:
+                image["drain_timeout"] = format_exact_duration(old.drain_timeout)
         if defaults := {key: value for key, value in image.items() if value != "never"}:
             updates[name] = changes | {"image": defaults | changes["image"]}
     return operation.model_copy(update={"update": updates}) if updates else operation

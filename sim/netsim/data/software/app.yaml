@@ -17,3 +17,8 @@ wakeup_fraction:
   source: >-
     measured (low confidence): 0.7 ms of 3 ms, the median saving at saturation of programs of any
     runtime that take less than 5 ms per request
+slow_startup:
+  value: 10s
+  source: >-
+    assumed (low confidence): how much longer a start can take than the preset says, as with a
+    migration or a busy node

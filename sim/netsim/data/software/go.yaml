@@ -5,7 +5,7 @@ images: [consul*, vault*, prometheus*, alertmanager*, victoria*, thanos*, minio*
 variables: [GOMAXPROCS]
 open_files: 524288  # Package os raises the soft limit since Go 1.19.
 image.shutdown_time:
-  formula: "{'true': 'drain', 'false': '0s'}.get(sigterm_handler)"
+  formula: "'drain' if sigterm_handler == 'true' else '0s'"
   after_last_request: 0s
   source: >-
     documented in os/signal: without a handler, the runtime exits at once; a handler is assumed to
@@ -14,12 +14,10 @@ calls.dns:
   value: {next_address: 15s}
   source: >-
     measured with Go 1.26 and two addresses, between which net/http divides its dial timeout of 30 s
-source_files: [main.go, 'cmd/{}/main.go', cmd/main.go, cmd/server/main.go, cmd/api/main.go]
 options:
   sigterm_handler:
     pattern: (true|false)
-    in_source: {'true': '\.SIGTERM', 'false': 'signal\.Notify|ListenAndServe'}
-    source: found in the main source file
+    source: stated by the user
   gomaxprocs:
     variables: [GOMAXPROCS]
     source: >-

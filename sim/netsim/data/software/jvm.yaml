@@ -12,12 +12,21 @@ image.startup_cpu:
   source: >-
     estimated (low confidence). Class loading and compilation keep a CPU busy during the whole
     start, so a CPU limit prolongs it (confluentinc/cp-demo#289, moby/moby#34126)
+image.shutdown_time:
+  formula: "'drain' if sigterm_handler == 'true' else '0s'"
+  after_last_request: 0s
+  source: >-
+    documented in java.lang.Runtime: the JVM runs its shutdown hooks and exits; a hook is assumed to
+    wait for the requests
 calls.dns:
   value: {cache: 30s}
   source: >-
     measured with the HttpClient of Java 25: 60 of 60 connections went to one address, which it
     keeps for 30 s, even if that refuses them
 options:
+  sigterm_handler:
+    pattern: (true|false)
+    source: stated by the user
   max_threads:
     flags: [-Dserver.tomcat.threads.max]
     directive: 'server\.tomcat\.(?:threads\.max|max-threads)'

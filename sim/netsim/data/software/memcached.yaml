@@ -8,3 +8,4 @@ work.backlog:
 image.startup_cpu:
   formula: "'50ms' if is_imported else none"
   source: assumed for an imported service (low confidence)
+image.shutdown_time: {value: 800ms, source: measured as PID 1}

@@ -6,13 +6,14 @@ measured_on: Node 20.20.2 on Debian 12
 image.startup_time: {value: 700ms, source: measured}
 image.startup_cpu: {value: 250ms, source: "measured with a minimal application"}
 image.shutdown_time:
-  formula: "'drain' if sigterm_handler == 'true' else 'never'"
+  formula: >-
+    'drain' if sigterm_handler == 'true' or (framework == 'next' and not sigterm_handler) else 'never'
   after_last_request: 0s
   source: >-
     measured: without a SIGTERM handler, it keeps serving until it is killed; a handler is assumed
     to close the server and to wait for its requests
 image.keeps_connections:
-  formula: "'busy' if framework and sigterm_handler == 'true' else none"
+  formula: "'busy' if framework == 'next' or (framework and sigterm_handler == 'true') else none"
   source: >-
     measured with Next.js 16.5.3 and Fastify 5.12.10: a connection that is busy at the signal stays
     open until the process is killed. Fastify answers a further request on it with status 503,
@@ -30,12 +31,7 @@ source_files: ['src/{}.ts', '{}.ts', 'src/{}.js', package.json]
 options:
   sigterm_handler:
     pattern: (true|false)
-    default: 'false'
-    in_source:
-      'true': '[''"]SIGTERM[''"]|enableShutdownHooks|"(next|nuxt|@sveltejs/adapter-node|@adonisjs/core|close-with-grace|@godaddy/terminus)":'
-    source: >-
-      found in the main source file, or implied by a framework in package.json (measured for Next.js
-      16.5.3, documented for the others)
+    source: stated by the user. Of the frameworks, Next.js 16.5.3 was measured to have one
   framework:
     pattern: (next|fastify)
     in_source: {next: '"next":', fastify: '"fastify":'}

@@ -16,3 +16,4 @@ work.workers:
   formula: max_threads
   source: >-
     documented: each thread handles one request at a time
+image.shutdown_time: {value: 600ms, source: measured as PID 1}

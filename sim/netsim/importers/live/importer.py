@@ -62,6 +62,7 @@ def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
     """Replace the assumed nodes of an imported stack with those of a swarm."""
     draft = plain.draft
     draft.nodes, remarks = build_node_groups(swarm)
+    draft.choices = {path: each for path, each in draft.choices.items() if path[0] != "nodes"}
     draft.assumptions = [
         assumption for assumption in draft.assumptions if assumption.path[0] != "nodes"
     ]

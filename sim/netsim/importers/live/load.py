@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, cast
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.time_units import PS_PER_S
@@ -92,7 +92,8 @@ def apply_recorded_load(
             settings["response_size"] = f"{round(traffic.response_bytes)}B"
         if traffic.connections:
             each = round(traffic.requests / traffic.connections)
-            settings["connection"] = "new" if each < 2 else {"pool": 1000, "requests": each}
+            pool = {k: v for k, v in cast(Any, settings["connection"]).items() if k != "new_share"}
+            settings["connection"] = "new" if each < 2 else pool | {"requests": each}
         if load is None and traffic.rate_doubt:
             draft.record_assumption(f"load.{name}.rate", str(settings["rate"]), traffic.rate_doubt)
         elif load is None and rate:

@@ -1,4 +1,4 @@
-"""Finds options that only an application's source code shows, such as a SIGTERM handler."""
+"""Finds options that only an application's source code shows, such as its framework."""
 
 from __future__ import annotations
 

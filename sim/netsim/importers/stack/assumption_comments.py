@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import Any
 
 from netsim.core.grouping import group_by_key
 from netsim.core.units import UnitError, parse_duration
-from netsim.scenario.assumptions import Assumption
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess, GuessKind
+from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.yaml_tree import YamlNode
@@ -18,6 +20,13 @@ from netsim.scenario.yaml_tree import YamlNode
 _ASSUMPTION_COMMENT_PATTERN = re.compile(
     r"^(.*?)# (?:assumed|guess) (\S+)(?: \((\S+) to ([^)]+)\))?: (.*)$"
 )
+_CHOICE_COMMENT_PATTERN = re.compile(r"^# assumed (\S+) in (\[.{1,9999}\])$", re.MULTILINE)
+#: The only keys that such a comment can vary.
+_CHOICE_KEYS: dict[GuessKind, tuple[str, ...]] = {
+    "proxy": ("services", EXTERNAL_PROXY_SERVICE_NAME, "software"),
+    "label": ("nodes", "*", "labels", "*"),
+    "client": ("load", "*", "connection", "new_share"),
+}
 
 
 def format_assumption_comment(assumption: Assumption) -> str:
@@ -49,6 +58,18 @@ def parse_assumptions(text: str, tree: YamlNode) -> tuple[Assumption, ...]:
         if path:
             assumptions.append(Assumption(path, value, low or value, high or value, reason))
     return tuple(assumptions)
+
+
+def parse_guesses(text: str, tree: YamlNode) -> Iterator[Guess]:
+    """Yield the guesses that `# assumed KEY in [VALUE, ...]` marks, if KEY has the first value."""
+    lists = dict(_CHOICE_COMMENT_PATTERN.findall(text))
+    for kind, pattern in _CHOICE_KEYS.items():
+        for path, node in tree.find_all(*pattern):
+            with suppress(LookupError, ValueError, RecursionError):
+                values = json.loads(lists[format_key_path(path)])
+                if values[0] == node.to_python():
+                    texts = map(json.dumps if kind == "label" else str, values)
+                    yield Guess(kind, (path,), tuple(texts))
 
 
 def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario | None:

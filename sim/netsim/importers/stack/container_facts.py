@@ -50,6 +50,14 @@ def infer_stop_behavior(stack: Stack, service: StackService) -> StopBehavior | N
     return find_stop_behavior(service.process, program, signal, has_handler=shutdown != "never")
 
 
+def guess_stop_below_parent(stack: Stack, service: StackService) -> str | None:
+    """Return the guessed `shutdown_time`, if a parent process or a signal leaves it uncertain."""
+    stop, options = infer_stop_behavior(stack, service), read_service_options(stack, service).values
+    if stop and stop.cause == "no_handler" and identify_service(service).is_stop_guessed(options):
+        return "0s"
+    return "drain" if stop and stop.outcome == "unknown" else None
+
+
 def list_container_facts(stack: Stack, service: StackService) -> list[ContainerFact]:
     """Return what is known about a service's container. Paths start at the stack file."""
     folder = service.files.repository.folder

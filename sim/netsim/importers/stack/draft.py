@@ -43,6 +43,7 @@ class ScenarioDraft:
         origin: What a scenario without stack files was imported from.
         capacities: The CPUs and workers that each service of the stack has in total.
         duration_s: The duration of a run.
+        choices: The guessed value of some keys, followed by its alternatives.
     """
 
     nodes: dict[str, dict[str, object]]
@@ -62,6 +63,7 @@ class ScenarioDraft:
     origin: str = "a running swarm"
     capacities: dict[str, ServiceCapacity] = field(default_factory=dict)
     duration_s: int = 20
+    choices: dict[PathTuple, list[object]] = field(default_factory=dict)
 
     @property
     def external_rps(self) -> float:

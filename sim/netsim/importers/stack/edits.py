@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from netsim.core.yaml_edit import KeyPath, Span, YamlEditError, parse_spans, set_value
+from netsim.importers.stack.health_probes import find_health_probe
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, read_service_options
 from netsim.importers.stack.service import StackService
@@ -32,9 +33,11 @@ _NETWORK_KEYS: dict[str, KeyPath] = {
     "encrypted": ("driver_opts", "encrypted"),
     "subnet": ("ipam", "config", 0, "subnet"),
 }
-#: The first version of the file format that has all keys that netsim writes.
-VERSION_WITH_ALL_KEYS = "3.8"
+#: The first versions of the file format that have all keys that netsim writes, without and with
+#: `start_interval`.
+VERSION_WITH_ALL_KEYS, VERSION_WITH_START_INTERVAL = "3.8", "3.12"
 _DEFAULT_VALUE_PATTERN = re.compile(r"(\$\{\w+:?-)[^${}]*\}")
+_PROVIDER_PREFIX_PATTERN = re.compile(r"traefik\.(docker|swarm)\.")
 _SHORT_PORT_PATTERN = re.compile(r"(\d+|\$\{[^{}]*\}):(\d+|\$\{[^{}]*\})(?:/(\w+))?")
 
 
@@ -87,7 +90,15 @@ class StackEditor:
             self._publish_in_ingress_mode(stack, root)
         elif key in (("work", "workers"), ("work", "threads")):
             return self._scale_processes(stack, root, service, scale)
-        elif key[0] in (*_DEPLOY_KEYS, *_SERVICE_KEYS) and key != ("healthcheck",):
+        elif key == ("healthcheck",):
+            if service.healthcheck or not (test := find_health_probe(self.stack, service)):
+                raise YamlEditError("no command for a health check is known")
+            self._set(stack, (*root, *key, "test"), json.dumps(test))
+            for option, node in parse_spans(text).list_children().items():
+                self._set(stack, (*root, *key, option), node.source)
+        elif key[0] == "sysctls":
+            self._set_pair(stack, (*root, "sysctls"), f"net.ipv4.{key[1]}", text)
+        elif key[0] in (*_DEPLOY_KEYS, *_SERVICE_KEYS):
             text = re.sub(r"(?<=\d[KMG])i?B$", "", text) if key[-1] == "memory" else text
             text = json.dumps(text.strip('"')) if key[-1] == "cpus" else text
             self._set(stack, (*root, *("deploy",) * (key[0] in _DEPLOY_KEYS), *key), text)
@@ -96,7 +107,19 @@ class StackEditor:
         return True
 
     def set_label(self, service: str, label: str, value: str) -> None:
-        """Give a service a label under `deploy`, where Swarm's proxies look for it."""
+        """Give a service a label under `deploy`, where Swarm's proxies look for it.
+
+        Traefik ignores a service that mixes `traefik.docker` and `traefik.swarm` labels, so the
+        prefix that the service already uses replaces that of `label`.
+
+        Raises:
+            YamlEditError: The service has no labels for Traefik.
+        """
+        keys = " ".join(self.stack.services[service].get_mapping_at_path("deploy", "labels"))
+        if "traefik." not in keys:
+            raise YamlEditError("Traefik does not find this service by its labels")
+        if used := _PROVIDER_PREFIX_PATTERN.search(keys):
+            label = _PROVIDER_PREFIX_PATTERN.sub(used[0], label)
         stack, root = self._locate_service(service)
         self._set_pair(stack, (*root, "deploy", "labels"), label, value)
 
@@ -104,7 +127,8 @@ class StackEditor:
         """Give all files that declare a `version` one that has all keys that netsim writes."""
         for path in map(os.path.realpath, self.stack.files):
             if parse_spans(self.texts[path]).find(("version",)):
-                text = f'"{VERSION_WITH_ALL_KEYS}"'
+                is_recent = any("start_interval" in each for each in self.texts.values())
+                text = f'"{VERSION_WITH_START_INTERVAL if is_recent else VERSION_WITH_ALL_KEYS}"'
                 self.texts[path] = set_value(self.texts[path], ("version",), text)
 
     def _locate_service(self, name: str) -> tuple[Stack, KeyPath]:

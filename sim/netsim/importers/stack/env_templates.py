@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 from netsim.importers.repository.files import Repository
 from netsim.importers.stack.conventions import get_pattern, is_named_like
@@ -48,7 +49,8 @@ def iter_template_variables(
             for name in shared
             for path in stack.unset_variable_paths.get(name, ())
         )
-        variables |= _read_template(repository, path) or ({} if is_for_stack else fallback)
+        is_apart = is_for_stack or _copies_only_subfolders(repository, service)
+        variables |= _read_template(repository, path) or ({} if is_apart else fallback)
     variables = {key: node for key, node in variables.items() if key not in environment}
     for key, node in shared.items():
         uses = (path[:2] for path in stack.unset_variable_paths.get(key, ()))
@@ -58,6 +60,16 @@ def iter_template_variables(
             variables[key] = node
     yield from (
         each for each in variables.items() if not get_pattern("browser_variable").search(each[0])
+    )
+
+
+def _copies_only_subfolders(repository: Repository, service: StackService) -> bool:
+    """Return whether a service's Dockerfile shows that its image lacks the project's `.env`."""
+    sources = [os.path.abspath(each.source) for each in service.files.layers if each.source]
+    return bool(service.built_image and sources) and not any(
+        ".env" in os.path.basename(each)
+        or Path(os.path.abspath(repository.folder)).is_relative_to(each)
+        for each in sources
     )
 
 

@@ -10,7 +10,7 @@ import itertools
 import math
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, cast
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.units import parse_events_per_second, parse_memory
@@ -46,14 +46,18 @@ from netsim.importers.stack.translate import (
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.scenario.engine_versions import get_default_release, get_engine_behavior_value
 from netsim.scenario.programs import identify_program
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.targets import Target
 
 #: Assumed load in req/s, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_RPS, DEFAULT_LLM_RPS = 50.0, 1.0
 #: Assumed client timeout, for ordinary stacks and for stacks that serve a language model.
 DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
-#: Assumed connections of all external clients, and of each task of a background worker.
-EXTERNAL_CLIENT_POOL_SIZE, WORKER_CONNECTION_POOL_SIZE = 1000, 10
+#: The clients with which the swarm lab validates updates and crashes: half of the requests open a
+#: connection, and the others reuse one that has been idle for 4 s.
+DEFAULT_CLIENT = {"new_share": "50%", "reuse_interval": "4s"}
+#: Assumed connections of each task of a background worker.
+WORKER_CONNECTION_POOL_SIZE = 10
 #: All simulated nodes report this platform.
 _ASSUMED_NODE_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
 #: Assumed share of a proxy's requests that goes to all dashboards and tools together, in percent.
@@ -90,6 +94,7 @@ def build_scenario_draft(
             reason,
             (str(max(2, machines.min_cores)), str(max(16, int(cores)))),
         )
+    draft.choices |= machines.label_choices
     tree = build_call_tree(stack, graph, machines.unschedulable_services)
     _add_services(draft, stack, translator, tree)
     _add_external_services(draft, stack, translator)
@@ -107,6 +112,8 @@ def build_scenario_draft(
     if models:
         for settings in draft.load.values():
             settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
+            if settings["from"] == "outside":  # A connection is busy for much longer.
+                cast(Any, settings["connection"])["reuse_interval"] = DEFAULT_LLM_CLIENT_TIMEOUT
     _apply_replica_sets_to_draft(draft)
     _add_header_remarks(draft, stack, tree)
     return draft
@@ -346,7 +353,9 @@ def _fit_load_to_limits(
         limit = min(settings.get("work.connections", math.inf), _get_open_file_limit(service) // 2)
         for workload in workloads:
             share = max(1, limit // max(1, clients))
-            workload["connection"]["pool"] = min(workload["connection"]["pool"], share)
+            key = "pool" if "pool" in workload["connection"] else "max_pool"
+            if share < workload["connection"].get(key, ConnectionPolicy.defaults().max_pool):
+                workload["connection"][key] = share
     if is_rate_assumed and draft.load:
         rate = sum(parse_events_per_second(each["rate"]) for each in draft.load.values())
         draft.scale_load(find_sustainable_rate(draft, draft.capacities, cores, rate) / rate)
@@ -464,11 +473,9 @@ def _add_workload(
         "from": source,
         "to": target,
         "rate": value,
-        "connection": {
-            "pool": EXTERNAL_CLIENT_POOL_SIZE
-            if source == "outside"
-            else WORKER_CONNECTION_POOL_SIZE
-        },
+        "connection": dict(DEFAULT_CLIENT)
+        if source == "outside"
+        else {"pool": WORKER_CONNECTION_POOL_SIZE},
         "timeout": DEFAULT_CLIENT_TIMEOUT,
     }
     if reason:
@@ -512,9 +519,10 @@ def _add_external_proxy_service(
         )
     traefik = list_proxies(stack).get(OUTER_TRAEFIK, StackProxy())
     upstreams = plan_upstreams(traefik, [e.service for e in entry_points], translator.names, {})
-    if any(each.settings for each in upstreams.values()):
-        draft.upstreams[EXTERNAL_PROXY_SERVICE_NAME] = upstreams
-        settings["software"] = "traefik"
+    draft.upstreams[EXTERNAL_PROXY_SERVICE_NAME] = upstreams
+    kinds = ["traefik", "proxy"] if upstreams else ["proxy", "traefik"]
+    settings["software"] = kinds[0]
+    draft.choices["services", EXTERNAL_PROXY_SERVICE_NAME, "software"] = [*kinds]
     draft.services[EXTERNAL_PROXY_SERVICE_NAME] = settings
     path = f"services.{EXTERNAL_PROXY_SERVICE_NAME}.work.cpu.exponential.mean"
     draft.record_assumption(path, value, "CPU time per request of a proxy", (low, high))

@@ -7,9 +7,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.core.messages import message
-from netsim.importers.stack.assumption_comments import parse_assumptions
+from netsim.importers.stack.assumption_comments import parse_assumptions, parse_guesses
 from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import infer_calls, list_proxies
+from netsim.importers.stack.container_facts import guess_stop_below_parent
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.interpolation import read_env_file
 from netsim.importers.stack.lint import collect_findings
@@ -18,8 +19,9 @@ from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.importers.stack.proxy_calls import apply_proxy_settings
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
-from netsim.scenario.assumptions import Assumption
+from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.findings import Finding
+from netsim.scenario.guesses import STOP_VALUES
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
 from netsim.scenario.problems import (
     Problem,
@@ -47,6 +49,7 @@ class IncludedStackMetadata:
         source: The path of the scenario.
         ignore_rules: The `x-netsim` rules in the stack files.
         variables: The values that the stack files got from the environment.
+        guesses: The discrete values that the importer chose.
     """
 
     text: str = ""
@@ -56,6 +59,7 @@ class IncludedStackMetadata:
     source: str = ""
     ignore_rules: tuple[IgnoreRule, ...] = ()
     variables: SubstitutedValues = field(default_factory=SubstitutedValues)
+    guesses: tuple[Guess, ...] = ()
 
     def update_assumptions(self, tree: YamlNode, *, is_load_given: bool) -> IncludedStackMetadata:
         """Return a copy whose `assumptions` lists only the estimated values that are still in use.
@@ -82,7 +86,13 @@ class IncludedStackMetadata:
             findings = tuple(
                 finding for finding in findings if finding.code != "missing-node-label"
             )
-        return replace(self, findings=findings + summary, assumptions=assumptions)
+        guesses = tuple(each for each in self.guesses if not _is_overridden(tree, each))
+        return replace(self, findings=findings + summary, assumptions=assumptions, guesses=guesses)
+
+
+def _is_overridden(tree: YamlNode, guess: Guess) -> bool:
+    node = tree.find(guess.paths[0])
+    return node.file.startswith("--") if node else guess.kind != "stop"
 
 
 def merge_stack_into_scenario(
@@ -96,17 +106,24 @@ def merge_stack_into_scenario(
         source: The path of the scenario. Stack files are found relative to it.
         problems: Receives the errors if a stack file cannot be read.
     """
-    assumptions = parse_assumptions(written, tree)
+    assumptions, guesses = parse_assumptions(written, tree), tuple(parse_guesses(written, tree))
+    for _, image in tree.find_all("services", "*", "image"):
+        if isinstance(image.value, str):  # `--set` can then confirm a guess about the image.
+            image.value = {"name": image.to_entry(image.value)}
     try:
         stack = _read_included_stack(tree, source)
     except ScenarioError as error:
         problems += error.problems
         return IncludedStackMetadata()
     if stack is None:
-        return IncludedStackMetadata(assumptions=assumptions)
+        return IncludedStackMetadata(assumptions=assumptions, guesses=guesses)
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
     services, networks = translator.translate_services(), translator.translate_networks()
+    for name, service in stack.services.items():
+        path = ("services", translator.names[name], "image", "shutdown_time")
+        if not tree.find(path) and (value := guess_stop_below_parent(stack, service)):
+            guesses += (Guess("stop", (path,), STOP_VALUES[value]),)
     _merge_section(tree, "services", services, findings)
     _merge_section(tree, "networks", networks, findings)
     _merge_replica_sets(tree, translator.translate_replica_sets(), services, findings)
@@ -132,6 +149,7 @@ def merge_stack_into_scenario(
         source,
         tuple(stack.ignore_rules),
         stack.variables,
+        guesses,
     )
 
 

@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
+from copy import deepcopy
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.service import StackService, parse_constraints
+from netsim.scenario.problems import PathTuple
 
 #: Assumed number of nodes and CPUs per node.
 DEFAULT_CLUSTER_SIZE = (3, 4)
@@ -38,12 +40,14 @@ class AssumedNodes:
         sizing_reasons: Why the groups have this size.
         unschedulable_services: The services whose constraints no real node can meet.
         min_cores: The fewest CPUs per node with which all reservations fit.
+        label_choices: The assumed value of each label, then those on the fewest and the most nodes.
     """
 
     groups: dict[str, dict[str, object]]
     sizing_reasons: list[str]
     unschedulable_services: list[str]
     min_cores: int
+    label_choices: dict[PathTuple, list[object]]
 
 
 class _PlacementRequirements(NamedTuple):
@@ -142,6 +146,11 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
     managers = (1 if count < MIN_NODES_WITH_WORKERS else 3) if has_workers else MAX_MANAGERS
     nodes = [_AssumedNode({_ROLE: "manager" if k < managers else "worker"}) for k in range(count)]
     _label_nodes_to_fit_constraints(nodes, demands, count if size else MAX_ASSUMED_NODES, managers)
+    # The label of a data store marks the node with its data, whichever services share it.
+    stores = (each for each in demands if identify_service(each.service).is_stateful)
+    pins = {pair for each in stores for pair in each.required.items() if ".labels." in pair[0]}
+    extremes = nodes, _spread_labels(nodes, demands, set())
+    nodes = _spread_labels(nodes, demands, pins)
     if len(nodes) > count:
         reasons = [f"the placement rules require {len(nodes)} nodes"]
     min_cores = math.ceil(
@@ -150,7 +159,8 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
     if size is None and min_cores > DEFAULT_CLUSTER_SIZE[1]:
         reasons.append(f"the reservations require {min_cores} CPUs per node")
     groups = _build_node_groups(nodes, cores if size else max(cores, min_cores))
-    return AssumedNodes(groups, reasons, [name for name in read if read[name] is None], min_cores)
+    choices = _list_label_choices(groups, *(_build_node_groups(each, cores) for each in extremes))
+    return AssumedNodes(groups, reasons, [x for x in read if read[x] is None], min_cores, choices)
 
 
 def _read_placement_requirements(service: StackService) -> _PlacementRequirements | None:
@@ -197,16 +207,34 @@ def _label_nodes_to_fit_constraints(
         for node in usable[:count]:
             node.claim(demand)
             node.host_ports |= demand.host_ports
-    # The label of a data store marks the node with its data. Other labels go on more nodes in turn.
+
+
+def _spread_labels(
+    nodes: list[_AssumedNode], demands: Sequence[_PlacementRequirements], kept: Set[tuple[str, str]]
+) -> list[_AssumedNode]:
+    """Return copies of the nodes that get the labels in turn, except those in `kept`."""
+    nodes = deepcopy(nodes)
     spreading = [
-        demand
-        for demand in demands
-        if _HOSTNAME not in demand.required and not identify_service(demand.service).is_stateful
+        each
+        for each in demands
+        if _HOSTNAME not in each.required and kept.isdisjoint(each.required.items())
     ]
     for demand in spreading * len(nodes):
         free = (node for node in nodes if node.can_satisfy(demand) and not node.satisfies(demand))
         if demand.required and (other := next(free, None)):
             other.claim(demand)
+    return nodes
+
+
+def _list_label_choices(*layouts: dict[str, dict[str, Any]]) -> dict[PathTuple, list[object]]:
+    """Return the distinct values that each label of the first node groups has in all of them."""
+    choices: dict[PathTuple, list[object]] = {}
+    for name, group in layouts[0].items():
+        for key in group.get("labels", ()):
+            alike = (x[name] for x in layouts if x.get(name, {}).get("count") == group["count"])
+            values = {repr(v): v for x in alike for v in [x.get("labels", {}).get(key, "other")]}
+            choices["nodes", name, "labels", key] = list(values.values())
+    return {path: values for path, values in choices.items() if values[1:]}
 
 
 def _compute_required_cpus_per_node(

@@ -22,6 +22,7 @@ from netsim.scenario.programs import (
     find_software_for_image,
     identify_program,
 )
+from netsim.scenario.schema.services import NAMED_ROLES
 from netsim.scenario.schema.software import DISABLED_PRESET_NAME, list_presets
 
 _CONFIG_FILE_NAME_PATTERN = re.compile(
@@ -82,10 +83,19 @@ def identify_service(service: StackService) -> Program:
     """
     if not service.program_cache:
         program = identify_program(
-            service.image, service.name, identify_software_from_settings(service)
+            service.image,
+            service.name,
+            identify_software_from_settings(service),
+            read_role(service),
         )
         service.program_cache.append(program)
     return service.program_cache[0]
+
+
+def read_role(service: StackService) -> str | None:
+    """Return a service's `x-netsim.role`, if that is a valid one."""
+    role = service.get_text_at_path(NETSIM_EXTENSION_KEY, "role")
+    return role if role in NAMED_ROLES else None
 
 
 def infer_service_role(service: StackService) -> str:

@@ -42,6 +42,7 @@ from netsim.importers.stack.storage import (
     classify_storage,
 )
 from netsim.scenario.health_commands import health_command_sends_request
+from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.schema.services import MAX_OPEN_FILES, MIN_OPEN_FILES, parse_constraint
 from netsim.scenario.schema.sysctls import Sysctls
 from netsim.scenario.schema.types import NAME_REGEX
@@ -141,6 +142,8 @@ class StackTranslator:
             yield "sysctls", _make_mapping_entry(locate("sysctls"), sysctls)
         if software := identify_software_from_settings(service):
             yield "software", service.node.to_entry(software)
+        if role := service.get_yaml_node_at_path(NETSIM_EXTENSION_KEY, "role"):
+            yield "role", role.to_entry(role.value)
         if options := read_service_options(self.stack, service).values:
             yield "software_options", _make_mapping_entry(service.node, options)
         program, storage = identify_service(service), classify_storage(self.stack, service)

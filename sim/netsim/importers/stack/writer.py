@@ -96,6 +96,7 @@ def format_draft_as_yaml_blocks(
         origin if files else f"# Imported from {draft.origin}.",
         '# Values marked "assumed" are estimates. Replace those that matter with measurements.',
         *(f"# {remark}." for remark in draft.header_comment_sentences),
+        *_format_choices(draft),
         "netsim: 1",
         f"name: {format_single_line_yaml(name)}",
         *([f"stack: {format_single_line_yaml(included.get('', included))}"] if files else []),
@@ -122,6 +123,18 @@ def format_draft_as_yaml_blocks(
     if draft.load:
         parts.append(_format_section("load", draft.load, assumptions, "rate"))
     return parts
+
+
+def _format_choices(draft: ScenarioDraft) -> Iterator[str]:
+    clients = {
+        ("load", name, "connection", "new_share"): [share, "100%", "0%"]
+        for name, each in draft.load.items()
+        if isinstance(policy := each.get("connection"), dict) and (share := policy.get("new_share"))
+    }
+    if choices := [*draft.choices.items(), *clients.items()]:
+        yield "# These keys may have another value. To confirm the first one, delete its line."
+    for path, values in choices:
+        yield f"# assumed {format_key_path(path)} in {json.dumps(values)}"
 
 
 def _format_swarm(draft: ScenarioDraft) -> Iterator[str]:

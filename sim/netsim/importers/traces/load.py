@@ -9,7 +9,7 @@ from typing import Any
 
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.stack.entry_points import pick_public_port
-from netsim.importers.stack.estimates import DEFAULT_CLIENT_TIMEOUT, EXTERNAL_CLIENT_POOL_SIZE
+from netsim.importers.stack.estimates import DEFAULT_CLIENT, DEFAULT_CLIENT_TIMEOUT
 from netsim.importers.stack.importer import ImportedStack
 from netsim.importers.traces.application import TracedApplication
 from netsim.importers.traces.requests import Endpoint
@@ -98,7 +98,7 @@ def replace_workloads(
                 "from": "outside",
                 "to": f"{entry}:{_get_or_add_published_port(imported, entry)}",
                 "rate": "",
-                "connection": {"pool": EXTERNAL_CLIENT_POOL_SIZE},
+                "connection": dict(DEFAULT_CLIENT),
                 "timeout": DEFAULT_CLIENT_TIMEOUT,
             }
         name = f"{name}-{len(draft.load) + 1}" if name in draft.load else name

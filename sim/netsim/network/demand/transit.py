@@ -57,8 +57,7 @@ def estimate_transit(model: Model, flow: Flow) -> Transit:
     cost = _PathCost(model)
     for path, size_bytes in zip(paths, flow.message_bytes, strict=False):
         cost.add_message(path, size_bytes, 1.0)
-    uses = policy.max_requests_per_connection
-    connects = 1 / uses if uses and not is_udp else 0.0
+    connects = 0.0 if is_udp else policy.connects_per_request
     handshakes = connects * (1 + policy.tls)
     if handshakes:
         for path in (build_request_packet_path(*route, is_new=True), paths[1]):

@@ -168,8 +168,8 @@ def _estimate_new_and_open_connections(
 
     `requests_per_s` is the total over all clients, which have `pool_count` connection pools.
     """
-    uses = connection.max_requests_per_connection
-    return requests_per_s / uses if uses else 0.0, connection.max_kept_connections * pool_count
+    new_per_s = requests_per_s * connection.connects_per_request
+    return new_per_s, connection.max_kept_connections * pool_count
 
 
 def _count_senders(model: Model, source: str) -> int:

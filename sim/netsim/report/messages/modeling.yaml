@@ -7,7 +7,8 @@ load_balancer: >-
   " This is the default." if is_default }}
 client: >-
   The clients of {{ workloads | listed(limit=3) }} use
-  {{ "a pool of " ~ pool | plural("connection") if pool else "a new connection for each request" }} and
+  {{ "a pool of " ~ pool | plural("connection") if pool else "a new connection for each request" }}
+  {%- if pool and new_share %}, new ones for {{ new_share | percent }} of the requests,{% endif %} and
   {{ "a timeout of " ~ timeout_s | duration if timeout_s else "no timeout" }}. This decides how many
   requests a crash fails (load.{{ workloads[0] }}.connection and timeout).
 call_pools: >-

@@ -238,6 +238,9 @@ class ClientSpec(SchemaModel):
     @field_validator("connection")
     @classmethod
     def _resolve_pool(cls, policy: ConnectionPolicy) -> ConnectionPolicy:
+        if policy.reuse_interval and "rate" not in cls.model_fields:
+            text = '"reuse_interval" applies only to a workload with a rate'
+            raise make_schema_error("BAD_VALUE", text, help='use "pool"', at=("reuse_interval",))
         return policy.resolve_pool(cls.model_fields["connection"].default.pool)
 
     @property

@@ -20,9 +20,11 @@ from netsim.scenario.schema.types import (
 #: The supported TCP congestion control algorithms. The first is the default.
 TCP_CONGESTION_ALGORITHMS = ("cubic", "reno", "bbr")
 #: The keys of `connection` that have no meaning for a channel, which owns its connections.
-_POOL_ONLY_KEYS = ("detect_close", "min_size", "on_error", "order")
+_POOL_ONLY_KEYS = ("detect_close", "min_size", "new_share", "on_error", "order", "reuse_interval")
 #: The keys that have no meaning if each request opens its own connection.
 _REUSE_KEYS = (*_POOL_ONLY_KEYS, "idle", "max_age", "max_idle")
+#: At a very low rate, a smaller pool would delay the requests of a random burst.
+MIN_SIZED_POOL = 10
 
 
 class KeepaliveSpec(SchemaModel):
@@ -78,6 +80,20 @@ class ConnectionPolicy(SchemaModel):
         "workload stands for many clients and uses all of them in turn, unless it sets `max_idle`. "
         "Default: 64 for a call, no pool for a workload or with `requests: 1`, and 1 for a channel "
         "(see `reconnect`).",
+    )
+    reuse_interval: PositiveDurationPs | None = Field(
+        default=None,
+        description="Size the pool of a workload by its peak `rate`, also with `--load`, so that "
+        f"each connection is used this often. It gets at least {MIN_SIZED_POOL} connections. "
+        "`pool` takes precedence.",
+    )
+    max_pool: Annotated[int, make_integer_range_parser(1, 1_000_000)] = Field(
+        default=10_000, description="Largest pool that `reuse_interval` can give."
+    )
+    new_share: ZeroToOneFraction = Field(
+        default=0.0,
+        description="Share of the pool that stands for clients without keep-alive, which open a "
+        "new connection for each request.",
     )
     max_idle: Annotated[int, make_integer_range_parser(0, 1_000_000)] | None = Field(
         default=None,
@@ -197,6 +213,7 @@ class ConnectionPolicy(SchemaModel):
         if self.pool:
             return self
         size = None if self.requests == 1 else default_size
+        size = MIN_SIZED_POOL if self.reuse_interval else size
         keys = _REUSE_KEYS if self.requests == 1 else (*_REUSE_KEYS, "requests")
         if size is None and (key := min(self.changed_fields.intersection(keys), default=None)):
             text = f'the key "{key}" requires a connection pool'
@@ -205,6 +222,13 @@ class ConnectionPolicy(SchemaModel):
         return self.model_construct(
             self.model_fields_set - {"pool"}, **{**dict(self), "pool": size}
         )
+
+    def fit_to_size(self, size: int) -> Self:
+        """Return the policy with a pool as near to `size` as it may be, unless `pool` is given."""
+        if "pool" in self.model_fields_set:
+            return self
+        values = {**dict(self), "pool": min(max(size, MIN_SIZED_POOL), self.max_pool)}
+        return self.model_construct(set(self.model_fields_set), **values)
 
     def without_reuse(self) -> Self:
         """Return the policy that opens the same type of connection anew for each request."""
@@ -224,7 +248,7 @@ class ConnectionPolicy(SchemaModel):
     def is_pool_assumed(self) -> bool:
         """Whether there is a pool although neither the scenario nor a preset says so."""
         is_given = "pool" in self.model_fields_set or self.max_idle is not None
-        return self.pool is not None and not is_given
+        return self.pool is not None and not (is_given or self.reuse_interval)
 
     @property
     def closes_on_timeout(self) -> bool:
@@ -260,14 +284,19 @@ class ConnectionPolicy(SchemaModel):
         """The most connections that stay open between requests."""
         if self.kind == "new":
             return 0
-        return (
-            self.size if self.max_idle is None or self.is_channel else min(self.size, self.max_idle)
-        )
+        kept = round(self.size * (1 - self.new_share))
+        return kept if self.max_idle is None or self.is_channel else min(kept, self.max_idle)
 
     @property
     def max_requests_per_connection(self) -> int | None:
         """The most requests that one connection serves, or None without a limit."""
         return self.requests if self.max_kept_connections else 1
+
+    @property
+    def connects_per_request(self) -> float:
+        """The share of the requests that open a connection."""
+        uses = self.max_requests_per_connection
+        return self.new_share + ((1 - self.new_share) / uses if uses else 0.0)
 
 
 def drop_pool_for_channel(preset: Any, given: Any) -> Any:

@@ -1,10 +1,11 @@
 """Workloads: the source, destination, rate and size of the traffic."""
 
 from dataclasses import dataclass
-from typing import Annotated, Any
+from typing import Annotated, Any, Self
 
 from pydantic import Field
 
+from netsim.core.time_units import PS_PER_S
 from netsim.core.units import (
     UnitError,
     format_exact_duration,
@@ -285,6 +286,15 @@ class WorkloadSpec(ClientSpec):
         if needs_default_session_client(value):
             value = {**value, "client": DEFAULT_SESSION_CLIENT}
         return super().expand_short_form(value)
+
+    def fit_pool_to_rate(self) -> Self:
+        """Return the workload with the pool that its `connection.reuse_interval` asks for."""
+        if not self.connection.reuse_interval:
+            return self
+        if not self.rate:  # Each user has one connection.
+            return self.replace(connection=self.connection.fit_to_size(self.users or 1))
+        size = self.rate.peak_per_s * self.connection.reuse_interval / PS_PER_S
+        return self.replace(connection=self.connection.fit_to_size(round(size)))
 
     @property
     def request_and_response_bytes(self) -> tuple[int, int]:

@@ -10,7 +10,7 @@ from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_
 from netsim.core.prices import Price, sum_prices
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
-from netsim.scenario.assumptions import Assumption
+from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.engine_versions import get_default_release, list_releases
 from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule
@@ -230,6 +230,7 @@ class Scenario(SchemaModel):
     _ignores_limits: bool = PrivateAttr(default=False)
     _findings: tuple[Finding, ...] = PrivateAttr(default=())
     _assumptions: tuple[Assumption, ...] = PrivateAttr(default=())
+    _guesses: tuple[Guess, ...] = PrivateAttr(default=())
     _sessions: dict[str, WorkloadSpec] = PrivateAttr(default={})
     _presets: tuple[AppliedPreset, ...] = PrivateAttr(default=())
 
@@ -299,6 +300,11 @@ class Scenario(SchemaModel):
     def assumptions(self) -> tuple[Assumption, ...]:
         """The values in the scenario that an importer had to estimate."""
         return self._assumptions
+
+    @property
+    def guesses(self) -> tuple[Guess, ...]:
+        """The discrete facts about an imported system that the user has not confirmed."""
+        return self._guesses
 
     @property
     def is_load_assumed(self) -> bool:

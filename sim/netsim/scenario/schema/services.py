@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import UnitError, parse_duration
+from netsim.core.units import UnitError, format_exact_duration, parse_duration
 from netsim.scenario.health_commands import health_command_sends_request
 from netsim.scenario.schema.attachments import NetworkAttachmentList
 from netsim.scenario.schema.client import UrlRouteName
@@ -333,6 +333,25 @@ class Ipvs(SchemaModel):
     )
 
 
+#: A graceful shutdown takes at least this long, which lets the last responses reach their clients.
+MIN_DRAIN_TIME_PS = PS_PER_S
+#: For a program that waits for its last request until it is killed.
+UNLIMITED_DRAIN_TIMEOUT = "24h"
+#: The roles that the name of a service can suggest, and the default.
+NAMED_ROLES = (
+    "app",
+    "proxy",
+    "worker",
+    "database",
+    "cache",
+    "queue",
+    "search",
+    "metrics",
+    "dashboard",
+    "exporter",
+)
+
+
 def _parse_shutdown_time(value: Any) -> int | None:
     return None if value == "never" else parse_duration(value)
 
@@ -341,7 +360,9 @@ ShutdownTimePs = Annotated[
     int,
     ValueParser(
         _parse_shutdown_time,
-        build_any_of_json_schema({"const": "never"}, build_string_json_schema(DURATION_PATTERN)),
+        build_any_of_json_schema(
+            {"enum": ["never", "drain"]}, build_string_json_schema(DURATION_PATTERN)
+        ),
     ),
 ]
 
@@ -378,7 +399,8 @@ class Image(SchemaModel):
         description="Time from the stop signal until the process exits. Meanwhile it refuses new "
         "connections, closes idle ones, and closes the others after their response. `0s` cuts off "
         "all requests. With `never`, the default, the process ignores the signal, as PID 1 does "
-        "without a handler, and is killed after `stop_grace_period`.",
+        "without a handler, and is killed after `stop_grace_period`. With `drain`, it exits after "
+        "its last request.",
     )
     drain_timeout: DurationPs = Field(
         default=0,
@@ -412,7 +434,10 @@ class Image(SchemaModel):
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Expand a string to `{name: NAME}`."""
+        """Expand a string to `{name: NAME}`, and `shutdown_time: drain` to its two keys."""
+        if isinstance(value, dict) and value.get("shutdown_time") == "drain":
+            time = format_exact_duration(MIN_DRAIN_TIME_PS)
+            return {"drain_timeout": UNLIMITED_DRAIN_TIMEOUT, **value, "shutdown_time": time}
         return {"name": value} if isinstance(value, str) else value
 
 
@@ -584,6 +609,10 @@ class ServiceSpec(SchemaModel):
         "`certificates`, or data that is `replicated` among several services also gets neither "
         "more replicas nor `start-first`. Default: read from the stack file, or `local` for a "
         "data store.",
+    )
+    role: Annotated[str, choice(*NAMED_ROLES)] | None = Field(
+        default=None,
+        description="What a custom image is for. Default: guessed from the name of the service.",
     )
     singleton: StrictBoolean | None = Field(
         default=None,

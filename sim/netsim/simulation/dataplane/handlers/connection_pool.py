@@ -28,6 +28,7 @@ from netsim.simulation.dataplane.tables import (
     RequestAttempt,
     RunState,
 )
+from netsim.simulation.dataplane.tables.clients import SLOT_HASH_FACTOR, SLOT_HASH_RANGE
 from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, ServerId, SlotId, ThreadId
 
 
@@ -198,6 +199,7 @@ def hand_over_or_free_pool_slot(
         )
         if (
             is_exhausted
+            or slot.number * SLOT_HASH_FACTOR % SLOT_HASH_RANGE < client.pool.new_share
             or not keep_alive
             or not client.pool.connection_pool_mode
             or conn.server_socket_state != ServerSocketState.ALIVE

@@ -27,6 +27,7 @@ from netsim.simulation.dataplane.setup.proxy_rows import build_proxy_fields
 from netsim.simulation.dataplane.setup.row_buffer import Int64RowValues, encode_none_as_unset
 from netsim.simulation.dataplane.setup.table_rows import TableRows
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables.clients import SLOT_HASH_RANGE
 from netsim.simulation.dataplane.tables.ids import ClientId
 
 
@@ -115,6 +116,7 @@ class ClientRowBuilder(TableRows):
             is_lifo_pool=policy.order == "lifo",
             user_timeout_ps=encode_none_as_unset(policy.user_timeout),
             max_requests_per_connection=encode_none_as_unset(policy.requests if policy.pool else 1),
+            new_share=round(policy.new_share * SLOT_HASH_RANGE),
             idle_timeout_ps=encode_none_as_unset(policy.idle),
             server_closes_first_probability=round(
                 (1 - spec.time_wait_share) * PROBABILITY_FIXED_POINT_SCALE

@@ -53,12 +53,18 @@ class ClientCall(Row, line=False):
     is_async: int  # Whether the caller continues without waiting for the response.
 
 
+#: Fibonacci hashing (Knuth, TAOCP 6.4) spreads the slots without keep-alive evenly, but not
+#: periodically: round robin would then give all kept connections to the same tasks.
+SLOT_HASH_FACTOR, SLOT_HASH_RANGE = 40_503, 65_536
+
+
 class ClientPool(Row, line=False):
     """The limits of a client's connection pool, its free slots and the attempts that wait."""
 
     connection_pool_mode: int  # 0 opens a connection for each request.
     max_connections: int
     max_requests_per_connection: int  # Or `UNSET`.
+    new_share: int  # Of the slots, in units of 1 / `SLOT_HASH_RANGE`.
     idle_timeout_ps: Ps  # Or `UNSET`.
     connection_pool_size: int
     first_idle_pool_slot_id: SlotId

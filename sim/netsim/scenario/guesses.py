@@ -1,0 +1,69 @@
+"""Lists the discrete facts about an imported system that none of its files states."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from netsim.core.units import format_exact_duration, parse_duration
+from netsim.scenario.assumptions import Guess
+from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.problems import format_key_path
+from netsim.scenario.programs import identify_endpoint, identify_program
+from netsim.scenario.safety import is_assumed_service
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import estimate_startup_ps
+
+#: The values of `image.shutdown_time` that a program can have, the guessed one first. A program
+#: that exits without a handler is not protected as PID 1, so it does not ignore the signal.
+STOP_VALUES = {
+    "never": ("never", "drain", "0s"),
+    "drain": ("drain", "never", "0s"),
+    "0s": ("0s", "drain"),
+}
+
+
+def list_guesses(scenario: Scenario, imported: Sequence[Guess]) -> tuple[Guess, ...]:
+    """Return the importer's guesses, and those that the presets of the services have made.
+
+    All clients count as one guess. How a service without requests starts and stops is left out.
+    """
+    unreached = list_unreached_services(scenario)
+    guesses = [each for each in imported if each.kind != "client"]
+    for name in scenario.services:
+        if not is_assumed_service(name):
+            guesses += *_guess_role(scenario, name), *_guess_stop_and_startup(scenario, name)
+    if clients := [each for each in imported if each.kind == "client"]:
+        guesses.append(clients[0]._replace(paths=tuple(each.paths[0] for each in clients)))
+    return tuple(
+        each
+        for each in {each.paths: each for each in guesses}.values()
+        if each.kind not in ("stop", "startup") or each.subject not in unreached
+    )
+
+
+def _guess_role(scenario: Scenario, name: str) -> Iterator[Guess]:
+    spec, role = scenario.services[name], identify_endpoint(scenario, name).role
+    unnamed = identify_program(spec.image.name, "", spec.software)
+    if not spec.role and role != unnamed.role:
+        cpu = unnamed.facts["cost"]["cpu"][1]
+        implied = tuple(
+            (format_key_path(each.path), cpu)
+            for each in scenario.assumptions
+            if each.path[1:4] == (name, "work", "cpu") and each.value != cpu
+        )
+        yield Guess("role", (("services", name, "role"),), (role, unnamed.role), implied)
+
+
+def _guess_stop_and_startup(scenario: Scenario, name: str) -> Iterator[Guess]:
+    spec, program = scenario.services[name], identify_endpoint(scenario, name)
+    path = ("services", name, "image")
+    written = image if isinstance(image := scenario.get_input_at(path), dict) else {}
+    if "shutdown_time" not in written and program.is_stop_guessed(spec.software_options):
+        value = {None: "never", 0: "0s"}.get(spec.image.shutdown_time, "drain")
+        yield Guess("stop", ((*path, "shutdown_time"),), STOP_VALUES[value])
+    # With a health check, a slower start only delays the task's first request.
+    is_known = spec.enabled_healthcheck or written.keys() & {"startup_time", "startup_cpu"}
+    if not (is_known or program.is_stateful or spec.consume):
+        slow_ps = estimate_startup_ps(spec) + parse_duration(program.facts["slow_startup"]["value"])
+        values = map(format_exact_duration, (estimate_startup_ps(spec), slow_ps))
+        yield Guess("startup", ((*path, "startup_time"),), tuple(values))
