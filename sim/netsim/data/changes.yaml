@@ -15,6 +15,20 @@
 # must not have a second task. `update` is any update that fails requests: while tasks are missing,
 # the others build queues, whose loss has other causes. Only `netsim fix` looks for remedies for these.
 
+# Never recommended: the alternative to a guess, with which `netsim fix` repeats a goal
+change.assume: {cost: free, manual: application}
+
+# The longest phase of an outage. Their cause is the setting that it names.
+change.start_interval:
+  cost: free
+  causes: [healthcheck.interval, healthcheck.start_interval]
+  side_effects: [change.needs_engine_25]
+change.check_interval: {cost: free, causes: [healthcheck.interval]}
+change.restart_delay: {cost: free, causes: [restart_policy.delay]}
+change.earlier_kill: {cost: free, causes: [stop_grace_period], side_effects: [change.ignores_sigterm]}
+change.heartbeat:
+  {cost: free, causes: [swarm.dispatcher_heartbeat], side_effects: [change.false_node_failures], manual: hosts}
+
 # Updates and shutdown
 change.proxy_vip: {cost: free, causes: [stale_backends], side_effects: [change.vip_per_connection]}
 change.start_first:

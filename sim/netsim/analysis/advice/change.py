@@ -131,6 +131,8 @@ class ScenarioChange(NamedTuple):
 
     def is_allowed(self, scenario: Scenario) -> bool:
         """Return False if this could lose data, repeat work, or alter an assumed service."""
+        if [step.code for step in self.instructions] == ["change.proxy_vip"]:
+            return True  # The label is on the user's own service.
         return all(
             _is_service_change_safe(scenario, str(path[1]), path[2:], value)
             for path, value in self.values_by_key_path.items()

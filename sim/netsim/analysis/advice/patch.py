@@ -223,6 +223,8 @@ def _has_value(scenario: Scenario, path: PathTuple, value: Any) -> bool:
     actual = _get_value(scenario, path)
     if path[-1] == "workers":  # Processes with several threads come in steps.
         return bool(actual >= value)
+    if path[-1] == "healthcheck" and actual and value:  # The command decides `calls_service`.
+        return (actual.interval, actual.start_period) == (value.interval, value.start_period)
     # In a stack, a label takes the place of `proxy_options`, and the calls show its effect.
     derived = ("proxy_options", "active_check", "passive_check", "next_address")
     return bool(actual == value) or path[-1] in derived

@@ -113,6 +113,8 @@ def _align_assumed_clients(first: Scenario, second: Scenario) -> tuple[Scenario,
     values: dict[PathTuple, object] = {}
     for name in first.load.keys() & second.load.keys():
         pools = (side.load[name].connection for side in (first, second))
-        values["load", name, "connection"] = min(pools, key=lambda each: each.max_kept_connections)
+        values["load", name, "connection"] = min(pools, key=lambda each: (each.max_pool, each.size))
         values["load", name, "rate"] = first.load[name].rate
+        fitted = replace_values(first, values).load[name].fit_pool_to_rate()
+        values["load", name, "connection"] = fitted.connection
     return replace_values(first, values), replace_values(second, values)

@@ -15,7 +15,12 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failure_matrix.rows import is_missed
-from netsim.analysis.fix.goals import FixGoals, describe_assessment, iter_event_goals
+from netsim.analysis.fix.goals import (
+    FixGoals,
+    describe_assessment,
+    iter_alternatives,
+    iter_event_goals,
+)
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
 from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
 from netsim.analysis.search.goals import iter_thresholds
@@ -42,6 +47,7 @@ class Aim:
     `goal` is None if it cannot be simulated, because the swarm fails even without the event.
     `is_out_of_reach` says that it is missed, and that no edit of the files addresses its causes, as
     with the update of a single database task. It is then not simulated again for each change.
+    `alternative` is the index of a guess and the other value that it has in this goal, if any.
     """
 
     name: GoalName
@@ -50,6 +56,7 @@ class Aim:
     before: GoalFigures
     was_met: bool = False  # When the search last worked on it.
     is_out_of_reach: bool = False
+    alternative: tuple[int, str] | None = None
 
 
 @dataclass
@@ -62,6 +69,7 @@ class Fixer:
         runner: Decides the experiments.
         on_step: Receives what is being simulated.
         aims: The goals so far, the thresholds first.
+        alternatives: The required goals again, each with another value for one guessed fact.
         changes: The changes in the patch.
         seed_offset: That of the latest verification.
     """
@@ -71,6 +79,7 @@ class Fixer:
     runner: Runner
     on_step: Callable[[Message], None]
     aims: list[Aim] = field(default_factory=list)
+    alternatives: list[Aim] = field(default_factory=list)
     changes: Changes = ()
     seed_offset: int = 0
 
@@ -87,7 +96,7 @@ class Fixer:
             partial(iter_thresholds, runner), Shortfall, runner.effort.patch, stopped
         )
         self._changes_for_thresholds: Changes = ()
-        self._stricter: dict[tuple[GoalName, int], Goal[Any]] = {}
+        self._stricter: dict[tuple[object, ...], Goal[Any]] = {}
 
     def _load(self, changes: Changes) -> Experiment:
         return Experiment(self.patcher.apply(changes), thresholds=self._texts)
@@ -105,6 +114,7 @@ class Fixer:
             unmet = [aim for aim in unmet if not (self._pursue(aim) or aim.is_out_of_reach)]
             if self.changes == earlier:
                 break
+        self._pursue_alternatives()
         self._prune()
         for number in range(1, MAX_VERIFICATIONS + 1):
             self.on_step(message("fix.verifying"))
@@ -169,6 +179,8 @@ class Fixer:
         remove their harm. Unpatched files that fail even without an event have no figures.
         """
         goal = aim.goal
+        if goal and not any(map(goal.is_affected_by, self.changes)):
+            return self.verify(aim)  # Other runs of the same files would suggest a change.
         if self._changes_for_thresholds and aim.name.kind != "thresholds":
             goal = self._original_event_goals.get(aim.name)
         return describe_assessment(self._search.assess(goal) if goal else None)
@@ -209,12 +221,12 @@ class Fixer:
             for each in self.patcher.apply(()).assumptions
             if each.path[:2] in owners or (change.cost != "free" and each.path[0] != "services")
         )
+        aims = (*self.aims, *self.alternatives)
         return FixChange(
             title=change.title,
             notes=change.list_notes(),
             cost=change.cost,
-            goal=goal
-            or next(a.name for a in self.aims if a.goal is self._search.get_reason(change)),
+            goal=goal or next(a.name for a in aims if a.goal is self._search.get_reason(change)),
             set=dict(change.cli_overrides),
             assumptions=tuple(map(format_key_path, assumed)),
         )
@@ -225,8 +237,18 @@ class Fixer:
         self.aims.append(Aim(name, goal, is_required, before))
         return self.aims[-1]
 
+    def _pursue_alternatives(self) -> None:
+        """Add changes with which the required goals hold whichever way the guesses turn out."""
+        original = self.patcher.apply(())
+        for aim in (each for each in self.aims if each.is_required):
+            for index, value, goal in iter_alternatives(aim.goal, original) if aim.goal else ():
+                self.on_step(message("fix.other_value", subject=original.guesses[index].subject))
+                self.alternatives.append(replace(aim, goal=goal, alternative=(index, value)))
+                self._pursue(self.alternatives[-1])
+
     def _list_reachable_aims(self) -> list[Aim]:
-        return [aim for aim in self.aims if aim.is_required and not aim.is_out_of_reach]
+        aims = (*self.aims, *self.alternatives)
+        return [aim for aim in aims if aim.is_required and not aim.is_out_of_reach]
 
     def _pursue(self, aim: Aim) -> bool:
         """Add changes that the files can express, and return whether the goal is met.
@@ -259,6 +281,8 @@ class Fixer:
         for aim in self._list_reachable_aims():
             if aim.goal and aim.was_met and (figures := self.verify(aim)).status != "pass":
                 repeated = self._make_strict(aim, self.seed_offset)
+                if aim.alternative and not self._search.has_proposals(repeated, self.changes):
+                    continue
                 if aim.name.kind == "update":
                     # Any change shuffles the runs, so a few would lose a rare loss by chance.
                     repeated = replace(
@@ -279,7 +303,7 @@ class Fixer:
         }
         rule = rules.get(aim.name.kind, effort.event if aim.is_required else effort.probe)
         strict = replace(aim.goal, rule=rule, seed_offset=seed_offset)
-        return self._stricter.setdefault((aim.name, seed_offset), strict)
+        return self._stricter.setdefault((aim.name, aim.alternative, seed_offset), strict)
 
     def _assess_written(self, goal: Goal[Shortfall], changes: Changes) -> Evidence:
         found = self._search.assess(goal, changes)

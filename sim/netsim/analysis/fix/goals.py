@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
 
+from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.explain import explain_failure
 from netsim.analysis.experiment.cases import Case
 from netsim.analysis.experiment.evidence import Evidence, find_worst
@@ -31,6 +33,7 @@ from netsim.network.limits.restart_policies import (
     check_restart_attempts,
 )
 from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.schema.root import Scenario
 
 
 class FixGoals(NamedTuple):
@@ -75,6 +78,22 @@ def iter_event_goals(
             is_repeated = case.has_leader and case.subject in followers
             if not is_repeated and ignored.isdisjoint(case.services_only_on_this_node):
                 yield GoalName(kind="node", target=case.subject), lossless, False
+
+
+def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[int, str, Goal[Any]]]:
+    """Yield the index of each guess that can matter, another value, and the goal with it."""
+    unreached = list_unreached_services(scenario)
+    for index, guess in enumerate(scenario.guesses):
+        is_replaced = goal.stopped is None or guess.subject in goal.stopped
+        matters = {
+            "stop": is_replaced,
+            "startup": is_replaced,
+            "role": guess.subject not in unreached,
+        }
+        for value in guess.values[1:] if matters.get(guess.kind, True) else ():
+            step = message("change.assume", subject=guess.subject)
+            premise = ScenarioChange({}, guess.to_overrides(value), (step,))
+            yield index, value, replace(goal, premises=(premise,))
 
 
 def _check_restarts(runner: Runner, name: str, base: Experiment, _: StoppingRule) -> list[Evidence]:

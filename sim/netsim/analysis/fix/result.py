@@ -10,6 +10,7 @@ from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
+from netsim.results.schema.summary import GuessedFact
 from netsim.results.schema.thresholds import Status, ThresholdResult
 
 GoalKind = Literal["thresholds", "update", "n_plus", "node", "restarts"]
@@ -58,6 +59,20 @@ class GoalFigures(AnalysisModel):
         return self.reason is None or self.reason.code != "fix.not_simulated"
 
 
+class Alternative(AnalysisModel):
+    """A goal of the patched files, simulated with another value for one guessed fact.
+
+    Attributes:
+        guess: The index of the fact in `FixData.guesses`.
+        value: The other value.
+        after: The figures with it.
+    """
+
+    guess: int
+    value: str
+    after: GoalFigures
+
+
 class GoalResult(GoalName):
     """A goal before and after the patch.
 
@@ -65,14 +80,23 @@ class GoalResult(GoalName):
         is_required: Whether it decides the status. The others are improved only at no cost.
         before: The figures of the original files. A crash or an update is not measured if these
             fail at this load even without it.
-        after: The figures of the patched files with new seeds, without the manual steps.
+        after: The figures of the patched files with new seeds, without the manual steps. Their
+            status is "inconclusive" if the goal is met, but not with one of the `alternatives`.
+        alternatives: The figures with the other values of the guessed facts that can matter.
         remedy: What else could meet the goal. It was not simulated.
     """
 
     is_required: bool
     before: GoalFigures
     after: GoalFigures
+    alternatives: tuple[Alternative, ...] = ()
     remedy: Message | None = None
+
+    @property
+    def deciding(self) -> list[Alternative]:
+        """The alternatives that meet a missed goal, or that miss one which is otherwise met."""
+        is_missed = self.after.status == "fail"
+        return [each for each in self.alternatives if (each.after.status == "pass") == is_missed]
 
 
 class FixChange(AnalysisModel):
@@ -134,6 +158,7 @@ class FixData(AnalysisModel):
         accepted: The services whose outages were set aside.
         price_per_h: The price of all nodes before and after the patch, if it is known.
         failure_matrix: The failure matrix of the patched files, worst first.
+        guesses: The discrete facts that no input states.
         notes: Caveats.
         hostnames: The user's hostnames by node name.
     """
@@ -152,6 +177,7 @@ class FixData(AnalysisModel):
     price_per_h: tuple[float | None, float | None] = (None, None)
     currency: str | None = None
     failure_matrix: tuple[FailureImpact, ...] = ()
+    guesses: tuple[GuessedFact, ...] = ()
     notes: tuple[Message, ...] = ()
     hostnames: dict[str, str] = Field(default_factory=dict)
     manifest: FixManifest

@@ -16,6 +16,7 @@ from netsim.analysis.failure_matrix.build import FailureMatrix
 from netsim.analysis.fix.fixer import Aim, Fixer
 from netsim.analysis.fix.goals import FixGoals
 from netsim.analysis.fix.result import (
+    Alternative,
     FixData,
     FixManifest,
     GoalFigures,
@@ -26,6 +27,7 @@ from netsim.analysis.fix.result import (
 from netsim.analysis.loading import InputFiles, list_input_files, load
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.result_base import get_hostnames, require_known_name
+from netsim.analysis.search.assumption_ranges import describe_guess
 from netsim.analysis.search.goals import list_redundancy_caveats
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
@@ -98,6 +100,7 @@ def fix(
         price_per_h=(old_price, new_price),
         currency=scenario.price.currency if scenario.price else None,
         failure_matrix=matrix.failure_matrix,
+        guesses=tuple(map(describe_guess, scenario.guesses)),
         notes=(*_list_caveats(fixer, patched), *filter(None, notes)),
         hostnames=get_hostnames(patched),
         manifest=FixManifest(
@@ -130,11 +133,21 @@ def _add_checks(goal: GoalResult, evidence: Evidence) -> GoalResult:
 def _describe_goal(fixer: Fixer, aim: Aim) -> GoalResult:
     before, after = fixer.describe_original(aim), fixer.verify(aim)
     patched = fixer.patcher.apply(fixer.changes)
+    alternatives = tuple(
+        Alternative(guess=each.alternative[0], value=each.alternative[1], after=fixer.verify(each))
+        for each in fixer.alternatives
+        if each.alternative and each.name == aim.name
+    )
+    if after.status == "pass" and any(each.after.status != "pass" for each in alternatives):
+        after = after.model_copy(
+            update={"status": "inconclusive", "reason": message("fix.guessed")}
+        )
     return GoalResult(
         **dict(aim.name),
         is_required=aim.is_required,
         before=before,
         after=after,
+        alternatives=alternatives,
         remedy=_suggest_remedy(aim.name, after, patched) if after.status == "fail" else None,
     )
 

@@ -19,14 +19,12 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import MAX_LOAD_FACTOR, MaxLoad
 from netsim.importers.stack.assumption_comments import replace_assumed_values
-from netsim.importers.stack.estimates import EXTERNAL_CLIENT_POOL_SIZE
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits.connections import check_ephemeral_port_exhaustion
-from netsim.results.schema.summary import AssumedInput, CapacityRange
-from netsim.scenario.assumptions import Assumption
+from netsim.results.schema.summary import AssumedInput, CapacityRange, FactValue, GuessedFact
+from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.call_graph import iter_endpoint_calls, transform_calls, transform_endpoints
-from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
@@ -41,7 +39,7 @@ MAX_TRIALS_PER_CAPACITY_ESTIMATE = 3
 # A trial confirms a prediction if they differ by at most this fraction. The ends of a range
 # typically differ by a factor of ten or more.
 MAX_CONFIRMED_PREDICTION_ERROR = 0.2
-MAX_CLIENT_CONNECTION_IDLE_S = 60
+BEST_CASE_POOL_SIZE = 1000
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
@@ -155,6 +153,12 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
     ]
 
 
+def describe_guess(guess: Guess) -> GuessedFact:
+    """Return a guess as results have it."""
+    values = (FactValue(value=each, set=guess.to_overrides(each)) for each in guess.values)
+    return GuessedFact(kind=guess.kind, subject=guess.subject, values=tuple(values))
+
+
 def _list_startups(scenario: Scenario) -> list[Assumption]:
     """Return the startups that a preset assumes because the program's real one is not known."""
     return [
@@ -222,30 +226,13 @@ def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:
     the callee does. For example, nginx did so for over 95% of its calls to Node.js, but for less
     than 25% of those to gunicorn.
     """
-    pool = ConnectionPolicy.model_construct(pool=EXTERNAL_CLIENT_POOL_SIZE)
+    pool = ConnectionPolicy.model_construct(pool=BEST_CASE_POOL_SIZE)
 
     def keep(_: PathTuple, call: CallSpec) -> CallSpec:
         is_kept = call.connection.max_kept_connections
         return call if is_kept else call.model_copy(update={"connection": pool})
 
     return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, keep))
-
-
-def _shrink_idle_client_pools(scenario: Scenario, factor: float) -> Scenario:
-    """Return a copy of the scenario with client connection pools small enough to stay in use.
-
-    The pools are sized for `factor` times the scenario's load. Clients use their connections in
-    turn. At a very low load, each connection of a large pool would stay idle until its IPVS entry
-    expires, and the resulting resets would look like overload.
-    """
-    load = dict(scenario.load)
-    for name, rps in get_peak_rates(scenario).items():
-        policy = load[name].connection
-        pool = min(policy.size, math.ceil(rps * factor * MAX_CLIENT_CONNECTION_IDLE_S))
-        load[name] = load[name].model_copy(
-            update={"connection": policy.replace(pool=policy.pool and (pool or 1))}
-        )
-    return scenario.model_copy(update={"load": load})
 
 
 def _simulate_to_refine_max_load(
@@ -262,7 +249,7 @@ def _simulate_to_refine_max_load(
     peak = replace(peak, length=replace(peak.length, min_factor=0))
     factor, failing = min(TESTED_FRACTION_OF_PREDICTED_LOAD * predicted, max_factor), math.inf
     for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
-        variant = peak.with_system(_shrink_idle_client_pools(scenario, factor))
+        variant = peak.with_system(scenario)
         if not (evidence := runner.decide(variant.at_load(factor))).runs:
             break
         if evidence.leaning != "fail":

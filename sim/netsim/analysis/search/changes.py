@@ -63,6 +63,7 @@ class Goal(Generic[AssessmentT]):
         rule: The stopping rule.
         stopped: The only services whose tasks the experiments stop. None stands for any.
         seed_offset: See `Experiment`.
+        premises: Other values for guessed facts, which apply on top of the changes.
     """
 
     gather: Callable[[Experiment, StoppingRule], Iterable[Evidence]]
@@ -70,6 +71,7 @@ class Goal(Generic[AssessmentT]):
     rule: StoppingRule
     stopped: Container[str] | None = None
     seed_offset: int = 0
+    premises: Changes = ()
 
     def assess(self, base: Experiment) -> AssessmentT | None:
         """Decide the experiments on a scenario, and assess them."""
@@ -126,7 +128,7 @@ class ChangeSearch:
         """Return the assessment of a goal with some changes, or None if there is none."""
         if (key := _build_key(goal, changes)) not in self._assessments:
             try:
-                self._assessments[key] = goal.assess(self.apply(changes))
+                self._assessments[key] = goal.assess(self.apply((*changes, *goal.premises)))
             except ScenarioError:
                 self._assessments[key] = None
         assessment: AssessmentT | None = self._assessments[key]

@@ -12,6 +12,7 @@ from typing import Any, Literal
 from netsim.analysis.advice.change import ScenarioChange, join_changes
 from netsim.analysis.advice.patch import describe_edits
 from netsim.analysis.advice.remedies import choose_cause_to_fix, propose_remedies
+from netsim.analysis.advice.remedies.phases import split_setting
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
 from netsim.analysis.experiment.observation import count_failed_async_calls
@@ -122,8 +123,9 @@ class Harm(Assessment):
 
     def list_causes(self) -> list[Cause]:
         """Return what kept the swarm from recovering, and the main causes of the harm."""
-        events = compute_failover_metrics(self.evidence.records)[self.event_index :][:1]
-        return [self.cause] if self.cause else [c for x in events for c in list_main_causes(x)]
+        return (
+            [self.cause] if self.cause else [c for x in self._events for c in list_main_causes(x)]
+        )
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         """Yield the remedies for the causes and, if nothing may be lost, those for any update."""
@@ -136,8 +138,14 @@ class Harm(Assessment):
             # Fewer failures than this can disappear by chance, whatever the change is.
             is_clear = self.harm * self.evidence.runs >= MIN_FAILURE_DROP_Z_SCORE**2
             causes += [("update", "")] * is_clear + restarts * bool(scenario.operations)
+            phases = (each.longest_phase for each in self._events if is_clear)
+            causes += [split_setting(each.setting) for each in phases if each and each.setting]
         for code, where in causes:
             yield from propose_remedies(scenario, code, where)
+
+    @cached_property
+    def _events(self) -> Sequence[FailoverMetrics]:
+        return compute_failover_metrics(self.evidence.records)[self.event_index :][:1]
 
     @property
     def _must_be_lossless(self) -> bool:

@@ -27,7 +27,11 @@ from netsim.analysis.experiment.rates import (
 )
 from netsim.analysis.experiment.runner import Runner, judge_as
 from netsim.analysis.failure_matrix.build import FailureMatrix
-from netsim.analysis.search.assumption_ranges import estimate_capacity_range, list_assumed_inputs
+from netsim.analysis.search.assumption_ranges import (
+    describe_guess,
+    estimate_capacity_range,
+    list_assumed_inputs,
+)
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad, list_capacity_caveats
 from netsim.analysis.search.harm import (
     find_harmful_faults_and_operations,
@@ -83,6 +87,7 @@ def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
         slowdowns=explain_slowdowns(trial) if records[0].connections else (),
         causes=tuple(measure_causes(records)),
         assumptions=tuple(list_assumed_inputs(scenario, {})),
+        guesses=tuple(map(describe_guess, scenario.guesses)),
         not_modeled=scenario.not_modeled,
         hostnames={
             k: x.hostname for k, x in trial.model.nodes.items() if x.hostname and x.hostname != k

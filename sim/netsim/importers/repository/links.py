@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
@@ -109,7 +109,8 @@ class ImageLinker:
                 if not self.candidates[image]
             }
         links = {}
-        for image, builds in self.candidates.items():
+        for image, found in self.candidates.items():
+            builds = _keep_best(found, partial(self._has_name_of, image)) if found[1:] else found
             paths = sorted({self._shorten(each.dockerfile) for each in builds})
             if len(paths) == 1 and not self._is_contested(image):
                 links[image] = self._complete(image, builds[0])
@@ -131,6 +132,9 @@ class ImageLinker:
     @cached_property
     def _builds(self) -> list[Build]:
         return find_builds(self.repository)
+
+    def _has_name_of(self, image: StackImage, build: Build) -> bool:
+        return self._dockerfiles.get(build.dockerfile) in image.names
 
     def _shorten(self, path: str) -> str:
         return os.path.relpath(path, self.repository.folder)

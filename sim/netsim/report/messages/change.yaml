@@ -83,6 +83,12 @@ resolve_again: >-
   resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
   and a variable in proxy_pass)
 proxy_vip: let {{ proxy }} call the VIP of {{ service }} ({{ label }}=true)
+assume: assume another value for {{ subject }}
+start_interval: check the health of {{ service }} every second while it starts
+check_interval: check the health of {{ service }} every {{ period_s | duration }}
+restart_delay: set the restart delay of {{ service }} to {{ period_s | duration }}
+earlier_kill: lower the stop_grace_period of {{ service }} to {{ period_s | duration }}
+heartbeat: run `docker swarm update --dispatcher-heartbeat {{ period_s }}s`
 one_at_a_time: update one task of {{ service }} at a time
 host_mode: publish the ports of {{ service }} in host mode
 restart_policy: let Swarm replace the tasks of {{ service }} any number of times
@@ -106,6 +112,9 @@ imbalance: >-
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: The check must fail until the task can serve requests.
+needs_engine_25: start_interval needs Docker 25 or later, on the nodes and in the CLI.
+ignores_sigterm: "{{ service }} is taken to ignore SIGTERM, so a longer wait only delays its replacement."
+false_node_failures: A short network outage then marks a node as down sooner.
 not_enough: This may not be enough for the current load. `netsim fix` searches further.
 two_at_once: The old and the new task then run side by side for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
@@ -132,7 +141,7 @@ faster_failover: "set {{ settings }} for {{ replica_set }}"
 false_failovers: A shorter timeout also starts an election after a brief stall or network problem.
 open_firewall: >-
   allow {{ traffic | listed | replace("vxlan", "VXLAN") | replace("esp", "ESP") | replace("icmp", "ICMP") }} traffic
-  in the firewall of {{ node }} (`netsim check` lists the ports)
+  in the firewall of {{ nodes | listed }} (`netsim check` lists the ports)
 vpn_endpoints: give the VPN an endpoint for each {{ groups | listed }} node (forward its port through the NAT)
 enable_ipvs: >-
   make IPVS available on the {{ groups | listed }} nodes (load ip_vs on the LXC host, or use virtual machines)

@@ -3,10 +3,12 @@ simulating: >-
   Simulating {{ {"thresholds": "the load", "update": "an update of " ~ target, "node": "a crash of " ~ target,
   "n_plus": "node failures", "restarts": "the load"}[kind] }}
 trying: "Trying to {{ change }}"
+other_value: Simulating another value for a guess about {{ subject }}
 verifying: Verifying the patched files with new seeds
 
 # Why a goal has no figures.
 not_simulated: it could not be simulated, for example because the swarm fails even with all nodes up
+guessed: it is met only if a guess is right
 
 # Caveats: complete sentences.
 margin: >-

@@ -19,6 +19,7 @@ from netsim.core.messages import Message
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_failures_without_event
+from netsim.report.presentation.guesses import describe_fact
 from netsim.report.presentation.phrases import (
     format_max_load,
     format_rps_range,
@@ -266,6 +267,10 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
             "The stack needs a reverse proxy but does not define one, so netsim added the service "
             f"{EXTERNAL_PROXY_SERVICE_NAME}, with one replica."
         )
+    shown = list(group_by_key((each.kind, each) for each in summary.guesses).values())
+    for first, *others in shown:
+        names = join_with_conjunction([each.subject for each in others], limit=5) if others else ""
+        yield describe_fact(first) + f" This key is also guessed for {names}." * bool(others)
 
 
 def describe_assumption(assumed: AssumedInput) -> AssumptionRow:

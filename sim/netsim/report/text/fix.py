@@ -29,6 +29,7 @@ from netsim.report.presentation.failure_matrix import (
     format_failure_condition,
     list_distinct_rows,
 )
+from netsim.report.presentation.guesses import describe_fact, format_confirmation, state_fact
 from netsim.report.presentation.phrases import to_sentence
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import format_command_output, format_notes, replace_node_names
@@ -48,14 +49,19 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
     rows = [row for goal in fix.goals for row in _list_goal_rows(goal)]
     old_price, new_price = (format_monthly_cost(each, fix.currency) for each in fix.price_per_h)
     rows += [("", "Cost per month", old_price, new_price)] * (old_price != new_price)
+    title = "VERIFIED" if fix.status == "pass" else "GOALS"
     sections = (
         format_section(
-            "VERIFIED (the patched files with new seeds)" if fix.changes else "GOALS",
+            f"{title} (the patched files with new seeds)" if fix.changes else "GOALS",
             format_table([("", "Goal", "Before", "After"), *rows], right=(2, 3)),
         ),
         format_section("NOT SOLVED", *_list_unsolved(fix)),
         format_section(
             "MANUAL STEPS (simulated on top of the patch)", *_list_steps(fix.manual_steps)
+        ),
+        format_section(
+            "ASSUMPTIONS (a goal passes only if it holds with each alternative)",
+            *(wrap(describe_fact(each), "  - ") for each in fix.guesses),
         ),
         _format_remaining_failures(fix, verbose=verbose),
         format_notes(_list_notes(fix)),
@@ -136,6 +142,7 @@ def _list_unsolved(fix: FixData) -> Iterator[str]:
             down = f" ({join_with_conjunction(after.nodes_down)})" if after.nodes_down else ""
             state = "undecided: " * (after.status == "inconclusive")
             yield wrap(f"{_describe_goal(goal)}{down}: {state}{reason.removesuffix('.')}.", "  - ")
+            yield from _list_deciding_facts(fix, goal)
             names = {"update": [goal.target], "n_plus": after.services}.get(goal.kind, ())
             accept = " ".join(f"--accept {name}" for name in names if name)
             hints = [render(goal.remedy)] if goal.remedy else []
@@ -144,6 +151,15 @@ def _list_unsolved(fix: FixData) -> Iterator[str]:
             )
             if hints:
                 yield wrap(" ".join(hints), "    ")
+
+
+def _list_deciding_facts(fix: FixData, goal: GoalResult) -> Iterator[str]:
+    for index, deciding in group_by_key((each.guess, each) for each in goal.deciding).items():
+        fact = fix.guesses[index]
+        effects = (f"If {state_fact(fact, x.value)}: {_format_figure(x.after)}." for x in deciding)
+        value = deciding[0].value if goal.after.status == "fail" else fact.values[0].value
+        yield wrap(f"{' '.join(effects)} To confirm that {state_fact(fact, value)}:", "    ")
+        yield _DETAIL_INDENT + format_confirmation(fact, value)
 
 
 def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:

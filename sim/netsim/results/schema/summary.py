@@ -12,6 +12,7 @@ from netsim.results.schema.failovers import JobImpact, RecoveryState
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.thresholds import OverallResult
+from netsim.scenario.assumptions import GuessKind
 from netsim.scenario.findings import Finding
 
 LoadStatus = Literal["ok", "near_capacity", "overloaded", "failing", "idle", "unknown"]
@@ -146,6 +147,26 @@ class AssumedInput(ResultModel):
     """Maximum load at the highest value."""
 
 
+class FactValue(ResultModel):
+    """A value that a guessed fact can have."""
+
+    value: str
+    """The value, as a scenario has it."""
+    set: dict[str, str]
+    """The options for --set that state it, by path."""
+
+
+class GuessedFact(ResultModel):
+    """A discrete fact about the system that no input states."""
+
+    kind: GuessKind
+    """What the fact is about."""
+    subject: str
+    """The service, node label or first workload."""
+    values: tuple[FactValue, ...]
+    """The value that was simulated, followed by its alternatives."""
+
+
 class Summary(ResultModel):
     """The conclusions from a simulation and from the trials that followed it."""
 
@@ -198,6 +219,8 @@ class Summary(ResultModel):
     range_per_s: CapacityRange | None = None
     """The maximum load with the most influential assumed inputs at their worst and best values.
     Null if no input is assumed."""
+    guesses: tuple[GuessedFact, ...] = ()
+    """The discrete facts that were assumed. `netsim fix` also simulates their alternatives."""
     assumptions: tuple[AssumedInput, ...] = ()
     """The assumed inputs, the most influential first."""
     not_modeled: tuple[Finding, ...] = ()

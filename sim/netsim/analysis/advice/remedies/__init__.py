@@ -2,7 +2,7 @@
 
 The catalog lists the causes that each change addresses. `PROPOSERS` has a function for each such
 change, which receives the scenario and the cause's `where`, and yields the change if it applies.
-The functions are in `updates`, `discovery`, `callers`, `services`, `nodes`.
+The functions are in `updates`, `discovery`, `callers`, `services`, `nodes`, `phases`.
 """
 
 from __future__ import annotations
@@ -34,6 +34,13 @@ from netsim.analysis.advice.remedies.nodes import (
     propose_more_replicas_per_node,
     propose_unblocking_traffic,
 )
+from netsim.analysis.advice.remedies.phases import (
+    propose_check_interval,
+    propose_earlier_kill,
+    propose_faster_heartbeat,
+    propose_restart_delay,
+    propose_start_interval,
+)
 from netsim.analysis.advice.remedies.services import (
     propose_higher_memory_limit,
     propose_more_connections,
@@ -63,6 +70,11 @@ from netsim.results.schema.causes import ExplainedEvent
 from netsim.scenario.schema.root import Scenario
 
 PROPOSERS: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
+    "change.start_interval": propose_start_interval,
+    "change.check_interval": propose_check_interval,
+    "change.restart_delay": propose_restart_delay,
+    "change.earlier_kill": propose_earlier_kill,
+    "change.heartbeat": propose_faster_heartbeat,
     "change.proxy_vip": propose_proxy_vip,
     "change.start_first": propose_start_first,
     "change.stop_first": propose_stop_first,

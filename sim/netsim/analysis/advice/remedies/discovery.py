@@ -14,6 +14,7 @@ from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint, parse_image_version
+from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
 
@@ -62,6 +63,8 @@ def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange
         overrides[format_key_path(path)] = to_yaml_text(options)
         # Traefik 3.2.2 renamed the labels of its Swarm provider.
         is_renamed = parse_image_version(scenario.endpoints[proxy].image.name) >= (3, 2, 2)
+        # Later ones accept the old ones, which therefore suit a Traefik of unknown version.
+        is_renamed &= not is_assumed_service(proxy)
         label = f"traefik.{'swarm' if is_renamed else 'docker'}.lbswarm"
         step = message("change.proxy_vip", proxy=proxy, service=where, label=label)
         yield ScenarioChange(values, overrides, (step,))

@@ -119,12 +119,13 @@ def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[Scena
     To open a firewall, the user removes the faults. The simulation shortens them to an instant
     instead, so that all events keep their positions in the result.
     """
-    faults = {
-        index: fault for index, fault in enumerate(scenario.faults) if str(fault.block) == where
-    }
+    # A port that is closed on several nodes must be opened on all of them.
+    kinds = {fault.traffic for fault in scenario.faults if str(fault.block) == where}
+    faults = {i: x for i, x in enumerate(scenario.faults) if x.block and x.traffic in kinds}
     if faults:
         traffic = list(dict.fromkeys(fault.traffic for fault in faults.values()))
-        step = message("change.open_firewall", node=where, traffic=traffic)
+        nodes = list(dict.fromkeys(str(fault.block) for fault in faults.values()))
+        step = message("change.open_firewall", nodes=nodes, traffic=traffic)
         paths: list[PathTuple] = [("faults", index, "for") for index in faults]
         change = ScenarioChange.from_keys_and_value(paths, PS_PER_S // 10**9, step)
         # Removing an entry moves the later ones up, so the last one goes first.

@@ -18,6 +18,8 @@ from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 
 MIN_GRACE_PERIOD_S = 60
 PROPOSED_HEALTHCHECK_INTERVAL_S = 5
+# A long start period costs nothing, while a short one kills a task that starts more slowly.
+MIN_START_PERIOD_S = 60
 # Long enough for gossip to remove a stopping task everywhere, and for its requests to finish.
 PROPOSED_DRAIN_TIME_S = 10
 # The time until a proxy uses a new task list, in addition to its polling interval. Traefik delays
@@ -56,7 +58,7 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
     if where not in scenario.services or scenario.services[where].enabled_healthcheck:
         return
     startup_s = math.ceil(_get_longest_startup_time_ps(scenario, where) / PS_PER_S)
-    period_s = max(2 * startup_s, PROPOSED_HEALTHCHECK_INTERVAL_S)
+    period_s = max(2 * startup_s, MIN_START_PERIOD_S)
     settings = {"interval": f"{PROPOSED_HEALTHCHECK_INTERVAL_S}s", "start_period": f"{period_s}s"}
     change = ScenarioChange.from_keys_and_value(
         [("services", where, "healthcheck")],

@@ -1,0 +1,84 @@
+"""Remedies that shorten the longest phase of an outage, by the setting that it depends on."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.remedies.updates import (
+    MIN_START_PERIOD_S,
+    PROPOSED_HEALTHCHECK_INTERVAL_S,
+)
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.replace import iter_values_along_key_path
+from netsim.scenario.safety import get_storage
+from netsim.scenario.schema.root import Scenario
+
+PROPOSED_DELAY_S, PROPOSED_HEARTBEAT_S, PROPOSED_GRACE_PERIOD_S = 1, 2, 3
+
+
+def split_setting(setting: str) -> tuple[str, str]:
+    """Return the key of a phase's setting as the catalog has it, and its service, if any."""
+    section, name, *keys = setting.split(".")
+    return (".".join(keys), name) if section == "services" else (setting, "")
+
+
+def propose_start_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose frequent health checks while a task starts, which need a `start_period`."""
+    path = ("services", where, "healthcheck")
+    if check := scenario.services[where].enabled_healthcheck:
+        values_s: dict[PathTuple, int] = {(*path, "start_interval"): PROPOSED_DELAY_S}
+        if check.start_period < MIN_START_PERIOD_S * PS_PER_S:
+            values_s[*path, "start_period"] = MIN_START_PERIOD_S
+        yield _set_seconds(values_s, message("change.start_interval", service=where))
+
+
+def propose_check_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose frequent health checks at all times, for engines without `start_interval`."""
+    period_s, path = PROPOSED_HEALTHCHECK_INTERVAL_S, ("services", where, "healthcheck")
+    check = scenario.services[where].enabled_healthcheck
+    if check and check.interval > period_s * PS_PER_S:
+        # A slow start must have as much time as before.
+        start_s = (check.start_period + check.retries * check.interval) // PS_PER_S
+        step = message("change.check_interval", service=where, period_s=period_s)
+        yield _set_seconds({(*path, "interval"): period_s, (*path, "start_period"): start_s}, step)
+
+
+def propose_restart_delay(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose replacing a failed task sooner."""
+    step = message("change.restart_delay", service=where, period_s=PROPOSED_DELAY_S)
+    return _shorten(
+        scenario, ("services", where, "restart_policy", "delay"), PROPOSED_DELAY_S, step
+    )
+
+
+def propose_earlier_kill(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose killing a task sooner if it ignores the stop signal, and has no data to save."""
+    if (
+        scenario.services[where].image.shutdown_time is None
+        and get_storage(scenario, where) == "none"
+    ):
+        period_s = PROPOSED_GRACE_PERIOD_S
+        step = message("change.earlier_kill", service=where, period_s=period_s)
+        yield from _shorten(scenario, ("services", where, "stop_grace_period"), period_s, step)
+
+
+def propose_faster_heartbeat(scenario: Scenario, _: str) -> Iterator[ScenarioChange]:
+    """Propose that the managers notice a lost node sooner."""
+    step = message("change.heartbeat", period_s=PROPOSED_HEARTBEAT_S)
+    return _shorten(scenario, ("swarm", "dispatcher_heartbeat"), PROPOSED_HEARTBEAT_S, step)
+
+
+def _shorten(
+    scenario: Scenario, path: PathTuple, new_s: int, step: Message
+) -> Iterator[ScenarioChange]:
+    *_, old_ps = iter_values_along_key_path(scenario, path)
+    if old_ps is None or old_ps > new_s * PS_PER_S:
+        yield _set_seconds({path: new_s}, step)
+
+
+def _set_seconds(values_s: dict[PathTuple, int], step: Message) -> ScenarioChange:
+    overrides = {format_key_path(path): f"{each}s" for path, each in values_s.items()}
+    return ScenarioChange({path: x * PS_PER_S for path, x in values_s.items()}, overrides, (step,))

@@ -1,0 +1,40 @@
+"""Report text about the discrete facts that netsim had to guess."""
+
+from __future__ import annotations
+
+import shlex
+
+from netsim.results.schema.summary import GuessedFact
+
+#: For each kind: the start of a clause, and its end for some values and for any other.
+_PHRASES = {
+    "stop": (
+        "{}",
+        {"never": "ignores SIGTERM", "0s": "exits at once on SIGTERM"},
+        "finishes its requests on SIGTERM",
+    ),
+    "startup": ("{}", {}, "starts in {}"),
+    "role": ("{}", {}, "has the role {}"),
+    "label": ("the label {}", {}, "is {} on the nodes"),
+    "proxy": ("the outer proxy", {"traefik": "polls the tasks like Traefik"}, "calls the VIP"),
+    "client": ("new connections carry", {}, "{} of the requests"),
+}
+
+
+def state_fact(fact: GuessedFact, value: str) -> str:
+    """Return a clause such as "web ignores SIGTERM"."""
+    start, ends, default = _PHRASES[fact.kind]
+    return f"{start.format(fact.subject)} {ends.get(value, default).format(value)}"
+
+
+def format_confirmation(fact: GuessedFact, value: str) -> str:
+    """Return the options that give a fact one of its values."""
+    values = next(each.set for each in fact.values if each.value == value)
+    return " ".join(f"--set {shlex.quote(f'{key}={text}')}" for key, text in values.items())
+
+
+def describe_fact(fact: GuessedFact) -> str:
+    """Return a sentence with a guess, the options that confirm it, and its alternatives."""
+    value, *others = (each.value for each in fact.values)
+    options = format_confirmation(fact, value).replace("--set ", "--set=")  # No line break there.
+    return f"Guessed that {state_fact(fact, value)}: `{options}` (or {' or '.join(others)})."
