@@ -15,11 +15,14 @@ import docker
 import requests
 
 from netsim.network.model.entities import Model
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 from validation.namespaces import enter_namespace, restore_namespace
 
 SCRIPT = Path(__file__).with_name("swarm.sh")
 NAMESPACE = os.environ.get("NETNS", "swarm-lab")
 STACK_NAME = "lab"
+#: The services of another stack, by the name that the importer gives their stand-ins.
+OUTER_SERVICES = {"outer_traefik": EXTERNAL_PROXY_SERVICE_NAME}
 POLL_INTERVAL_S, PATIENCE_S = 1.0, 300.0
 #: Tasks as (node number, service), with their counts.
 Placement = Counter[tuple[int, str]]
@@ -130,6 +133,7 @@ class Lab:
         """Return the tasks of the Docker API, with the added keys `node` and `service`."""
         api = self.connect()
         names = {x["ID"]: x["Spec"]["Name"].removeprefix(f"{STACK_NAME}_") for x in api.services()}
+        names = {key: OUTER_SERVICES.get(name, name) for key, name in names.items()}
         return [
             x | {"node": self._node_numbers.get(x.get("NodeID")), "service": names[x["ServiceID"]]}
             for x in api.tasks()

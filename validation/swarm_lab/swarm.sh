@@ -62,7 +62,7 @@ create_database() {  # Once, because initdb takes minutes in a guest
 build() {
   unpack uml trixie user-mode-linux  # The 7.2 build in sid has no IPv4 iptables.
   unpack node "${ENGINE_SUITE:-sid}" docker.io crun kmod ipvsadm conntrack iproute2
-  unpack image trixie dash curl nginx haproxy redis-server postgresql-17 nodejs python3 python3-psycopg2 \
+  unpack image trixie bash dash curl nginx haproxy redis-server postgresql-17 nodejs python3 python3-psycopg2 \
     ${PACKAGES:-}
   rm -rf "$LAB"/image/usr/lib/{*/lib{LLVM,z3}*,postgresql/17/lib/{bitcode,llvmjit*}}  # Large and unused
   create_database

@@ -11,13 +11,15 @@ from statistics import fmean
 from tools.tables import format_table, write_table
 from validation.swarm_lab import faults
 from validation.swarm_lab.counters import read_counters, simulate_counters
-from validation.swarm_lab.recordings import Comparison, Row, compare, is_close
+from validation.swarm_lab.recordings import Comparison, Row, compare, is_close, read_trials
 
 ROOT = Path(__file__).resolve().parents[2]
 DATA_DIR = ROOT / "tests" / "data" / "swarm_lab"
 STACKS = [DATA_DIR / name for name in ("shop", "counter", "api")]
 #: Predicted after the model had been corrected for the misses in `STACKS`.
 LATER_STACKS = [DATA_DIR / name for name in ("orders", "site", "api-slow", "search")]
+#: Measured with the patch of `netsim fix` alone. The stack with an outer proxy must come last.
+PATCHED_STACKS = [DATA_DIR / "patches" / name for name in ("notes", "tickets", "wiki")]
 #: The tables mark figures beyond these limits as misses.
 MAX_COUNTER_ERROR, MIN_REMOVED_SHARE = 0.1, 0.9
 COUNTER_TITLES = {
@@ -83,6 +85,22 @@ def format_fixes(folders: Iterable[Path]) -> str:
     return format_table(("Stack", "Event", "Before", "Predicted after", "Measured after"), rows)
 
 
+def format_patches() -> str:
+    """Return the predictions and the trials of `patches`."""
+    rows = []
+    for folder in PATCHED_STACKS:
+        for name, predicted in json.loads((folder / "predicted.json").read_text()).items():
+            cells = [folder.name, name]
+            trials = [each for each in read_trials(folder) if each["row"] == f"update {name}"]
+            for key, file in (("before", "stack.yml"), ("after", "patched.yml")):
+                failed = [each["failed"] for each in trials if each["file"] == file]
+                text = _mark(f"{predicted[key]:.0f}", is_miss=not is_close(predicted[key], failed))
+                cells += text, ", ".join(map(str, failed))
+            rows.append([*cells, predicted["status"]])
+    header = ("Predicted before", "Measured before", "Predicted after", "Measured after", "Goal")
+    return format_table(("Stack", "Update of", *header), rows)
+
+
 def format_counters(folder: Path) -> str:
     """Return the measured counters, summed over the nodes, each with the simulation's error."""
     rows = []
@@ -122,6 +140,7 @@ def publish() -> None:
         "later": format_matrix(LATER_STACKS),
         "faults": format_faults(),
         "fixes": format_fixes(STACKS),
+        "patches": format_patches(),
         "counters": format_counters(DATA_DIR / "devices"),
     }
     for name, table in tables.items():

@@ -62,14 +62,20 @@ def generate_load(lab: Lab) -> Iterator[Load]:
         ports = scenario.services[spec.to.host].ports
         # In the routing mesh, the load balancer checks the node and not a task behind it.
         is_host_mode = any(x.published == port and x.mode == "host" for x in ports)
-        clients[name] = Client(
-            NodeBalancer(list(lab.addresses.values()), port if is_host_mode else GOSSIP_PORT),
-            port,
-            lambda _, rate_per_s=spec.rate.peak_per_s: rate_per_s,
-            spec.connection.pool or 0,
-            spec.timeout / PS_PER_S,
-            spec.retries.max,
+        new_share = spec.connection.new_share
+        kinds = (
+            (name, 1 - new_share, spec.connection.max_kept_connections),
+            (f"{name}/new", new_share, 0),
         )
+        for key, share, pool_size in (each for each in kinds if each[1]):
+            clients[key] = Client(
+                NodeBalancer(list(lab.addresses.values()), port if is_host_mode else GOSSIP_PORT),
+                port,
+                lambda _, rate_per_s=share * spec.rate.peak_per_s: rate_per_s,
+                pool_size,
+                spec.timeout / PS_PER_S,
+                spec.retries.max,
+            )
     is_over = threading.Event()
 
     async def run() -> None:

@@ -1,0 +1,18 @@
+# Node.js in the routing mesh. An update replaces both tasks at once.
+services:
+  notes:
+    image: node:20
+    command: [node, /srv/server.js]
+    ports: ["8082:3000"]
+    configs: [{source: server, target: /srv/server.js}]
+    deploy:
+      replicas: 2
+      update_config:
+        parallelism: 2
+        order: start-first
+    healthcheck:
+      test: ["CMD", "node", "-e", "require('net').connect(3000, require('os').hostname(), () => process.exit(0))"]
+      interval: 5s
+      start_period: 60s
+configs:
+  server: {file: ./server.js}

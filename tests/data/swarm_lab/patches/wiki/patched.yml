@@ -1,0 +1,23 @@
+# A Traefik in another stack finds the only task of gunicorn by its labels.
+services:
+  wiki:
+    image: python:3.13
+    command: [gunicorn, --chdir, /srv, --threads, "4", --bind, "0.0.0.0:5000", "app:app"]
+    configs: [{source: app, target: /srv/app.py}]
+    networks: [public]
+    deploy:
+      labels:
+        - traefik.enable=true
+        - traefik.http.routers.wiki.rule=PathPrefix(`/`)
+        - traefik.http.services.wiki.loadbalancer.server.port=5000
+        - traefik.docker.lbswarm=true
+      update_config:
+        order: start-first
+    healthcheck:
+      test: ["CMD", "python3", "-Sc", "import socket; s = socket.create_connection(('127.0.0.1', 5000)); s.send(b'OPTIONS / HTTP/1.0\\r\\n\\r\\n'); s.recv(1)"]
+      interval: 5s
+      start_period: 60s
+networks:
+  public: {external: true}
+configs:
+  app: {file: ./app.py}
