@@ -35,6 +35,9 @@ class CauseCode(StrEnum):
     TIMEOUT = auto()
     BLOCKED = auto()
     ENGINE_DEFECT = auto()
+    WAN_LATENCY = auto()
+    SLOW_START = auto()
+    EXTERNAL = auto()
 
     # Why tasks or nodes are missing.
     NO_MAJORITY = auto()

@@ -56,7 +56,8 @@ change.serve_after_sigterm:
 change.graceful_shutdown: {cost: free, causes: [task_stopped], manual: application}
 
 # Networks
-change.host_mode: {cost: free, bottlenecks: [link], side_effects: [change.host_mode_needs_task]}
+change.host_mode: {cost: free, bottlenecks: [link, wan_latency], side_effects: [change.host_mode_needs_task]}
+change.keep_window: {cost: free, bottlenecks: [slow_start]}
 change.dnsrr: {cost: free, bottlenecks: [blocked]}
 change.mtu: {cost: free, bottlenecks: [mtu], side_effects: [change.recreate_network]}
 change.subnet: {cost: free, causes: [no_address], side_effects: [change.recreate_network]}

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.importers.stack.programs import identify_service
 from tests.importers.repository.helpers import read_repository
 
 DATA = Path(__file__).parents[2] / "data/stop_behavior"
@@ -29,13 +30,16 @@ def test_stop_matches_measurement(run: dict, tmp_path: Path) -> None:
     case = run["case"]
     base = "alpine" if "busybox" in case else "php:apache" if "apache" in case else "debian"
     dockerfile = f"FROM {base}\nCOPY . .\nSTOPSIGNAL {run['signal']}\n"
-    handler = "" if "no-handler" in case else "process.on('SIGTERM', close)"
-    files = FILES | dict.fromkeys(("n.js", "b.js", "f.js"), handler)
+    files = dict(FILES)
     files["Dockerfile"] = dockerfile + "COPY fpm.conf /etc/" * (case == "fpm-timeout")
     files["package.json"] = json.dumps(
         {"scripts": {"start": "node n.js"}, "dependencies": {case: "1"}}
     )
-    stack = read_repository(tmp_path, files, command=run["command"].removeprefix("busybox "))
+    settings = {"command": run["command"].removeprefix("busybox ")}
+    program = identify_service(read_repository(tmp_path, files, **settings).services["web"])
+    if program.name in ("node", "pm2", "bun", "deno") and "no-handler" not in case:
+        settings["x-netsim"] = {"software_options": {"sigterm_handler": True}}
+    stack = read_repository(tmp_path, files, **settings)
 
     shutdown_ps = netsim.load(stack.files[0]).services["web"].image.shutdown_time
 

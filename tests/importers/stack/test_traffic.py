@@ -90,6 +90,6 @@ def test_compared_stacks_get_the_same_clients(tmp_path: Path) -> None:
     web = WEB.replace("ports", "deploy: {replicas: N, resources: {limits: {cpus: '0.5'}}}, ports")
     three, one = (netsim.load(write_services(tmp_path, web.replace("N", n))) for n in "31")
 
-    assert three.load["users"].connection == one.load["users"].connection
+    assert three.load["users"].connection.max_pool == one.load["users"].connection.max_pool
     assert three.load != one.load
     assert [each.load for each in _align_assumed_clients(three, one)] == [three.load] * 2

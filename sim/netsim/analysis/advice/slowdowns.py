@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from statistics import fmean
 
 from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
+from netsim.analysis.advice.bottlenecks.delays import list_largest_delays
 from netsim.core.criteria import MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
@@ -23,12 +24,24 @@ MIN_MESH_SHARE, MIN_BUSY_LINK_UTILIZATION = 0.1, 0.3
 def explain_slowdowns(trial: TrialMeasurements) -> tuple[Message, ...]:
     """Return what delayed requests or wasted capacity in the runs, as `slowdown.*` messages."""
     return (
+        *_explain_missed_latency(trial),
         *explain_busiest_nodes(trial.model, trial.metrics.nodes),
         *_explain_syn_retransmissions(trial),
         *_explain_imbalance(trial),
         *_explain_throttling(trial),
         *_explain_mesh_traffic(trial),
     )
+
+
+def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Message]:
+    for each in list_largest_delays(trial):
+        yield message(
+            "slowdown.largest_delay",
+            workload=each.workload,
+            statistic=each.statistic,
+            component=each.component,
+            share=each.time_s / each.total_s,
+        )
 
 
 def _explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Message]:

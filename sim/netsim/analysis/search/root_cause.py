@@ -60,6 +60,9 @@ BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
     "mtu",
     "ipvs_timeout",
     "dns",
+    "wan_latency",
+    "slow_start",
+    "external",
     "retry_storm",
     "timeout",
 )

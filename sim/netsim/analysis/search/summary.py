@@ -49,6 +49,7 @@ from netsim.analysis.search.root_cause import (
 )
 from netsim.core.cause import Cause
 from netsim.core.criteria import BUSY_UTILIZATION
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.results.metrics.causes import measure_causes
 from netsim.results.metrics.health_checks import (
@@ -165,8 +166,12 @@ class Summarizer:
                 self._raise_max_load(limit)
         remedies = self._find_remedies(1 if is_spent() else effort.max_remedies)
         self.summary = _add_causes(self.summary, remedies)
+        by_change = group_by_key((repr(x.set), x) for x in remedies.values() if x)
         self._update(
-            recommendations=(*filter(None, remedies.values()), *self.summary.recommendations)
+            recommendations=(
+                *(same[0] for same in by_change.values()),
+                *self.summary.recommendations,
+            )
         )
         for found, summary, _ in self._limits[-1:]:
             self._fill_curve(found, is_spent)

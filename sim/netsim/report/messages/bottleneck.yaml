@@ -44,3 +44,6 @@ dns: lost DNS queries of {{ services | listed }}
 mtu: >-
   MTU of network {{ network }} ({{ packet_bytes }}-byte packets, but {{ node }} accepts only {{ max_bytes }})
 blocked: blocked traffic ({{ reason }})
+wan_hops: latency of the WAN{{ ", over which the routing mesh forwards connections" if is_mesh }}
+slow_start: TCP slow start on the idle connections of {{ services | listed }}
+external: response time of the external service {{ service }} ({{ time_s | duration }})

@@ -30,6 +30,7 @@ floating_address: clients kept sending to {{ node }} until they reached the new 
 node_on_path: traffic had to pass {{ node }}, which was down
 failover: replica set "{{ replica_set }}" had no primary until it promoted another member
 degraded_task: the degraded task {{ task }} kept getting requests
+slow_external: the external service {{ service }} did not respond within the timeout
 degraded_external: the external service {{ service }} was degraded
 
 # Callers that lag behind.

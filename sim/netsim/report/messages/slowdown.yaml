@@ -34,3 +34,11 @@ busy_group: >-
   {% if reason == "constraints" %}Placement constraints keep {{ services | listed }} on them.
   {%- elif reason == "cores" %}They have only {{ cores | plural("CPU") }} each, and Swarm spreads tasks by their number, not by the size of the nodes.
   {%- else %}Their tasks or their network traffic need more CPU time.{% endif %}
+largest_delay: >-
+  Of the {{ statistic }} latency of {{ workload }}, {{ share | percent(2) }} is
+  {{ {"wire": "propagation between nodes or sites", "outside": "round trips outside the swarm",
+  "app.work": "CPU time of the services", "app.wait": "waiting for I/O or external services",
+  "queue:tcp_window": "waiting for the TCP window, as in slow start", "queue:cpu": "waiting for a CPU",
+  "queue:workers": "waiting for a worker", "queue:threads": "waiting for a thread",
+  "queue:connection": "waiting for a connection", "retry": "retries", "syn.retry": "SYN retransmissions",
+  "dns.retry": "DNS retries"}.get(component, "the network stage " ~ component) }}.

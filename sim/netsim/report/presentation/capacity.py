@@ -147,7 +147,9 @@ def list_slowdowns(summary: Summary) -> Iterator[str]:
     for same in group_by_key((each.code, each) for each in summary.slowdowns).values():
         yield from map(render, same[:MAX_SLOWDOWNS_PER_KIND])
         rest = (each.params for each in same[MAX_SLOWDOWNS_PER_KIND:])
-        if names := dict.fromkeys(each.get("service") or each.get("callee") for each in rest):
+        if names := dict.fromkeys(
+            each.get("service") or each.get("callee") or each.get("workload") for each in rest
+        ):
             yield f"The same applies to {join_with_conjunction(names, limit=4)}."
 
 

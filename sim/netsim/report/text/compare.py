@@ -161,7 +161,9 @@ def label_metric(change: MetricChange) -> str:
         event = events.get(case, f"in an {case.replace('.', ' of ', 1)}")
         return f"{'error duration' if name == 'errors_for' else name.replace('_', ' ')} {event}"
     if owner == "nodes" and change.can_be_regression:
-        return f"CPU usage of {name.removesuffix('-*.cpu')} nodes"
+        return f"CPU usage of {name.removesuffix('-*.cpu')} nodes".replace(
+            " node nodes", " the nodes"
+        )
     is_workload = owner != "failover" and name in _LABEL_BY_METRIC
     return f"{_LABEL_BY_METRIC[name]} of {owner}" if is_workload else change.metric
 
@@ -175,6 +177,8 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
     rows: list[tuple[str, ...]] = []
     for change in _select_metric_changes_to_show(comparison, verbose=verbose):
         relative, note = change.relative, _NOTE_BY_VERDICT.get(change.verdict, "")
+        if change.is_possible_regression:
+            note = f"too few runs ({min(comparison.runs)})"
         if verbose and relative.low is not None and relative.low != relative.high:
             interval = (
                 f"95% CI {format_signed_percent(relative.low)} to "

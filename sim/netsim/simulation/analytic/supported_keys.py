@@ -48,7 +48,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     services.ServiceSpec: (
         "mode replicas networks endpoint_mode ipvs ports placement resources memory restart_policy "
         "update_config rollback_config healthcheck stop_grace_period software image work calls "
-        "routes extension"
+        "routes role extension"
     ),
     services.ContainerSpec: (
         "node networks links ports resources memory restart software image work extension"

@@ -39,6 +39,9 @@ _CAUSES_DETECTED_BY_ERRORS = (
     "health_check",
     "rate_limit",
     "concurrency_limit",
+    "wan_latency",
+    "slow_start",
+    "external",
 )
 
 
@@ -104,7 +107,7 @@ class BottleneckCandidate:
 
     @property
     def is_detected_by_errors(self) -> bool:
-        """Whether this limit shows as failed requests instead of as a busy resource.
+        """Whether this limit shows as failed or slow requests, and not as a busy resource.
 
         Such a limit, for example a short timeout, has no real utilization. Its `utilization` only
         serves to rank the bottleneck candidates.

@@ -64,11 +64,11 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             pps=node.nic.pps,
             group=group if len({owners[x] for x in busiest.tied}) > 1 else None,
         )
-        changes = [*_propose_host_mode(trial), _propose_link_rate(path, new_bps, step)]
+        changes = [*propose_host_mode(trial), _propose_link_rate(path, new_bps, step)]
         yield BottleneckCandidate("link", group, description, utilization, relief, changes)
 
 
-def _propose_host_mode(trial: TrialMeasurements) -> Iterator[ScenarioChange]:
+def propose_host_mode(trial: TrialMeasurements) -> Iterator[ScenarioChange]:
     """Propose host mode for the ports of services that have one task on each entry node.
 
     The routing mesh sends most of their traffic over a second link for nothing.

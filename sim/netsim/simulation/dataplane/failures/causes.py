@@ -453,6 +453,10 @@ class Failure:
                 code, text = CauseCode.DNS, message("impact.dns", caller=caller, service=service)
             case Reason.PORT_REUSE:
                 code, text = CauseCode.PORT_REUSE, message("impact.port_reuse", service=service)
+            case Reason.SLOW_SERVER | Reason.SLOW_NETWORK if (
+                service in self.topology.scenario.external
+            ):
+                code, text = CauseCode.EXTERNAL, message("impact.slow_external", service=service)
             case Reason.SLOW_SERVER:
                 code, text = CauseCode.TIMEOUT, message("impact.slow_server", service=service)
             case Reason.SLOW_NETWORK:
