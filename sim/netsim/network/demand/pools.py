@@ -55,7 +55,7 @@ def compute_initial_loads(model: Model) -> dict[PathTuple, InitialLoad]:
     """Return the TCP flows that have requests at t = 0, by scenario key and with callers first."""
     times, specs = ResponseTimes(model, is_lower_bound=False), model.scenario.load
     rates = {name: _get_initial_rps(model, name) for name in specs}
-    has_churn = any(x.client.connection.max_requests_per_connection for x in times.flows.values())
+    has_churn = any(x.client.connection.connects_per_request for x in times.flows.values())
     shares = estimate_admitted_shares(_hold_rates(model, rates)) if has_churn else {}
     loads = {}
     for path, flow in times.flows.items():
@@ -158,7 +158,7 @@ def estimate_connects_per_s(
     policy: ConnectionPolicy, rps: Float64Array, sizes: Int64Array, overflow_share: float
 ) -> Float64Array:
     """Estimate how often pools with these request rates and sizes replace a connection."""
-    share = max(overflow_share, 1 / (policy.max_requests_per_connection or math.inf))
+    share = max(overflow_share, policy.connects_per_request)
     per_s = np.maximum(share * rps, sizes * PS_PER_S / (policy.max_age or math.inf))
     in_turn = 1 if policy.order == "lifo" else sizes
     expires = policy.idle is not None and in_turn > rps * policy.idle / PS_PER_S

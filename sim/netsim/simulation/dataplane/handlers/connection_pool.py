@@ -178,6 +178,11 @@ def close_pooled_connection(run: RunState, slot: ConnectionPoolSlot) -> None:
     slot.connection_id = NULL_ROW_INDEX
 
 
+def lacks_keep_alive(run: RunState, client_id: ClientId, number: int) -> bool:
+    """Return whether the slot with this number is in the `new_share` of a client's pool."""
+    return number * SLOT_HASH_FACTOR % SLOT_HASH_RANGE < run.clients[client_id].pool.new_share
+
+
 @event()
 def hand_over_or_free_pool_slot(
     run: RunState, client_id: ClientId, slot_id: SlotId, keep_alive: int
@@ -199,7 +204,7 @@ def hand_over_or_free_pool_slot(
         )
         if (
             is_exhausted
-            or slot.number * SLOT_HASH_FACTOR % SLOT_HASH_RANGE < client.pool.new_share
+            or lacks_keep_alive(run, client_id, slot.number)
             or not keep_alive
             or not client.pool.connection_pool_mode
             or conn.server_socket_state != ServerSocketState.ALIVE

@@ -86,6 +86,8 @@ def replay_connections(
         run.now_ps = row.at_ps
         if progress.attempt_id == NULL_ROW_INDEX:
             progress.attempt_id = begin_attempt(run, row)
+        if row.is_open and connection_pool.lacks_keep_alive(run, row.client_id, row.number):
+            row.request_count = 0
         is_accepted = row.request_count > 0 and try_connect(run, progress.attempt_id)
         if is_route_missing(run):
             return False
