@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 from statistics import fmean
 
 import pytest
+import yaml
 
 import netsim
+from netsim.scenario.overrides import Overrides
 from validation.swarm_lab import tables
 from validation.swarm_lab.counters import read_counters, simulate_counters
 from validation.swarm_lab.recordings import compare, predict
@@ -107,3 +110,16 @@ def test_haproxy_learns_of_a_crash_from_dns() -> None:
 
     # Real nodes removed the records after 5.3 to 7.3 s. Half of 20 req/s go to that task.
     assert 10 * 5 < event.failed_requests < 10 * 9
+
+
+@pytest.mark.slow
+def test_fix_writes_the_patch_that_was_deployed(tmp_path: Path) -> None:
+    folder = tables.PATCHED_STACKS[-1]
+    stack = shutil.copytree(folder, tmp_path / "copy") / "stack.yml"
+    given = Overrides(
+        {"nodes.node.profile": str(tables.DATA_DIR / "guest.yaml")}, load_rps=10, nodes="2x1"
+    )
+
+    netsim.fix(stack, zero_downtime=True, overrides=given).write()
+
+    assert yaml.safe_load(stack.read_text()) == yaml.safe_load((folder / "patched.yml").read_text())

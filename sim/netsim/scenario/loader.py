@@ -271,9 +271,12 @@ def _build_scenario(
         help = 'a scenario starts with "netsim: 1"; run "netsim init" to create one'
         problems.append(tree.create_problem((), "WRONG_TYPE", text, help))
         return None
+    data = {
+        k: v if k == "description" else sanitize_strings(v) for k, v in tree.to_python().items()
+    }
     scenario: Scenario | None
     try:
-        scenario, is_partial = Scenario.model_validate(sanitize_strings(tree.to_python())), False
+        scenario, is_partial = Scenario.model_validate(data), False
     except ValidationError as error:
         problems += translate_schema_errors(tree, error)
         scenario, is_partial = build_scenario_without_invalid_values(tree), True
