@@ -233,9 +233,13 @@ class LoadSearch:
             return self.runner.climb(peak.at_load(guess).rising(fractions[:count]))
         return []
 
-    def _locate(self, space: SearchSpace, guess: float) -> tuple[float, bool]:
+    def _locate(
+        self, space: SearchSpace, guess: float, steps: Sequence[Step]
+    ) -> tuple[float, bool]:
         """Return where single runs begin to fail, and whether some passed and some failed."""
         start = [1.0, guess / math.sqrt(1 + space.tolerance)]
+        if steps and all(each.margin < 0 for each in steps):
+            start = [1.0, math.sqrt(steps[0].factor * space.easiest), space.easiest]
         rough = self._bisect(space, start, self.rule.at_most(1))
         ends = [x for x in (rough.passing_bound, rough.failing_bound) if x] or [guess]
         return rough.crossing or math.sqrt(ends[0] * ends[-1]), bool(ends[1:])
@@ -246,7 +250,7 @@ class LoadSearch:
         """Return the bracket from repeated runs, and the best guess before them."""
         half, rule, crossing = math.sqrt(1 + space.tolerance), self.rule, find_crossing(steps)
         guess, is_between = (
-            (space.clamp(crossing), True) if crossing else self._locate(space, guess)
+            (space.clamp(crossing), True) if crossing else self._locate(space, guess, steps)
         )
         start = [guess / half, guess * half] if is_between else [guess]
         if not self.peaks[0].workload and any(x.is_expensive(guess) for x in self._lengths):
@@ -273,7 +277,7 @@ class LoadSearch:
         elif steps and 0 <= steps[-1].margin < self.tolerance:
             guess = steps[-1].factor / (1 - steps[-1].margin)
         else:
-            guess = self._locate(space, guess)[0]
+            guess = self._locate(space, guess, steps)[0]
         guess, known = space.clamp(guess), [1.0] if self._is_reliable(1.0, rule) else []
         bracket = self._bisect(space, [*known, below * guess, above * guess], rule)
         if bracket.crossing and bracket.limiting_check == "capacity":

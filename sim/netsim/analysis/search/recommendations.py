@@ -46,6 +46,8 @@ def iter_capacity_recommendations(
     effort, system = runner.effort, written.experiment.system
     can_repeat = effort.is_cheap_to_repeat(written.records) and not system.has_task_changes
     for change in _iter_changes(runner, before, suspects, budget):
+        if before.factor.value == 0 and _fails_all_requests(runner, before, change):
+            continue
         peaks = [each.with_changes([change]) for each in before.peaks]
         rule = effort.load.at_most(effort.change.runs)
         known = [runner.decide(written.experiment.with_changes([change]))] if can_repeat else []
@@ -64,6 +66,15 @@ def iter_capacity_recommendations(
             for each, x in zip(figures, (before, after), strict=True)
         )
         yield build_recommendation("capacity", system, change, old, new)
+
+
+def _fails_all_requests(runner: Runner, before: MaxLoad, change: ScenarioChange) -> bool:
+    """Return whether still no request succeeds, so that a search for a max load is hopeless."""
+    after = runner.decide(before.limiting_peak.with_changes([change]))
+    lowest = after.experiment.at_load(min(before.evidence))
+    return not any(x.completed for x in after.workloads.values()) and (
+        runner.decide(lowest).leaning == "fail"
+    )
 
 
 def _iter_changes(
