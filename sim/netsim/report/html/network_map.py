@@ -64,7 +64,7 @@ class Cable(NamedTuple):
     @property
     def busiest(self) -> LinkMetrics:
         """The link with the highest utilization."""
-        return max(self.links, key=lambda link: round_for_output(link.utilization))
+        return max(self.links, key=lambda link: round_for_output(link.utilization) or 0)
 
     @property
     def drops(self) -> int:

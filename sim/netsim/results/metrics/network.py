@@ -28,7 +28,7 @@ from netsim.results.schema.network import (
 )
 
 TUNNEL_DEVICES = ("vxlan", "ipsec", "vpn")
-MAX_POINTS_OVER_TIME = 40
+MAX_POINTS_OVER_TIME = 30
 
 
 def compute_network_metrics(metrics: RunMetrics) -> NetworkMetrics:

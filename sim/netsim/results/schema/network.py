@@ -45,7 +45,8 @@ class LinkMetrics(ResultModel):
     packets_per_s: RoundedFloat | None
     """The frames that it sent. Null with the `flow` engine."""
     utilization: RoundedFloat
-    """The fraction of the time in which it was busy, from 0 to 1."""
+    """The fraction of the time in which it was busy, from 0 to 1. Unlike the rates, it includes
+    the control plane's traffic."""
     wait_s: RoundedFloat
     """The mean queueing delay."""
     drops: int
