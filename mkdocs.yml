@@ -75,6 +75,7 @@ nav:
       - findings/index.md
       - result.md
       - report.md
+      - network.md
       - api.md
       - examples.md
       - Machine catalog: machines.md

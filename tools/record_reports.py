@@ -15,8 +15,11 @@ import sys
 import tempfile
 from pathlib import Path
 
+from playwright.sync_api import sync_playwright
 from plotly.offline import get_plotlyjs, get_plotlyjs_version
 
+import netsim
+from netsim.report.html.run_page import render_run
 from netsim.results.io import REPORT_FILE
 
 #: The question that each example answers, by the name of its scenario.
@@ -28,6 +31,7 @@ EXAMPLES = {
 README_EXAMPLE = "quickstart"
 README_FILE = Path("README.md")
 README_SCREENSHOT = Path("docs/images/first-screen.png")
+NETWORK_SCENARIO, NETWORK_SCREENSHOT = "scenarios/datacenter.yaml", Path("docs/images/network.png")
 #: Matches the content of the README's first `text` block, which is the sample output.
 SAMPLE_OUTPUT = re.compile(r"(?<=^```text\n).*?(?=^```$)", re.DOTALL | re.MULTILINE)
 EXCERPT_LINES_BY_SECTION = {"THRESHOLDS": 3, "CAPACITY": 4, "FAILURE": 5}
@@ -88,6 +92,23 @@ def take_screenshot(browser: str, page: Path, image: Path) -> None:
     subprocess.run(command, check=True, capture_output=True)
 
 
+def record_network_picture(browser: str) -> None:
+    """Save the network section of the data center's report, without its folded parts."""
+    html = render_run(netsim.run(NETWORK_SCENARIO, advice="none"))
+    style = """<style>
+      .topbar, main > :not(#network), #network > :is(h2, details),
+      [download] { display: none !important }
+      #network { padding: 12px }
+    </style>"""
+    with sync_playwright() as playwright:
+        chromium = playwright.chromium.launch(executable_path=browser, args=["--disable-gpu"])
+        page = chromium.new_page(viewport={"width": 1280, "height": 1200}, device_scale_factor=1.5)
+        page.set_default_timeout(0)
+        page.set_content(html.replace("</head>", f"{style}</head>", 1))
+        page.wait_for_selector("html.drawn")
+        page.locator("#network").screenshot(path=NETWORK_SCREENSHOT)
+
+
 def link_plotly_from_cdn(html: str) -> str:
     """Replace a report's embedded copy of Plotly (over 4 MB) with a link to the same version."""
     url = f"https://cdn.plot.ly/plotly-{get_plotlyjs_version()}.min.js"
@@ -110,6 +131,7 @@ def record_reports() -> None:
     browser = next(filter(None, map(shutil.which, BROWSER_NAMES)), None)
     if browser is None:
         sys.exit("cannot take screenshots: install Chromium or Google Chrome")
+    record_network_picture(browser)
     index = INDEX_HEADER
     for name, question in EXAMPLES.items():
         directory = REPORTS_DIRECTORY / name

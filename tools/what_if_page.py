@@ -30,7 +30,9 @@ def open_what_if_page(file: Path) -> Iterator[tuple[Page, int]]:
             url = server.stdout.readline().split()[1]
             with sync_playwright() as playwright:
                 path = next(filter(None, map(shutil.which, BROWSER_NAMES)))
-                page = playwright.chromium.launch(executable_path=path).new_page(
+                page = playwright.chromium.launch(
+                    executable_path=path, args=["--disable-gpu"]
+                ).new_page(
                     viewport={"width": 1280, "height": 1000},
                     permissions=["clipboard-read", "clipboard-write"],
                 )

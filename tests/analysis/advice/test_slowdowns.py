@@ -15,7 +15,6 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.loading import loads
 from netsim.analysis.search.root_cause import find_resource_behind_worst_check
 from netsim.report.messages import render
-from netsim.report.server.cluster_map import build_cluster_map
 from netsim.report.text.plan import render_plan_text
 from netsim.report.text.terminal import render_run
 from tests.analysis.experiments import decide
@@ -108,10 +107,10 @@ def test_limits_that_more_replicas_remove_are_one_bottleneck() -> None:
 @pytest.mark.slow
 def test_broker_is_not_as_busy_as_its_consumers() -> None:
     scenario = netsim.load(CASES / "saas" / "swarm.yaml", {"duration": "5s"})
-    nodes = build_cluster_map(netsim.run(scenario, runs=1, advice="none")).nodes
+    resources = netsim.run(scenario, runs=1, advice="none").resources
 
     # About 90 commands per second take 50 us each.
-    assert 0 < max(node.utilization_by_task.get("redis.1", 0) for node in nodes) < 0.02
+    assert 0 < resources.utilization.filter(like="redis.1/").max() < 0.02
 
 
 @pytest.mark.slow

@@ -2,7 +2,6 @@
 
 1. `app` is the web application. It checks requests and streams the answers.
 2. `session` answers one question after another for one file, and renders each stage as HTML.
-3. `cluster_map` arranges a result's nodes, tasks and networks for the page's map.
 
 The page itself is in `report/templates/what_if`.
 """

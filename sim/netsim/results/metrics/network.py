@@ -12,7 +12,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.devices.base import Direction
 from netsim.network.model.links import iter_link_groups
 from netsim.network.path.routes import build_link_specs_by_resource_name
-from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
+from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, measure_bottleneck
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.network import DeviceTotals, NetworkRecord
 from netsim.results.schema.network import (
@@ -36,9 +36,13 @@ def compute_network_metrics(metrics: RunMetrics) -> NetworkMetrics:
     index, utilization = 0, None
     if (name := metrics.bottleneck.resource) and name in metrics.resources:
         samples = metrics.resources.measure_busiest([name]).samples
-        index = int(
-            np.abs(np.array(samples) - (metrics.bottleneck.utilization.value or 0)).argmin()
-        )
+        busiest = measure_bottleneck(metrics.resources)
+        # A run in which another resource is busier would contradict the summary.
+        ranks = [
+            (own < top, abs(own - busiest.mean))
+            for own, top in zip(samples, busiest.samples, strict=True)
+        ]
+        index = ranks.index(min(ranks))
         utilization = samples[index]
     run = _RunCounters(metrics, index)
     times_s, over_time = run.measure_busiest_over_time()

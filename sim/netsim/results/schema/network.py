@@ -45,8 +45,8 @@ class LinkMetrics(ResultModel):
     packets_per_s: RoundedFloat | None
     """The frames that it sent. Null with the `flow` engine."""
     utilization: RoundedFloat
-    """The fraction of the time in which it was busy, from 0 to 1. Unlike the rates, it includes
-    the control plane's traffic."""
+    """The fraction of the time in which it was busy, from 0 to 1. The control plane's traffic
+    lowers the available rate, so this can exceed the ratio of the two rates."""
     wait_s: RoundedFloat
     """The mean queueing delay."""
     drops: int
