@@ -1,0 +1,150 @@
+"""A steady start, compared with the state that a cold run reaches after a long warm-up."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from netsim.network.build import build_model
+from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane import steady_start
+from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.setup.topology import Topology
+from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
+
+SCENARIO = """netsim: 1
+duration: 5s
+warmup: 200ms
+nodes: {n: {role: manager, count: 3, cores: 4, profile: host.yaml}}
+networks: {net: {}}
+external: {bank: {rtt: 1ms}}
+services:
+  web: {replicas: 6, networks: [net], ports: ['80:80']}
+  db: {replicas: 2, networks: [net], work: {io_wait: {exponential: {mean: 50ms}}}}
+load: {users: {from: outside, to: 'web:80', rate: 60/s, connection: {pool: 60}}}
+"""
+CONNECTION, CALLS = "load.users.connection", "services.web.calls"
+Settings = dict[str, object]
+
+
+def start_cold(warmup: str) -> Settings:
+    return {"start": "cold", "warmup": warmup}
+
+
+def simulate(folder: Path, settings: Settings, kernel: str = "", run: int = 0) -> RunRecord:
+    (folder / "host.yaml").write_text(f"name: host\nbase: stock\nkernel: {{{kernel}}}\n")
+    return simulate_with_log(load_scenario_text(SCENARIO, folder, settings), run)
+
+
+def warm_up(folder: Path, settings: Settings) -> DataPlane:
+    scenario = load_scenario_text(SCENARIO, folder, settings | {"nodes.n.profile": "stock"})
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0))
+    plane.advance(0)
+    return plane
+
+
+def list_latencies_s(record: RunRecord) -> np.ndarray:
+    log = record.workloads["users"].log
+    return (log.finish_ps - log.start_ps) / SECOND_PS
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {CONNECTION: "new"},
+        {CONNECTION: "{pool: 60, requests: 4}"},
+        {CONNECTION: "{pool: 60, idle: 500ms}"},
+        {CONNECTION: "{pool: 60, max_age: 4s}"},
+        {"load.users": "{from: outside, to: 'web:80', users: 30, think_time: 500ms}"},
+        {CALLS: "[{to: db, connection: new}]"},
+        {CALLS: "[{to: bank, connection: new}]"},
+        {CALLS: "[{to: db, connection: {pool: 20, max_idle: 1}}]"},
+        {CALLS: "[{to: tasks.db, discovery: 5s, connection: {requests: 3}}]"},
+    ],
+    ids=str,
+)
+def test_conntrack_is_as_full_as_after_its_longest_timeout(settings: Settings, tmp_path: Path) -> None:
+    steady, cold = (simulate(tmp_path, settings | start) for start in ({}, start_cold("130s")))
+    assert sum(steady.conntrack_peak.values()) == pytest.approx(
+        sum(cold.conntrack_peak.values()), rel=0.1
+    )
+
+
+@pytest.mark.parametrize(
+    ("kernel", "settings", "admitted_per_s"),
+    [
+        ("nf_conntrack_max: 1200", {CONNECTION: "new"}, 3 * 1200 / 120),
+        (
+            "ip_local_port_first: 40000, ip_local_port_last: 40299",
+            {CALLS: "[{to: bank, connection: new, closes_first: 100%}]"},
+            6 * 300 / 60,
+        ),
+    ],
+    ids=["conntrack", "client ports"],
+)
+def test_full_table_admits_connections_as_fast_as_entries_expire(
+    kernel: str, settings: Settings, admitted_per_s: float, tmp_path: Path
+) -> None:
+    """By Little's law. After a cold start, no request would fail for half a timeout."""
+    settings = settings | {"warmup": "2s", "duration": "10s", "load.users.timeout": "500ms"}
+    log = simulate(tmp_path, settings, kernel).workloads["users"].log
+    assert (log.outcome == 0).sum() / 10 == pytest.approx(admitted_per_s, rel=0.15)
+
+
+@pytest.mark.parametrize(
+    "pool", ["{pool: 50}", "{pool: 3}", "{pool: 50, min_size: 12}", "{pool: 50, requests: 30}"]
+)
+def test_pools_have_grown_as_in_a_quarter_of_an_hour(pool: str, tmp_path: Path) -> None:
+    settings: Settings = {CALLS: f"[{{to: db, connection: {pool}}}]", "load.users.rate": "30/s"}
+    steady, cold = (
+        sum(map(warm_up(tmp_path, settings | start).count_open_connections, ("db.1", "db.2")))
+        for start in ({}, start_cold("15m"))
+    )
+    assert steady == pytest.approx(cold, abs=4)
+
+
+@pytest.mark.parametrize("limit", ["requests: 10", "max_age: 95s"])
+def test_connections_are_replaced_at_an_even_rate(limit: str, tmp_path: Path) -> None:
+    """Each is used every 10 s, so a tenth of the requests needs the two extra round trips."""
+    pool = f"{{pool: 2000, tls: true, {limit}}}"
+    record = simulate(tmp_path, {CONNECTION: pool, "load.users.rate": "200/s", "duration": "20s"})
+    shares = [part.mean() for part in np.array_split(list_latencies_s(record) > 0.05, 5)]
+    assert shares == pytest.approx([0.1] * 5, abs=0.03)
+
+
+@pytest.mark.parametrize("restarts", [0, 1])
+def test_first_response_has_the_window_of_a_used_connection(restarts: int, tmp_path: Path) -> None:
+    settings: Settings = {"load.users.response_size": "200KiB", "duration": "700ms"}
+    steady, cold = (
+        simulate(tmp_path, settings | start, f"tcp_slow_start_after_idle: {restarts}")
+        for start in ({}, start_cold("5s"))
+    )
+    assert np.median(list_latencies_s(steady)) == pytest.approx(
+        np.median(list_latencies_s(cold)), rel=0.05
+    )
+
+
+def test_permanent_connections_stay_where_the_deployment_has_put_them(tmp_path: Path) -> None:
+    settings: Settings = {"services.web.replicas": 30, CONNECTION: "{pool: 12}"}
+    steady, cold = (
+        [*map(warm_up(tmp_path, settings | start).count_open_connections, list_tasks(30))]
+        for start in ({}, start_cold("1m"))
+    )
+    assert steady == cold
+
+
+def list_tasks(count: int) -> list[str]:
+    return [f"web.{slot + 1}" for slot in range(count)]
+
+
+@pytest.mark.parametrize("late", [{"load.users.start": "1s"}, {"start": "cold", "warmup": "0s"}])
+def test_load_without_a_past_has_no_connections(late: Settings, tmp_path: Path) -> None:
+    assert not any(map(warm_up(tmp_path, late).count_open_connections, list_tasks(6)))
+
+
+def test_run_warns_if_the_past_is_too_large(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(steady_start, "MAX_CLOSED_CONNECTIONS", 60 * 120 // 4)
+    (warning,) = simulate(tmp_path, {CONNECTION: "new"}).warnings
+    assert warning.params == {"share": 0.25}
