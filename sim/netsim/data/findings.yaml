@@ -402,6 +402,10 @@ risk:
     title: Some tasks receive no traffic
     why: IPVS balances connections, not requests, and round robin tends to start at the same tasks on every node. A few keep-alive connections reach only the first tasks, and a gRPC channel reaches only one.
     fix: Use more connections, reconnect regularly, or let the client balance over the tasks.
+  aligned-round-robin:
+    title: Nodes send their connections to the same tasks
+    why: After a deployment, every node's IPVS starts at the head of a similar list of tasks. The nodes stay aligned if connections are never replaced, or if a load balancer gives each node the same number.
+    fix: Give each node at least as many connections as there are tasks, or use DNS round robin.
   single-point.addresses:
     title: No spare IP addresses for a node failure
     why: Tasks on a failed node keep their addresses, and the subnet has too few left for their replacements.

@@ -54,6 +54,7 @@ def list_latencies_s(record: RunRecord) -> np.ndarray:
     "settings",
     [
         {CONNECTION: "new"},
+        {CONNECTION: "new", "outside.clients": 1},
         {CONNECTION: "{pool: 60, requests: 4}"},
         {CONNECTION: "{pool: 60, idle: 500ms}"},
         {CONNECTION: "{pool: 60, max_age: 4s}"},
@@ -65,7 +66,9 @@ def list_latencies_s(record: RunRecord) -> np.ndarray:
     ],
     ids=str,
 )
-def test_conntrack_is_as_full_as_after_its_longest_timeout(settings: Settings, tmp_path: Path) -> None:
+def test_conntrack_is_as_full_as_after_its_longest_timeout(
+    settings: Settings, tmp_path: Path
+) -> None:
     steady, cold = (simulate(tmp_path, settings | start) for start in ({}, start_cold("130s")))
     assert sum(steady.conntrack_peak.values()) == pytest.approx(
         sum(cold.conntrack_peak.values()), rel=0.1
@@ -88,19 +91,19 @@ def test_full_table_admits_connections_as_fast_as_entries_expire(
     kernel: str, settings: Settings, admitted_per_s: float, tmp_path: Path
 ) -> None:
     """By Little's law. After a cold start, no request would fail for half a timeout."""
-    settings = settings | {"warmup": "2s", "duration": "10s", "load.users.timeout": "500ms"}
+    settings = settings | {"warmup": "2s", "duration": "25s", "load.users.timeout": "500ms"}
     log = simulate(tmp_path, settings, kernel).workloads["users"].log
-    assert (log.outcome == 0).sum() / 10 == pytest.approx(admitted_per_s, rel=0.15)
+    assert (log.outcome == 0).sum() / 25 == pytest.approx(admitted_per_s, rel=0.15)
 
 
 @pytest.mark.parametrize(
-    "pool", ["{pool: 50}", "{pool: 3}", "{pool: 50, min_size: 12}", "{pool: 50, requests: 30}"]
+    "pool", ["{pool: 50}", "{pool: 2}", "{pool: 50, min_size: 12}", "{pool: 50, requests: 30}"]
 )
-def test_pools_have_grown_as_in_a_quarter_of_an_hour(pool: str, tmp_path: Path) -> None:
-    settings: Settings = {CALLS: f"[{{to: db, connection: {pool}}}]", "load.users.rate": "30/s"}
+def test_pools_have_grown_as_in_an_hour(pool: str, tmp_path: Path) -> None:
+    settings: Settings = {CALLS: f"[{{to: db, connection: {pool}}}]", "load.users.rate": "6/s"}
     steady, cold = (
         sum(map(warm_up(tmp_path, settings | start).count_open_connections, ("db.1", "db.2")))
-        for start in ({}, start_cold("15m"))
+        for start in ({}, start_cold("1h"))
     )
     assert steady == pytest.approx(cold, abs=4)
 
@@ -144,7 +147,9 @@ def test_load_without_a_past_has_no_connections(late: Settings, tmp_path: Path) 
     assert not any(map(warm_up(tmp_path, late).count_open_connections, list_tasks(6)))
 
 
-def test_run_warns_if_the_past_is_too_large(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_run_warns_if_the_past_is_too_large(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(steady_start, "MAX_CLOSED_CONNECTIONS", 60 * 120 // 4)
-    (warning,) = simulate(tmp_path, {CONNECTION: "new"}).warnings
+    (warning,) = simulate(tmp_path, {CONNECTION: "new", "outside.clients": 1}).warnings
     assert warning.params == {"share": 0.25}

@@ -183,7 +183,7 @@ class Observation:
         self._cycle_s = estimate_longest_pool_cycle_s(scenario, pilot)
         # Sessions need the whole warm-up to connect.
         warmup_ps = scenario.warmup_ps if scenario.sessions else min(scenario.warmup_ps, at_ps)
-        filling_ps = round(self._cycle_s * PS_PER_S) - at_ps
+        filling_ps = round(self._cycle_s * PS_PER_S) - at_ps if scenario.start == "cold" else 0
         self._warmup_ps = max(warmup_ps, estimate_settling_ps(scenario), filling_ps)
 
     def observe(self, swarm_recovery_s: float | None = None) -> CaseRun | None:

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, field, replace
-from statistics import fmean
 from typing import NamedTuple
 
 from netsim.analysis.experiment.rates import count_requests, measure_rps
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.connections import check_ephemeral_port_exhaustion
 from netsim.network.model.entities import Model
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.latency import compute_mean_latency_ps
@@ -45,15 +43,11 @@ MIN_EVENTS, EXPENSIVE_EVENTS, MAX_EVENTS = 1e5, 6e5, 4e6
 VERY_EXPENSIVE_EVENTS = 3e6
 #: A run in which a feedback loop could start is this many times as long as usual, and as the loop.
 FEEDBACK_LENGTH_FACTOR = 4
-#: With this period, a run covers the 60 s of TIME_WAIT, after which port usage no longer grows.
-PORT_SEARCH_PERIOD_PS = 60 * PS_PER_S // FEEDBACK_LENGTH_FACTOR
 #: About 99% of exponential durations end within this many standard deviations above the mean.
 TAIL_STANDARD_DEVIATIONS = 3.6
 
 
-#: A pool is warm after this many uses of each connection: one to open it, and two for slow start.
-WARM_POOL_CYCLES = 3
-#: A run waits at most this long for a workload's pool to fill, and again for it to be used up.
+#: A run waits at most this long for a workload to use each connection of its pool.
 MAX_POOL_CYCLE_S = 600
 #: With fewer requests, the busiest of many nodes is mostly the unluckiest.
 MIN_REQUESTS_PER_NODE = 1000
@@ -236,16 +230,15 @@ class RunLength:
             per_ps = factor * max(1, count_requests(self.pilot)) / self.pilot.duration_ps
             needed_ps = MIN_REQUESTS_PER_NODE * len(scenario.node_names()) / per_ps
             duration_ps = max(duration_ps, min(needed_ps, written_ps))
-        cycle_ps = estimate_longest_pool_cycle_s(scenario, self.pilot, factor) * PS_PER_S
-        if cycle_ps > scenario.warmup_ps:  # A plain run measures handshakes, in this proportion.
+        if scenario.start == "cold":  # A plain run measures its transient, in this proportion.
             duration_ps = max(duration_ps, written_ps)
         if any((each.metric, each.detail) == ("latency", "max") for each in thresholds):
             # A maximum grows with the run, so its limit refers to the scenario's own duration.
             duration_ps = min(scenario.duration, EXPENSIVE_EVENTS / events_per_ps)
         duration_ps = min(max(duration_ps, self.min_duration_ps), MAX_DURATION_PS)
-        warmup_ps = max(WARMUP_FRACTION * duration_ps, WARM_POOL_CYCLES * cycle_ps)
-        if WARM_POOL_CYCLES * cycle_ps > scenario.warmup_ps:
-            warmup_ps = scenario.warmup_ps
+        warmup_ps = (
+            scenario.warmup_ps if scenario.start == "cold" else WARMUP_FRACTION * duration_ps
+        )
         return RunPeriod(math.ceil(max(warmup_ps, self.min_warmup_ps)), math.ceil(duration_ps))
 
     def cover(self, duration_ps: int) -> RunLength:
@@ -279,10 +272,10 @@ def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
     return min(policy.size / rps, policy.idle / PS_PER_S if policy.idle else math.inf)
 
 
-def estimate_longest_pool_cycle_s(scenario: Scenario, pilot: RunRecord, factor: float = 1) -> float:
-    """Return the same for all workloads. Users send at `factor` times their rate in `pilot`."""
+def estimate_longest_pool_cycle_s(scenario: Scenario, pilot: RunRecord) -> float:
+    """Return the same for all workloads. Users send at their rate in `pilot`."""
     cycles_s = (
-        estimate_pool_cycle_s(x, x.rate.peak_per_s if x.rate else factor * measure_rps(pilot, name))
+        estimate_pool_cycle_s(x, x.rate.peak_per_s if x.rate else measure_rps(pilot, name))
         for name, x in scenario.load.items()
         if name in pilot.workloads and x.bulk is None
     )
@@ -290,21 +283,8 @@ def estimate_longest_pool_cycle_s(scenario: Scenario, pilot: RunRecord, factor: 
 
 
 def find_longest_feedback_ps(metrics: RunMetrics) -> int:
-    """Return the longest `find_feedback_period_ps` of any run, or the time that ports need to fill.
-
-    Once a service uses more than half of its ephemeral ports, Linux searches that half for every
-    new connection. That takes far more CPU time, which a CPU limit then throttles.
-    """
-    scenario = metrics.model.scenario
-    periods_ps = [find_feedback_period_ps(scenario, each) for each in metrics.records]
-    limited = {name for name, spec in scenario.services.items() if spec.resources.limits.cpus}
-    for limit in check_ephemeral_port_exhaustion(metrics.measured_model) if limited else ():
-        if (name := str(limit.key_path[1])) in limited and limit.max:
-            runs = (each.endpoints[name] for each in metrics.records if name in each.endpoints)
-            counts = ([task.requests for task in run.tasks.values()] for run in runs)
-            imbalance = max((max(each) / fmean(each) for each in counts if any(each)), default=1)
-            periods_ps.append(PORT_SEARCH_PERIOD_PS * (2 * limit.used * imbalance > limit.max))
-    return max(periods_ps)
+    """Return the longest `find_feedback_period_ps` of any run."""
+    return max(find_feedback_period_ps(metrics.model.scenario, each) for each in metrics.records)
 
 
 def count_needed_requests(scenario: Scenario, workload: str, runs: int = 1) -> float:

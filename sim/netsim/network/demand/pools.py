@@ -1,9 +1,4 @@
-"""How many connections a pool holds, and how often it replaces them, after a long time.
-
-A pool that grows on demand opens connection n + 1 when a request finds n in use. For Poisson
-arrivals, Erlang's loss formula gives the share of such requests for any distribution of the
-response time (Cooper, Introduction to Queueing Theory, 1981, section 3.3).
-"""
+"""How many connections a pool holds, and how often it replaces them, after a long time."""
 
 from __future__ import annotations
 
@@ -18,8 +13,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import compute_demand
 from netsim.network.demand.times import ResponseTimes
 from netsim.network.flows import Flow
-from netsim.network.limits.conntrack import estimate_admitted_shares
-from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
+from netsim.network.limits.conntrack import estimate_table_usage
+from netsim.network.limits.pools import estimate_high_water_mark, get_growth_time_s
 from netsim.network.model.entities import Model, cached_per_model
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
@@ -39,7 +34,8 @@ class InitialLoad(NamedTuple):
         max_concurrency: The most requests that a sender has in progress, or inf. Parallel calls
             can exceed it, and then open further connections during the run.
         is_regular: Whether all its requests stem from one workload with constant intervals.
-        admitted_share: The share of its new connections for which tables and ports have room.
+        table_usage: The share that it needs of its fullest connection table or range of ports.
+        peak_table_usage: The same at its highest rate.
     """
 
     flow: Flow
@@ -47,7 +43,8 @@ class InitialLoad(NamedTuple):
     response_time_s: float
     max_concurrency: float
     is_regular: bool
-    admitted_share: float
+    table_usage: float
+    peak_table_usage: float
 
 
 @cached_per_model
@@ -56,7 +53,8 @@ def compute_initial_loads(model: Model) -> dict[PathTuple, InitialLoad]:
     times, specs = ResponseTimes(model, is_lower_bound=False), model.scenario.load
     rates = {name: _get_initial_rps(model, name) for name in specs}
     has_churn = any(x.client.connection.connects_per_request for x in times.flows.values())
-    shares = estimate_admitted_shares(_hold_rates(model, rates)) if has_churn else {}
+    usage = estimate_table_usage(_hold_rates(model, rates)) if has_churn else {}
+    peak_usage = estimate_table_usage(model) if has_churn else {}
     loads = {}
     for path, flow in times.flows.items():
         if (rps := flow.compute_rps(rates)) and len(flow.message_bytes) > 1:
@@ -64,10 +62,11 @@ def compute_initial_loads(model: Model) -> dict[PathTuple, InitialLoad]:
             loads[path] = InitialLoad(
                 flow,
                 rps,
-                times.get_response_time_s(flow),
+                max(times.get_response_time_s(flow), 1 / PS_PER_S),
                 min(sum(map(_get_max_concurrency, origins)), _get_call_limit(model, flow)),
                 [spec.rate and spec.rate.kind for spec in origins] == ["constant"],
-                shares.get(path, 1.0),
+                usage.get(path, 0.0),
+                max(usage.get(path, 0.0), peak_usage.get(path, 0.0)),
             )
     return loads
 
@@ -79,7 +78,6 @@ def merge_loads(calls: list[InitialLoad]) -> InitialLoad:
         rps=rps,
         response_time_s=sum(each.rps * each.response_time_s for each in calls) / rps,
         max_concurrency=max(each.max_concurrency for each in calls),
-        admitted_share=min(each.admitted_share for each in calls),
     )
 
 
@@ -124,34 +122,31 @@ def sample_pool_sizes(
 ) -> Int64Array:
     """Draw the highest recent concurrency, up to `limit`, of pools with these request rates.
 
-    A peak leaves its connections until the pool closes them, or IPVS would have forgotten them.
     `time_s` is how long a request holds its connection.
     """
-    memory_s = min(policy.idle or math.inf, load_conntrack_timeouts_ps()["idle"]) / PS_PER_S
-    requests = np.minimum(rps * memory_s, policy.requests or math.inf)
     # Rare peaks are a Poisson process, so an exponential draw decides whether there has been one.
-    peaks = requests / rng.standard_exponential(len(rps))
-    sizes, erlangs, all_busy = np.zeros(len(rps), np.int64), rps * time_s, np.ones(len(rps))
-    for size in range(1, limit + 1):
-        if not (grows := peaks * all_busy > 1).any():
-            break
-        sizes += grows
-        all_busy = erlangs * all_busy / (size + erlangs * all_busy)
-    return sizes
+    requests = np.minimum(rps * get_growth_time_s(policy), policy.requests or math.inf)
+    requests /= rng.standard_exponential(len(rps))
+    peaks = [
+        estimate_high_water_mark(rate, time_s, count / rate) if count > 1 else 0
+        for rate, count in zip(rps.tolist(), requests.tolist(), strict=True)
+    ]
+    return np.array(peaks, np.int64).clip(max=limit)
 
 
-def estimate_overflow_share(erlangs: float, max_idle: int, limit: int) -> float:
-    """Estimate the share of requests that must connect because a pool keeps only `max_idle`.
+def estimate_overflow_share(busy: float, max_idle: int, limit: int) -> float:
+    """Return the share of requests that must connect because a pool keeps only `max_idle`.
 
-    While the pool's size is constant, the number in use stays in a range of that width. This takes
-    the range to be centered on the mean, `erlangs`, and returns the probability of its upper end.
+    The number in use is that of an M/M/infinity queue with the mean `busy`. With n in use, none is
+    idle if that number was n - `max_idle` more recently than n + 1. The queue is reversible, so
+    this is a gambler's ruin problem (Doyle and Snell, Random Walks and Electric Networks, 1984).
     """
-    low, all_busy = max(0, round(erlangs - max_idle / 2)), 1.0
-    if low + max_idle >= limit:
+    counts = np.arange(min(limit, math.ceil(busy + 6 * math.sqrt(busy)) + 6))
+    if max_idle >= len(counts) or not busy:
         return 0.0
-    for size in range(low + 1, low + max_idle + 1):
-        all_busy = erlangs * all_busy / (size + erlangs * all_busy)
-    return all_busy
+    log_probabilities = counts * math.log(busy) - busy - np.log(counts.clip(1)).cumsum()
+    resistances = np.exp(-log_probabilities.clip(-100))
+    return float((1 / np.convolve(resistances, np.ones(max_idle + 1), "valid")).sum())
 
 
 def estimate_connects_per_s(
@@ -159,7 +154,9 @@ def estimate_connects_per_s(
 ) -> Float64Array:
     """Estimate how often pools with these request rates and sizes replace a connection."""
     share = max(overflow_share, policy.connects_per_request)
-    per_s = np.maximum(share * rps, sizes * PS_PER_S / (policy.max_age or math.inf))
+    # A connection that has reached its age waits half a turn for the request that replaces it.
+    aged_uses = rps.clip(1e-12) * (policy.max_age or math.inf) / PS_PER_S / sizes.clip(1) + 0.5
+    per_s = rps * np.maximum(share, 1 / aged_uses)
     in_turn = 1 if policy.order == "lifo" else sizes
     expires = policy.idle is not None and in_turn > rps * policy.idle / PS_PER_S
     return np.where(expires, rps, np.minimum(rps, per_s))

@@ -46,6 +46,18 @@ def estimate_transit(model: Model, flow: Flow) -> Transit:
 
     ACKs, slow start, lookups of internal names and cold caches are left out.
     """
+    client, task = flow.client, model.tasks.get(flow.stops[-1][0])
+    # Variants of a scenario share this cache although their workloads and their work can differ.
+    settings = client.to, client.connection, client.dns, task and task.spec.work.connect_cpu
+    key = "transit", flow.stops[0][0], flow.key_path
+    inputs = [share_by_node(model, stop) for stop in flow.stops], flow.message_bytes, settings
+    if (known := model.packet_routes.get(key)) is None or known[0] != inputs:
+        known = model.packet_routes[key] = inputs, _compute_transit(model, flow)
+    transit: Transit = known[1]
+    return transit
+
+
+def _compute_transit(model: Model, flow: Flow) -> Transit:
     hosts: list[str] = []
     nodes: list[str] = []
     for stop in flow.stops:

@@ -11,6 +11,7 @@ To add a limit, write a rule in a module that is imported below, and add its tit
 
 from netsim.network.limits import (  # noqa: F401 (importing a module registers its rules)
     addresses,
+    alignment,
     blockages,
     connections,
     conntrack,

@@ -32,7 +32,7 @@ from netsim.network.linux.sysctl import (
     load_conntrack_entry_bytes,
     load_conntrack_timeouts_ps,
 )
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import Model, cached_per_model
 from netsim.network.path.attachments import HOST_NETWORK_NAME
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.problems import PathTuple
@@ -154,12 +154,13 @@ def _share_among_tasks(
             yield _Namespace(model.tasks[name].node.name, name), 1 / len(names), ports
 
 
-def estimate_admitted_shares(model: Model) -> dict[PathTuple, float]:
-    """Return the share of new connections that find room, for the flows that fill a table."""
+@cached_per_model
+def estimate_table_usage(model: Model) -> dict[PathTuple, float]:
+    """Return for each flow the share that is needed of its fullest table or range of ports."""
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     sizes = {name: x.profile.kernel["nf_conntrack_max"] for name, x in model.nodes.items()}
     shares = [
-        (path, sizes[namespace.node] / sum(entries.values()))
+        (path, sum(entries.values()) / sizes[namespace.node])
         for namespace, entries in _estimate_entries(model, hold_s, sizes).items()
         for path in entries
     ]
@@ -168,8 +169,8 @@ def estimate_admitted_shares(model: Model) -> dict[PathTuple, float]:
         check_ephemeral_port_exhaustion,
         check_masquerade_port_exhaustion,
     ):
-        shares += ((x.key_path, x.max / x.used) for x in rule(model) if x.max and x.used)
-    return {path: x for path, x in sorted(shares, key=lambda each: -each[1]) if x < 1}
+        shares += ((x.key_path, x.used / x.max) for x in rule(model) if x.max)
+    return dict(sorted(shares, key=lambda each: each[1]))
 
 
 def find_exhausted_connection_table(model: Model) -> Limit | None:

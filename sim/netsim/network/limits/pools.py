@@ -30,8 +30,8 @@ def estimate_held_connections(model: Model, demand: ConnectionUsageEstimate) -> 
     fan_out = RequestFanOut(model.scenario, call.to, demand.source, call.route)
     response_s = fan_out.compute_total_work_ps(_RESPONSE_TO_CPU_RATIO) / PS_PER_S + _ROUND_TRIP_S
     batch = call.count if call.parallel else 1
-    peak = _estimate_high_water_mark(
-        rps / batch / demand.client_count, response_s, _get_growth_time_s(call.connection)
+    peak = estimate_high_water_mark(
+        rps / batch / demand.client_count, response_s, get_growth_time_s(call.connection)
     )
     work = model.scenario.endpoints[demand.source].work
     if work.blocking and call.wait:
@@ -40,14 +40,14 @@ def estimate_held_connections(model: Model, demand: ConnectionUsageEstimate) -> 
     return min(held, demand.keep_alive_connection_count)
 
 
-def _get_growth_time_s(pool: ConnectionPolicy) -> float:
+def get_growth_time_s(pool: ConnectionPolicy) -> float:
     """Return for how long a pool keeps the connections that it opened in a burst."""
     # A FIFO pool uses its connections in turn, which keeps them from reaching the idle timeout.
     lifetimes_ps = (pool.max_age, pool.idle if pool.order == "lifo" else None)
     return min([POOL_GROWTH_HORIZON_S, *(each / PS_PER_S for each in lifetimes_ps if each)])
 
 
-def _estimate_high_water_mark(rps: float, response_s: float, duration_s: float) -> int:
+def estimate_high_water_mark(rps: float, response_s: float, duration_s: float) -> int:
     """Return the number of concurrent calls that is expected to be exceeded less than once.
 
     An arrival finds a Poisson distributed number of calls in progress, whose mean follows from

@@ -8,6 +8,7 @@ title: >-
     "addresses.scale": "IP addresses after scaling",
     "addresses.lost": "IP addresses after faults",
     "arp": "ARP broadcast backlog",
+    "aligned-round-robin": "Aligned round robins",
     "uneven-balancing": "Uneven load balancing",
     "blocked": "Blocked traffic",
     "unreachable-tasks": "Unreachable tasks",
@@ -153,6 +154,15 @@ round_robin_coverage: >-
   may receive traffic from {{ workload }}. It has
   {{ connections | plural("keep-alive connection") }} for {{ entry_nodes }} entry nodes, and round
   robin tends to start at the same tasks on every node.
+aligned_round_robin: >-
+  After a deployment, {{ nodes | number }} nodes each send about {{ reached | plural("connection") }} of {{ caller }}
+  to a similar part of the {{ tasks | number }} tasks of {{ service }}.
+  {% if lasts %}Their round robins stay aligned, so some tasks get much more load than others.
+  {%- else %}The load is uneven until their round robins drift apart. Simulate that time with
+  `--set start=cold`.{% endif %}
+fix_aligned_round_robin: >-
+  {% if is_mesh %}Use fewer entry nodes, or more connections.
+  {%- else %}Use endpoint_mode: dnsrr, or fewer and larger tasks.{% endif %}
 channel_coverage: >-
   At most {{ reached | number }} of the {{ tasks | number }} tasks of {{ service }}
   {{ "receives" if reached == 1 else "receive" }} requests from {{ caller }}. They share

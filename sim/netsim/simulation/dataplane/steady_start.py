@@ -27,6 +27,9 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand import pools
 from netsim.network.flows import list_weights
+from netsim.network.limits.alignment import ROUND_ROBINS, find_target_that_stays_aligned
+from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
+from netsim.network.linux.conntrack.ports import MAX_EPHEMERAL_PORT_SEARCH_STEP
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.blockages import list_permanent_drop_rules
@@ -46,6 +49,8 @@ from netsim.simulation.dataplane.tables import ClientRow
 UPTIME_S = 86_400
 #: The most closed connections that a run starts with. Each takes about 250 bytes.
 MAX_CLOSED_CONNECTIONS = 2_000_000
+#: A sample of a flow's closed connections has this many records, and this many for each host.
+MIN_RECORDS, MIN_RECORDS_PER_HOST = 2048, 32
 #: Closed connections are replayed in batches of about this size, which fit in the CPU's cache.
 BATCH_SIZE = 1 << 14
 #: Past connections are numbered from here, so that their random draws differ from those of the run.
@@ -167,7 +172,8 @@ class _Past:
         rps = group.rps = load.rps * weights / weights.sum()
         sizes, overflow = np.full(len(rps), limit * (policy.kind == "pool")), 0.0
         if first.opens_on_demand and policy.kind == "pool":
-            max_idle = self.memory.run.clients[int(group.client_ids[0])].pool.max_idle_connections
+            row = self.memory.run.clients[self.memory.builder.client_ids[first]]
+            max_idle = row.pool.max_idle_connections
             most, time_s = int(min(limit, load.max_concurrency)), load.response_time_s
             if load.is_regular:
                 most = min(most, int(rps.max() * time_s) + 1)
@@ -192,7 +198,7 @@ class _Past:
         if not (parts := [self._draw_open_connections(x) for x in groups if x.sizes.any()]):
             return np.zeros(0, np.int64)
         rows, opened_s = map(np.concatenate, zip(*parts, strict=True))
-        rows["at_ps"], order = at_ps, opened_s.argsort(kind="stable")
+        rows["at_ps"], rows["entry_count"], order = at_ps, 1, opened_s.argsort(kind="stable")
         rows[order] = self._replay(rows, order)
         longest_idle_first = (-rows["idle_ps"]).argsort(kind="stable")
         self.memory.call(return_to_pools, _pack(rows, longest_idle_first), len(rows))
@@ -219,21 +225,17 @@ class _Past:
     def _replay(self, rows: _Rows, order: Int64Array) -> _Rows:
         past = _pack(rows, order)
         self.memory.call_handler_until_done(replay_connections, past, len(rows), self.start_ps)
-        return past[ReplayProgress.WIDTH :].view(PastConnection.DTYPE)
+        results: _Rows = past[ReplayProgress.WIDTH :].view(PastConnection.DTYPE)
+        return results
 
     def advance_round_robins(self, groups: Sequence[_PoolGroup]) -> None:
-        """Move the round robins that these pools pass to where many connections have left them.
-
-        The difference between two nodes' counts is a random walk, so their positions become
-        independent. Only a load balancer that deals out one service's connections in strict turns
-        keeps the counts equal.
-        """
-        model, tables, counts = self.topology.model, self.topology.flow_tables, {}
-        outside = {x.clients[0].target for x in groups if x.load.flow.source == OUTSIDE_ENDPOINT}
-        is_strict = model.outside.load_balancer.effective_algorithm == "round-robin"
+        """Move the round robins that these pools pass to where many connections have left them."""
+        model, tables = self.topology.model, self.topology.flow_tables
+        aligned = find_target_that_stays_aligned(model, (x.load.flow for x in groups))
+        counts: dict[int, int] = {}
         for group in groups:
             service = model.scenario.services.get(group.clients[0].target.host)
-            if service and service.ipvs.scheduler not in ("rr", "wrr"):
+            if service and service.ipvs.scheduler not in ROUND_ROBINS:
                 continue
             period = sum(list_weights(model, group.load.flow.stops[-1]))
             balancers = dict.fromkeys(
@@ -243,7 +245,7 @@ class _Past:
                 for node in reach.entry_nodes or (x.node,)
             )
             drawn = self.rng.integers(period, size=len(balancers))
-            if is_strict and outside == {group.clients[0].target}:
+            if group.load.flow.client.to == aligned:
                 drawn[:] = drawn[:1]
             counts.update(zip(balancers, drawn.tolist(), strict=True))
         for balancer_id, count in counts.items():
@@ -258,18 +260,24 @@ class _Past:
         """
         tables = self.topology.flow_tables.table.tables
         tables.gc_scan_phase_ps = int(self.rng.integers(tables.gc_scan_interval_ps))
-        per_s = np.concatenate([x.connects_per_s * x.load.admitted_share for x in groups])
+        closed = [
+            x.connects_per_s / max(1.0, x.load.table_usage) * self.hold_ps / PS_PER_S
+            for x in groups
+        ]
         client_ids = np.concatenate([x.client_ids for x in groups])
-        hosts = np.concatenate([np.full(len(x.clients), self._count_hosts(x)) for x in groups])
-        expected = per_s * self.hold_ps / PS_PER_S
+        lengths = [len(x.clients) for x in groups]
+        hosts = np.repeat([*map(self._count_hosts, groups)], lengths)
+        entry_counts = np.repeat([*map(self._choose_entry_count, groups, closed)], lengths)
+        expected = np.concatenate(closed) / entry_counts
         share = min(1.0, MAX_CLOSED_CONNECTIONS / float(expected.sum()))
         steps = math.ceil(share * expected.sum() / BATCH_SIZE)
-        step_ps, due = self.hold_ps // steps, self.rng.random(len(per_s))
+        step_ps, due = self.hold_ps // steps, self.rng.random(len(expected))
         for step in range(steps):
             done, due = due.astype(np.int64), due + share * expected / steps
             owners, index = _enumerate_items(due.astype(np.int64) - done)
             rows = np.zeros(len(owners), PastConnection.DTYPE)
             rows["client_id"], rows["request_count"] = client_ids[owners], 1
+            rows["entry_count"] = entry_counts[owners]
             rows["number"] = 1 + (done[owners] + index) % hosts[owners]
             offsets_ps = np.sort(self.rng.integers(step_ps, size=len(rows)))
             order = self.rng.permutation(len(rows))
@@ -278,6 +286,30 @@ class _Past:
         return share
 
     def _count_hosts(self, group: _PoolGroup) -> int:
-        """Return how many external clients take turns to open a workload's connections."""
-        users = getattr(group.clients[0].spec, "users", None)
-        return int(group.sizes.max()) or users or self.topology.model.outside.clients
+        """Return how many addresses take turns to open the connections of one of these pools."""
+        first = group.clients[0]
+        count = self.topology.model.outside.clients if first.source == OUTSIDE_ENDPOINT else 1
+        return min(count, int(group.sizes.max()) or getattr(first.spec, "users", None) or count)
+
+    def _choose_entry_count(self, group: _PoolGroup, closed: Float64Array) -> int:
+        """Return how many of a group's closed connections one record may stand for.
+
+        Only their number matters, unless a table may fill up, a client comes back to a port that is
+        still tracked, or the scheduler looks at earlier connections.
+        """
+        first = group.clients[0]
+        row = self.memory.run.clients[self.memory.builder.client_ids[first]]
+        service = self.topology.scenario.services.get(first.target.host)
+        ports_passed = (
+            closed.max() / self._count_hosts(group) * (MAX_EPHEMERAL_PORT_SEARCH_STEP + 1)
+        )
+        if (
+            group.load.peak_table_usage > NEAR_LIMIT_USAGE_FRACTION
+            or ports_passed > row.socket.ephemeral_port_count
+            or (
+                service and (service.ipvs.scheduler not in ROUND_ROBINS or service.ipvs.persistence)
+            )
+        ):
+            return 1
+        records = max(MIN_RECORDS, MIN_RECORDS_PER_HOST * max(map(len, group.load.flow.stops)))
+        return max(1, int(closed.sum()) // records)

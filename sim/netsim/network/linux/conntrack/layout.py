@@ -47,6 +47,7 @@ class ConntrackState(Row, line=False):
     time_wait_reuse_delay_ps: int  # The part of it that remains with tcp_tw_reuse.
     gc_scan_interval_ps: int  # The time between garbage collector scans.
     gc_scan_phase_ps: int  # The time of one of them.
+    entries_per_flow: int  # The `entry_count` of new flows.
     packets_without_ipvs_entry_count: int  # Packets of open connections that had no IPVS entry.
     empty_namespace_list_offset: int
     last_full_node_id: int  # The node whose full table has dropped the latest packet.
@@ -94,6 +95,8 @@ class TrackedFlow(HashIndexedRecord, line=False):
     active: int  # 1 if IPVS counts it as active. RESULT_SYN_DELAYED if its SYN is dropped.
     # One bit for each namespace of its set in which it has an entry.
     namespaces_with_entry_bitmask: int
+    #: Its entries in each of them: 1, unless it stands for several flows from before the run.
+    entry_count: int
     namespaces: int  # The offset of the IDs of the namespaces that it passes.
     client_namespace_id: int  # Or 0. It is not in that list, which the tasks of a node share.
     template_id: int  # Its persistence template.

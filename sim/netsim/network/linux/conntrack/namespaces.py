@@ -117,15 +117,15 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
 
     The entries start as unassured, which means that a full table may evict them.
     """
-    flow.namespaces_with_entry_bitmask = 0
+    flow.namespaces_with_entry_bitmask, flow.entry_count = 0, tables.entries_per_flow
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if get_namespace_id(tables, flow.namespaces, flow.client_namespace_id, i):
             flow.namespaces_with_entry_bitmask |= 1 << i
             namespace = get_flow_namespace(tables, flow, i)
-            namespace.count += 1
-            namespace.unassured_entry_count += 1
+            namespace.count += flow.entry_count
+            namespace.unassured_entry_count += flow.entry_count
             node = conntrack_node_at(tables, namespace.node_id)
-            node.count += 1
+            node.count += flow.entry_count
             node.peak = max(node.peak, node.count)
 
 
@@ -134,7 +134,7 @@ def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if flow.namespaces_with_entry_bitmask >> i & 1:
             namespace = get_flow_namespace(tables, flow, i)
-            namespace.unassured_entry_count -= 1
+            namespace.unassured_entry_count -= flow.entry_count
             node = conntrack_node_at(tables, namespace.node_id)
             assured = namespace.count - namespace.unassured_entry_count
             node.assured_peak = max(node.assured_peak, assured)
@@ -148,9 +148,9 @@ def remove_conntrack_entry(
     `unassured` is 1 if the entry was still counted as evictable, and otherwise 0.
     """
     namespace = get_flow_namespace(tables, flow, i)
-    namespace.count -= 1
-    namespace.unassured_entry_count -= unassured
-    conntrack_node_at(tables, namespace.node_id).count -= 1
+    namespace.count -= flow.entry_count
+    namespace.unassured_entry_count -= unassured * flow.entry_count
+    conntrack_node_at(tables, namespace.node_id).count -= flow.entry_count
     flow.namespaces_with_entry_bitmask &= ~(1 << i)
 
 

@@ -107,6 +107,7 @@ class FlowTable:
             next_gc_scan_ps=NEVER_PS,
             next_ipvs_drop_entry_scan_ps=NEVER_PS,
             packet_id=packet,
+            entries_per_flow=1,
             empty_namespace_list_offset=empty_list,
             drop_entry_counters_offset=rates,
             ephemeral_port_cursors_offset=first_cursor,

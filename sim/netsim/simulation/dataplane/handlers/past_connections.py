@@ -13,7 +13,11 @@ from netsim.core.jit.records import (
     make_row_accessor,
 )
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.conntrack.layout import RESULT_ACCEPTED, RESULT_SYN_DELAYED
+from netsim.network.linux.conntrack.layout import (
+    RESULT_ACCEPTED,
+    RESULT_SYN_DELAYED,
+    conntrack_state_at,
+)
 from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.handlers import connection_pool, primitives, tcp_handshake
 from netsim.simulation.dataplane.handlers.attempt import create_internal_attempt
@@ -54,8 +58,9 @@ class PastConnection(Row, line=False):
     number: int  # See `ConnectionPoolSlot.number`.
     at_ps: Ps  # When it passes the tables. If it is no longer open, it also closes then.
     is_open: int
+    entry_count: int  # The number of connections that it stands for in conntrack.
     request_count: int  # With 0, the slot is empty until the next request connects.
-    age_ps: Ps
+    age_ps: Ps  # At its last request.
     idle_ps: Ps
     # The results for an open one.
     slot_id: SlotId
@@ -78,12 +83,12 @@ def replay_connections(
     run: RunState, past: Int64Array, count: int, start_ps: Ps, reserve_rows: int, max_finished: int
 ) -> bool:
     """Replay connections in order of time. Return False if table space or a route is missing."""
-    progress = progress_at(past)
+    progress, tables = progress_at(past), conntrack_state_at(run.conntrack_tables_address)
     while progress.index < count:
         if are_tables_nearly_full(run, reserve_rows, max_finished):
             return False
         row = past_connection_at(progress, progress.index)
-        run.now_ps = row.at_ps
+        run.now_ps, tables.entries_per_flow = row.at_ps, row.entry_count
         if progress.attempt_id == NULL_ROW_INDEX:
             progress.attempt_id = begin_attempt(run, row)
         if row.is_open and connection_pool.lacks_keep_alive(run, row.client_id, row.number):
@@ -105,7 +110,7 @@ def replay_connections(
             connection_pool.close_pooled_connection(run, run.pool_slots[row.slot_id])
         primitives.release_attempt(run, progress.attempt_id)
         progress.index, progress.attempt_id = progress.index + 1, NULL_ROW_INDEX
-    run.now_ps = start_ps
+    run.now_ps, tables.entries_per_flow = start_ps, 1
     return True
 
 
@@ -172,7 +177,7 @@ def age_connection(run: RunState, attempt_id: AttemptId, row: PastConnection) ->
     conn.server_socket.is_interactive = 1
     if client.connection_manager_id != NULL_ROW_INDEX:
         primitives.call_unit(run, Event.handle_connection_opened(attempt_id))
-        conn.expires_at_ps -= row.age_ps
+        conn.expires_at_ps -= row.age_ps + row.idle_ps
 
 
 def measure_idle_route(run: RunState, route_id: RouteId) -> tuple[Ps, Ps]:
