@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 from netsim.network.build import build_model
+from netsim.network.limits.alignment import check_round_robin_alignment
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.dataplane import steady_start
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
+from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text, simulate_with_log
+from validation import round_robin_lab as lab
 
 SCENARIO = """netsim: 1
 duration: 5s
@@ -33,14 +36,14 @@ def start_cold(warmup: str) -> Settings:
     return {"start": "cold", "warmup": warmup}
 
 
-def simulate(folder: Path, settings: Settings, kernel: str = "", run: int = 0) -> RunRecord:
+def simulate(folder: Path, settings: Settings, kernel: str = "") -> RunRecord:
     (folder / "host.yaml").write_text(f"name: host\nbase: stock\nkernel: {{{kernel}}}\n")
-    return simulate_with_log(load_scenario_text(SCENARIO, folder, settings), run)
+    return simulate_with_log(load_scenario_text(SCENARIO, folder, settings))
 
 
-def warm_up(folder: Path, settings: Settings) -> DataPlane:
+def warm_up(folder: Path, settings: Settings, run: int = 0) -> DataPlane:
     scenario = load_scenario_text(SCENARIO, folder, settings | {"nodes.n.profile": "stock"})
-    plane = DataPlane(Topology(scenario, build_model(scenario), 1, 0))
+    plane = DataPlane(Topology(scenario, build_model(scenario), 1, run))
     plane.advance(0)
     return plane
 
@@ -136,6 +139,41 @@ def test_permanent_connections_stay_where_the_deployment_has_put_them(tmp_path: 
         for start in ({}, start_cold("1m"))
     )
     assert steady == cold
+
+
+LAB: Settings = {
+    "nodes.n.count": lab.NODES,
+    "services.web.replicas": lab.TASKS,
+    CONNECTION: f"{{pool: {lab.POOL}, requests: 10}}",
+    "load.users.rate": "600/s",
+}
+LAB_CASES: dict[str, Settings] = {
+    "round-robin": {},
+    "random": {"outside.load_balancer.algorithm": "random"},
+    "shared": {
+        "services.db.ports": "['81:80']",
+        "load": "{db: {from: outside, to: 'db:81', rate: 30/s}, "
+        "users: {from: outside, to: 'web:80'}}",
+    },
+    "one-address": {"outside.clients": 1},
+}
+
+
+@pytest.mark.usefixtures("fixed_backend_order")  # As in the lab.
+@pytest.mark.parametrize("case", lab.CASES)
+@pytest.mark.parametrize("is_cold", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_round_robins_drift_apart_as_in_linux(case: str, is_cold: bool, tmp_path: Path) -> None:
+    """Aligned, they reach 2 or 3 tasks. At independent positions, they reach 20.6 on average."""
+    recorded = json.loads((REPO_ROOT / "tests" / "data" / "round_robins.json").read_text())
+    measured = np.mean(recorded["reached_tasks"][case][-10:])
+    start = start_cold("40m" if case == "one-address" else "3m") if is_cold else {}
+    planes = [warm_up(tmp_path, LAB_CASES[case] | LAB | start, run) for run in range(3)]
+    counts = [[*map(plane.count_open_connections, list_tasks(lab.TASKS))] for plane in planes]
+    print("REACHED", case, np.count_nonzero(counts) / 3, measured)
+    assert np.count_nonzero(counts) / len(planes) == pytest.approx(measured, abs=4)
+    (finding,) = check_round_robin_alignment(planes[0].topology.initial_model)
+    assert finding.detail.params["reached"] == recorded["reached_tasks"]["round-robin"][0]
+    assert finding.detail.params["lasts"] == (measured < 4)
 
 
 def list_tasks(count: int) -> list[str]:

@@ -2,7 +2,7 @@
 
 A position is the node's count of connections modulo the number of tasks. All counts are 0 after a
 deployment. If chance decides where connections arrive, the difference between two counts is a
-random walk, and the positions become independent. See "Initial state" in docs/validation.md.
+random walk, and the positions become independent. See docs/validation/orchestration.md.
 """
 
 from __future__ import annotations
@@ -10,10 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, list_flows, share_by_node
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connections import estimate_connection_usage
 from netsim.network.limits.pools import estimate_held_connections
+from netsim.network.linux.conntrack.ports import MAX_EPHEMERAL_PORT_SEARCH_STEP
+from netsim.network.linux.sysctl import count_ephemeral_ports, load_conntrack_timeouts_ps
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.scenario.schema.targets import Target
 
@@ -27,11 +30,22 @@ def find_target_that_stays_aligned(model: Model, renewing: Iterable[Flow]) -> Ta
     """Return the port at which all nodes get equally many connections from these flows, if any.
 
     That needs a load balancer that takes the nodes in strict turns, and has no other port's
-    connections in between.
+    connections in between. Clients must not reuse ports, with which they bypass the scheduler.
     """
-    targets = {flow.client.to for flow in renewing if flow.source == OUTSIDE_ENDPOINT}
-    is_strict = model.outside.load_balancer.effective_algorithm == "round-robin"
-    return targets.pop() if is_strict and len(targets) == 1 else None
+    paths = {flow.key_path for flow in renewing if flow.source == OUTSIDE_ENDPOINT}
+    if not paths or model.outside.load_balancer.effective_algorithm != "round-robin":
+        return None
+    usages = [each for each in estimate_connection_usage(model) if each.key_path in paths]
+    per_s = sum(each.new_connections_per_s for each in usages) / model.outside.clients
+    ports = count_ephemeral_ports(model.get_namespace_settings(OUTSIDE_ENDPOINT))
+    targets = {each.destination for each in usages}
+    return targets.pop() if len(targets) == 1 and not reuses_tracked_ports(per_s, ports) else None
+
+
+def reuses_tracked_ports(connects_per_s: float, port_count: int) -> bool:
+    """Return whether a client passes through its whole range of ports before IPVS forgets one."""
+    hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
+    return connects_per_s * hold_s * (MAX_EPHEMERAL_PORT_SEARCH_STEP + 1) > port_count
 
 
 def _is_renewing(flow: Flow) -> bool:

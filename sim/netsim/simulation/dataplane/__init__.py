@@ -6,6 +6,7 @@
 `handlers` process the `events`. They are compiled to machine code; `--engine reference` runs the
 same functions as plain Python, where breakpoints work. `device_counters` reads the tables for the
 live counters of `netsim.network.devices`, and `accounting` for the work in progress.
+`steady_start` opens the connections with which a run begins.
 
 A request passes through these modules of `handlers`:
 

@@ -27,9 +27,12 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand import pools
 from netsim.network.flows import list_weights
-from netsim.network.limits.alignment import ROUND_ROBINS, find_target_that_stays_aligned
+from netsim.network.limits.alignment import (
+    ROUND_ROBINS,
+    find_target_that_stays_aligned,
+    reuses_tracked_ports,
+)
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
-from netsim.network.linux.conntrack.ports import MAX_EPHEMERAL_PORT_SEARCH_STEP
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.blockages import list_permanent_drop_rules
@@ -300,12 +303,10 @@ class _Past:
         first = group.clients[0]
         row = self.memory.run.clients[self.memory.builder.client_ids[first]]
         service = self.topology.scenario.services.get(first.target.host)
-        ports_passed = (
-            closed.max() / self._count_hosts(group) * (MAX_EPHEMERAL_PORT_SEARCH_STEP + 1)
-        )
+        per_s = group.connects_per_s.max() / self._count_hosts(group)
         if (
             group.load.peak_table_usage > NEAR_LIMIT_USAGE_FRACTION
-            or ports_passed > row.socket.ephemeral_port_count
+            or reuses_tracked_ports(per_s, row.socket.ephemeral_port_count)
             or (
                 service and (service.ipvs.scheduler not in ROUND_ROBINS or service.ipvs.persistence)
             )
