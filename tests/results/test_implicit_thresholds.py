@@ -78,6 +78,7 @@ def test_limit_that_the_run_is_too_short_to_reach_fails_it(
 ) -> None:
     # 600 new connections per second stay in TIME_WAIT for 60 s, but there are only 28,232 ports.
     text = ONE_CORE.replace("20ms}}", "10us}, calls: [{to: db, connection: new}]}\n  db: {}")
+    text += "start: cold\n"
     if is_ignored:
         text += "x-netsim: {ignore: [client-ports, conntrack]}"
 

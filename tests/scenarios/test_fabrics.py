@@ -66,7 +66,8 @@ def test_uplinks_cap_the_throughput_under_overload() -> None:
 
 def test_each_wan_crossing_adds_its_round_trip_to_the_latency() -> None:
     """Half of the requests cross the 30 ms WAN at least once, and more than 1% cross it twice."""
-    steady = {"faults": "[]", "duration": "10s"}
+    # With `requests: 100`, the p99 would lie just where the requests with a handshake begin.
+    steady = {"faults": "[]", "duration": "10s", "load.users.connection": "{pool: 60}"}
 
     far, near = (
         run_variant("two-sites", overrides).workload_metrics["users"].latency_s

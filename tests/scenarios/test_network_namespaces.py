@@ -26,6 +26,7 @@ nodes: {box: {role: manager, cores: 4, profile: ports.yml}}
 networks: {lab: {driver: bridge}}
 """
 LOOPBACK_YAML = """duration: 40s
+start: cold
 containers: {redis: {node: box-1, networks: [host]}}
 load: {users: {from: box-1, to: redis, rate: {constant: 15/s}, connection: new}}
 """

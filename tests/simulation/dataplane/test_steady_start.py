@@ -162,14 +162,13 @@ LAB_CASES: dict[str, Settings] = {
 @pytest.mark.usefixtures("fixed_backend_order")  # As in the lab.
 @pytest.mark.parametrize("case", lab.CASES)
 @pytest.mark.parametrize("is_cold", [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_round_robins_drift_apart_as_in_linux(case: str, is_cold: bool, tmp_path: Path) -> None:
+def test_round_robins_drift_apart_as_in_linux(case: str, tmp_path: Path, *, is_cold: bool) -> None:
     """Aligned, they reach 2 or 3 tasks. At independent positions, they reach 20.6 on average."""
     recorded = json.loads((REPO_ROOT / "tests" / "data" / "round_robins.json").read_text())
     measured = np.mean(recorded["reached_tasks"][case][-10:])
-    start = start_cold("40m" if case == "one-address" else "3m") if is_cold else {}
+    start = start_cold("40m" if case == "one-address" else "10m") if is_cold else {}
     planes = [warm_up(tmp_path, LAB_CASES[case] | LAB | start, run) for run in range(3)]
     counts = [[*map(plane.count_open_connections, list_tasks(lab.TASKS))] for plane in planes]
-    print("REACHED", case, np.count_nonzero(counts) / 3, measured)
     assert np.count_nonzero(counts) / len(planes) == pytest.approx(measured, abs=4)
     (finding,) = check_round_robin_alignment(planes[0].topology.initial_model)
     assert finding.detail.params["reached"] == recorded["reached_tasks"]["round-robin"][0]
@@ -183,6 +182,14 @@ def list_tasks(count: int) -> list[str]:
 @pytest.mark.parametrize("late", [{"load.users.start": "1s"}, {"start": "cold", "warmup": "0s"}])
 def test_load_without_a_past_has_no_connections(late: Settings, tmp_path: Path) -> None:
     assert not any(map(warm_up(tmp_path, late).count_open_connections, list_tasks(6)))
+
+
+def test_benchmark_begins_with_free_ports(tmp_path: Path) -> None:
+    """At its rate, it would use up the ports within seconds."""
+    users = "{from: db.1, to: web, users: 2, think_time: 0s}"
+    log = simulate(tmp_path, {"load.users": users, "duration": "100ms"}).workloads["users"].log
+    assert len(log.outcome) > 60
+    assert not log.outcome.any()
 
 
 def test_run_warns_if_the_past_is_too_large(

@@ -13,6 +13,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import compute_demand
 from netsim.network.demand.times import ResponseTimes
 from netsim.network.flows import Flow
+from netsim.network.limits.connections import peak_request_rate
 from netsim.network.limits.conntrack import estimate_table_usage
 from netsim.network.limits.pools import estimate_high_water_mark, get_growth_time_s
 from netsim.network.model.entities import Model, cached_per_model
@@ -83,7 +84,8 @@ def merge_loads(calls: list[InitialLoad]) -> InitialLoad:
 
 def _get_initial_rps(model: Model, workload: str) -> float:
     load = model.scenario.load[workload]
-    if load.start or load.bulk is not None:
+    # Users without a think time are a benchmark that begins with the run, like a bulk transfer.
+    if load.start or not peak_request_rate(load):
         return 0.0
     if load.rate is not None:
         return load.rate.points[0][1]

@@ -50,7 +50,7 @@ def reuses_tracked_ports(connects_per_s: float, port_count: int) -> bool:
 
 def _is_renewing(flow: Flow) -> bool:
     policy = flow.client.connection
-    return bool(policy.max_requests_per_connection or policy.max_age)
+    return bool(policy.connects_per_request or policy.max_age)
 
 
 @limit_rule
