@@ -162,9 +162,9 @@ def test_default_output_names_the_pull_of_a_large_image() -> None:
     for event in (result.failovers[0], row):
         assert event.longest_phase.kind == "image_pull"
         assert event.longest_phase.duration_s == pytest.approx(2e9 * 8 / 200e6, rel=0.01)
-    events, matrix = render_run(result).split("FAILURE MATRIX")
-    assert SIZE in events
-    assert SIZE in matrix
+    assert SIZE in render_run(result).split("FAILURE MATRIX")[0]
+    # The crash of the only manager is worse, so this row's cause is a detail.
+    assert SIZE in render_run(result, verbose=True).split("FAILURE MATRIX")[1]
 
 
 def test_time_at_zero_replicas_is_not_failure_detection() -> None:
