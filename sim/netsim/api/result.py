@@ -86,7 +86,7 @@ class Result(ResultData):
             name: "curve" (latency by load), "throughput", "errors" or "latency" (over time),
                 "failover" (phases), "attribution" (latency by component), "network"
                 (latency by network layer), "utilization" (over time), "zones" (traffic between
-                racks), "distribution", "resources" or "heatmap".
+                racks), "distribution", "resources", "limits" or "heatmap".
 
         Returns:
             The figure. It has no traces if the result has no data for it.

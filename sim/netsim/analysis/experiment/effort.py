@@ -81,6 +81,8 @@ class Effort:
     thorough_factor: int = 10
     #: Screening calculates whole surviving swarms until they have had this many tasks in total.
     screened_tasks: int = 30_000
+    #: The same for the ranking of limits, where nodes count too.
+    ranked_tasks: int = 3_000
 
     def is_cheap_to_repeat(self, records: Sequence[RunRecord]) -> bool:
         """Return whether repeating these runs takes only a few seconds."""

@@ -129,13 +129,24 @@ class Screener:
             else self._predict_drain(case)
         )
 
-    def _find_surviving_peak(self, placement: Placement, down: Collection[str] = ()) -> PeakDemand:
-        """Return the busiest of the resources and limits that get more work in another swarm."""
+    def build_survivors(self, case: Case) -> Model | None:
+        """Return the swarm once a crash's tasks are replaced, or None if requests fail for good."""
+        if self.predict(case, is_exact=False).is_ongoing:
+            return None
+        moves, old = self._replace_tasks(case)[0], self.model.placement
+        added = {x.service: (*old[x.service], *x.targets) for x in moves}
+        return self._place({**old, **added}, case.nodes)
+
+    def _place(self, placement: Placement, down: Collection[str] = ()) -> Model:
         specs = self._scenario.services
         placed = {
             name: PlacedService(specs[name], tuple(placement.get(name, ()))) for name in specs
         }
-        survivors = build_surviving_model(self.model, placed, down)
+        return build_surviving_model(self.model, placed, down)
+
+    def _find_surviving_peak(self, placement: Placement, down: Collection[str] = ()) -> PeakDemand:
+        """Return the busiest of the resources and limits that get more work in another swarm."""
+        survivors = self._place(placement, down)
         peaks = [
             PeakDemand(each.utilization, _name_resource(survivors, each))
             for each in compute_demand(survivors).resources

@@ -38,6 +38,7 @@ from netsim.analysis.search.harm import (
     find_remedy,
     find_remedy_for_unhealthy_tasks,
 )
+from netsim.analysis.search.limits import rank_limits
 from netsim.analysis.search.matrix_fixes import iter_matrix_fixes
 from netsim.analysis.search.recommendations import iter_capacity_recommendations
 from netsim.analysis.search.retry_storm import find_retry_storm
@@ -236,7 +237,7 @@ class Summarizer:
             "load_rps": load_rps,
             "load_status": _classify_load_status(found, limit),
             "overload_reason": explain_failure(current) if current.leaning == "fail" else reason,
-            "capacity": _describe_capacity(found, limit, load_rps),
+            "capacity": _describe_capacity(runner, found, limit, load_rps),
             "curve": _draw_curve(found, summary.workload),
             "notes": tuple(notes),
             "range_per_s": range_rps,
@@ -307,7 +308,9 @@ def _list_workloads_that_hide_capacity(limit: _Limit) -> list[str]:
     return failing if set(limit.summary.load_workloads) - set(failing) else []
 
 
-def _describe_capacity(found: MaxLoad, limit: RootCause | None, load_rps: float) -> Capacity:
+def _describe_capacity(
+    runner: Runner, found: MaxLoad, limit: RootCause | None, load_rps: float
+) -> Capacity:
     trial, cause, utilization = get_trial(found.evidence[1.0]), None, None
     if limit:
         now = limit.bottleneck.find_candidate_for_same_resource(
@@ -322,6 +325,7 @@ def _describe_capacity(found: MaxLoad, limit: RootCause | None, load_rps: float)
         cause=cause,
         utilization=utilization,
         limit=explain_limit(found),
+        limits=rank_limits(runner, found),
         unmet_at_peak=tuple(each.metric for each in found.evidence[1.0].missed),
     )
     return add_placement_range(capacity, trial.model) if trial else capacity

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Iterator
 from typing import NamedTuple
 
 
@@ -59,13 +59,13 @@ class Ledger:
         elif (split := list(amounts)) and (total := sum(amount for _, amount in split)) > 0:
             self._by_set[frozenset(resource for resource, _ in split)] += total
 
+    def iter_utilizations(self) -> Iterator[tuple[Resource, float]]:
+        """Yield each capacity that is used, and its utilization with the expected split."""
+        return ((r, share) for r, x in self._by_resource.items() if x and (share := x / r.capacity))
+
     def list_utilizations(self) -> tuple[ResourceDemand, ...]:
         """Return the utilization of each resource with the expected split, the busiest first."""
-        rows = (
-            ResourceDemand(r.name, r.kind, x / r.capacity)
-            for r, x in self._by_resource.items()
-            if x
-        )
+        rows = (ResourceDemand(r.name, r.kind, x) for r, x in self.iter_utilizations())
         busiest: dict[str, ResourceDemand] = {}
         for row in sorted(rows, key=lambda row: (-row.utilization, row.name)):
             busiest.setdefault(row.name, row)

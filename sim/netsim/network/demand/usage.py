@@ -29,8 +29,9 @@ _TABLE_RULES = (
     ("dns_queries", dns.check_resolver_rate_limit),
     ("ephemeral_ports", connections.check_ephemeral_port_exhaustion),
 )
+TABLE_KINDS = frozenset(kind for kind, _ in _TABLE_RULES)
 #: At this multiple of the load, the entries that do not grow with the load are negligible.
-_ASYMPTOTIC_LOAD_FACTOR = 1e12
+ASYMPTOTIC_LOAD_FACTOR = 1e12
 
 
 class Usage(Ledger):
@@ -187,7 +188,7 @@ class Usage(Ledger):
                     )
 
     def _add_connection_tables(self) -> None:
-        factor = _ASYMPTOTIC_LOAD_FACTOR if self.times.is_lower_bound else 1.0
+        factor = ASYMPTOTIC_LOAD_FACTOR if self.times.is_lower_bound else 1.0
         scenario = self.model.scenario
         load = {
             name: scenario.load[name].model_copy(

@@ -13,6 +13,7 @@ from netsim.core.formatting import format_bit_rate, format_duration, format_rps
 from netsim.core.grouping import sum_by_key
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import charts
+from netsim.report.html.limits_chart import build_limits_chart
 from netsim.report.html.network_layers import (
     LAYER_COLORS,
     sum_latency_by_component,
@@ -374,6 +375,7 @@ FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
     "resources": build_resource_utilization_chart,
     "utilization": build_utilization_over_time,
     "zones": build_zone_traffic_matrix,
+    "limits": lambda x: build_limits_chart(x.summary.capacity.limits if x.summary.capacity else ()),
     "heatmap": build_node_heatmap,
 }
 

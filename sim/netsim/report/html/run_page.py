@@ -56,7 +56,7 @@ def render_run(result: ResultData) -> str:
 
 def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
     """Yield each chart of a run's HTML report, with the name by which the templates refer to it."""
-    names = ["curve", "distribution", "resources", "utilization", "zones"]
+    names = ["curve", "limits", "distribution", "resources", "utilization", "zones"]
     if has_changes_over_time(result):
         names += ["throughput", "errors", "latency"]
     for name in names:

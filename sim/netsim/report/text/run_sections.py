@@ -21,6 +21,7 @@ from netsim.core.messages import Message
 from netsim.report.messages import render
 from netsim.report.presentation.events import format_event, name_all_events
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
+from netsim.report.presentation.limits import describe_next_limit
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
 from netsim.report.presentation.view import (
@@ -200,7 +201,10 @@ def _list_capacity_section_content(
     rows = [(each.label, f"{each.value:{width}}   {each.detail}") for each in figures if each]
     if view.bottleneck:
         rows.append((view.bottleneck.label, ", ".join(filter(None, view.bottleneck[1:]))))
-    yield from _list_table((), rows, min_rows=len(rows))
+    required = len(rows)
+    if limit := describe_next_limit(summary.capacity):
+        rows.append(("Next limit", limit))
+    yield from _list_table((), rows, min_rows=required)
     yield from view.capacity_notes
     yield from view.slowdowns
 

@@ -27,6 +27,27 @@ class CapacityRange(ResultModel):
     """In the best case."""
 
 
+class ResourceLimit(ResultModel):
+    """The load at which a resource is full. It is calculated for evenly balanced replicas."""
+
+    resource: str
+    """The first of its owner's resources of this kind to be full, such as worker-1/cpu."""
+    kind: str
+    """cpu, cpu_credits, cpu_limit, threads, workers, pool, link, packet_rate, rate_limit,
+    concurrency_limit, conntrack, snat_ports, ephemeral_ports or dns_queries."""
+    owner: str
+    """The node group, service, workload, connection or part of the fabric."""
+    service: str | None = None
+    """The service that it belongs to, or that uses most of a node's CPUs."""
+    factor: RoundedFloat
+    """The multiple of the current request rates that fills it while all nodes are up."""
+    node_down_factor: RoundedFloat | None = None
+    """The same after the worst crash of one node. It is 0 if the loss of the resource's node is an
+    outage, and null if no surviving swarm uses the resource."""
+    node_down: str | None = None
+    """The node of that crash."""
+
+
 class Capacity(ResultModel):
     """The highest load that meets the thresholds while all nodes are up."""
 
@@ -41,6 +62,8 @@ class Capacity(ResultModel):
     """Utilization of the bottleneck at the current load; 1 is saturated."""
     limit: Message | None = None
     """The threshold or condition that fails first above the maximum load."""
+    limits: tuple[ResourceLimit, ...] = ()
+    """What runs out, in order of load. At most five of each kind are listed."""
     unmet_at_peak: tuple[str, ...] = ()
     """The metrics of the checks that fail if the current peak load lasts."""
     placement_range_rps: CapacityRange | None = None

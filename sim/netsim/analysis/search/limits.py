@@ -1,0 +1,100 @@
+"""Ranks what runs out as the load grows, with all nodes up and with one down."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from netsim.analysis.experiment.cases import Case, list_node_failures
+from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.failure_matrix.screening import Screener
+from netsim.analysis.search.capacity import MAX_LOAD_FACTOR, MaxLoad
+from netsim.network.demand import compute_demand
+from netsim.network.demand.ranking import Saturation, find_saturations
+from netsim.network.model.entities import Model
+from netsim.results.schema.summary import ResourceLimit
+
+#: A swarm with hundreds of services has as many worker pools, which would hide all other limits.
+MAX_LIMITS_PER_KIND = 5
+
+
+class Crash(NamedTuple):
+    """The crash of one node, and what is then full first. `saturations` is None in an outage."""
+
+    case: Case
+    saturations: dict[tuple[str, str], Saturation] | None
+
+    @property
+    def factor(self) -> float:
+        """The multiple of the load that fills the first resource."""
+        if self.saturations is None:
+            return 0.0
+        return min((each.factor for each in self.saturations.values()), default=math.inf)
+
+
+def iter_calculated_crashes(runner: Runner, peak: Experiment) -> Iterator[Crash]:
+    """Yield the distinct crashes of one node. Of a large swarm, only the riskiest count."""
+    model = runner.models.get(peak.loaded)
+    screener, demand = Screener(model, compute_demand(model)), compute_demand(model)
+    cases = list_node_failures(model, peak.pilot, with_followers=False)
+    left = max(1, runner.effort.ranked_tasks // (len(model.tasks) + len(model.nodes)))
+    if cases[left:] and demand.resources:
+        risks = {x: screener.predict(x, is_exact=False).screening.utilization for x in cases}
+        cases.sort(key=lambda case: (not case.services_only_on_this_node, -risks[case]))
+    for case in cases:
+        swarm = screener.build_survivors(case)
+        yield Crash(case, find_saturations(model, swarm) if swarm else None)
+        if not (left := left - bool(swarm)):
+            return
+
+
+def rank_limits(runner: Runner, found: MaxLoad) -> tuple[ResourceLimit, ...]:
+    """Return the resources in the order in which they are full, each at its own worst peak.
+
+    Autoscaled services have the replicas that they run at the max load.
+    """
+    is_autoscaled = any(spec.autoscale for spec in found.peaks[0].system.services.values())
+    load = (is_autoscaled and found.bracket.passing_bound) or 1.0
+    limits = (
+        x
+        for peak in select_held_peaks(found.peaks)
+        for x in _iter_limits(runner, peak.at_load(load))
+    )
+    ranked: dict[tuple[str, str], ResourceLimit] = {}
+    for each in sorted(limits, key=lambda each: each.factor):
+        if sum(kind == each.kind for kind, _ in ranked) < MAX_LIMITS_PER_KIND:
+            ranked.setdefault((each.kind, each.owner), each)
+    return tuple(ranked.values())
+
+
+def _iter_limits(runner: Runner, peak: Experiment) -> Iterator[ResourceLimit]:
+    model, crashes = runner.models.get(peak.loaded), list(iter_calculated_crashes(runner, peak))
+    for key, up in find_saturations(model, model).items():
+        after = [
+            (x.saturations[key].factor, x.case.subject)
+            for x in crashes
+            if x.saturations and key in x.saturations
+        ]
+        after += [
+            (0.0, x.case.subject)
+            for x in crashes
+            if x.saturations is None and _is_lost(model, x.case, up)
+        ]
+        factor, node = min(after, default=(None, None))
+        if up.factor < MAX_LOAD_FACTOR:
+            yield ResourceLimit(
+                resource=up.resource,
+                kind=key[0],
+                owner=key[1],
+                service=up.service,
+                factor=up.factor * peak.load_factor,
+                node_down_factor=factor and min(factor, up.factor) * peak.load_factor,
+                node_down=node,
+            )
+
+
+def _is_lost(model: Model, case: Case, saturation: Saturation) -> bool:
+    parts = saturation.resource.split("/")
+    return case.subject in (model.tasks[x].node.name if x in model.tasks else x for x in parts)

@@ -1,0 +1,51 @@
+"""Report text about what runs out as the load grows."""
+
+from __future__ import annotations
+
+from netsim.core.formatting import format_number
+from netsim.network.model.resource_labels import resource_label
+from netsim.report.messages import render
+from netsim.results.schema.summary import Capacity, ResourceLimit
+
+_NOUN_BY_NODE_RESOURCE = {
+    "cpu": "CPU",
+    "cpu_credits": "CPU baseline",
+    "link": "link",
+    "packet_rate": "packet rate",
+    "conntrack": "conntrack table",
+}
+
+
+def label_limit(limit: ResourceLimit) -> str:
+    """Name a limit, such as `CPU of data nodes (db)`."""
+    is_of_group = f"{limit.owner}-" in limit.resource
+    if is_of_group and (noun := _NOUN_BY_NODE_RESOURCE.get(limit.kind)):
+        group = "the" if limit.owner in ("node", "nodes") else limit.owner
+        return f"{noun} of {group} nodes" + f" ({limit.service})" * bool(limit.service)
+    return render(resource_label(limit.resource)) + " (packet rate)" * (limit.kind == "packet_rate")
+
+
+def format_factor(factor: float) -> str:
+    """Format a multiple of the current load, such as `1.8x`."""
+    return f"{format_number(factor, 2)}x"
+
+
+def describe_next_limit(capacity: Capacity | None) -> str:
+    """Return the first limit after the bottleneck, with the load at which it is full, or ""."""
+    if not (capacity and capacity.cause and capacity.factor.value):
+        return ""
+    cause = capacity.cause
+    others = (
+        each
+        for each in capacity.limits
+        if (each.kind.replace("packet_rate", "link").replace("pool", "client_pool"), each.owner)
+        != (cause.code, cause.where)
+        and resource_label(each.resource) not in (cause.message, cause.message.params.get("link"))
+        and each.factor >= capacity.factor.value
+    )
+    limit = next(others, None)
+    return (
+        f"{label_limit(limit)}, full at {format_factor(limit.factor)} the load (calculated)"
+        if limit
+        else ""
+    )
