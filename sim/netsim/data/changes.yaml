@@ -157,6 +157,7 @@ change.nodes:
   causes: [no_suitable_node, memory, overload, unserved, dead_connection]
   bottlenecks: [cpu, cpu_credits, cpu_limit, threads, workers]
 change.cores: {cost: hardware, bottlenecks: [cpu, cpu_credits]}
+change.machine: {cost: hardware, bottlenecks: [cpu, cpu_credits]}
 change.hypervisor_cores: {cost: hardware, bottlenecks: [cpu]}
 change.nic_rate: {cost: hardware, bottlenecks: [link]}
 change.fabric_rate: {cost: hardware, bottlenecks: [link]}

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from netsim.report.server.cluster_map import build_cluster_map
 
 import netsim
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
@@ -183,3 +184,13 @@ def test_plan_prints_no_resource_ids(tmp_path: Path) -> None:
 
     assert "box-1/cpu" in {point.bottleneck for point in plan.points}
     assert "/cpu" not in render_plan_text(plan, verbose=True)
+
+
+def test_intended_weights_are_no_imbalance() -> None:
+    overrides = {
+        "nodes": "{box: {role: manager, cores: 16}, small: {count: 3, cores: 1}}",
+        "services.web.mode": "global",
+        "services.web.ipvs": "{scheduler: wrr, weights: cores}",
+    }
+
+    assert "imbalance" not in list_slowdowns(loads(WEB, overrides=overrides))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from functools import reduce
@@ -10,10 +11,12 @@ from typing import Any, NamedTuple
 
 from netsim.analysis.advice.catalog import COSTS, ChangeKind, load_change_catalog
 from netsim.core.messages import Message, message
+from netsim.core.units import parse_memory
 from netsim.network.build import build_model
 from netsim.network.limits.cpu_limits import find_smallest_node
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import meets_constraints
+from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
@@ -25,6 +28,7 @@ from netsim.scenario.safety import (
     is_data_store,
     is_singleton,
 )
+from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_connection_limits
 
@@ -125,7 +129,7 @@ class ScenarioChange(NamedTuple):
             for path in self.values_by_key_path
             if path[0] == "nodes" and path[2:4] in _KEYS_THAT_CHANGE_THE_PRICE
         }
-        changed = replace_values(scenario, {**self.values_by_key_path, **unknown_prices})
+        changed = replace_values(scenario, {**unknown_prices, **self.values_by_key_path})
         has_new_pool = any("connection" in path for path in self.values_by_key_path)
         return apply_connection_limits(changed) if has_new_pool else changed
 
@@ -298,6 +302,37 @@ def propose_more_nodes(
     for group in groups[:1]:
         count = scenario.nodes[group].count + added
         yield change_node_count(scenario, group, keep_managers_odd(scenario, group, count))
+
+
+def propose_larger_machine(scenario: Scenario, group: str, cores: int) -> Iterator[ScenarioChange]:
+    """Propose the smallest type of the group's machine family with `cores`, or else its largest.
+
+    Other families have other CPUs. Nothing is proposed if the group overrides what would change.
+    """
+    spec, catalog = scenario.nodes[group], load_machine_catalog()
+    if not (family := re.match(r"[^.]+\.|[^-]+-|\D+", spec.machine or "")):
+        return
+    sizes = {
+        name: each["cores"].value
+        for name, each in catalog.items()
+        if name.startswith(family[0])
+        and ("memory" not in each or parse_memory(each["memory"].value) >= (spec.memory or 0))
+        and "superseded_by" not in each
+        and each["cores"].value > spec.cores
+    }
+    if name := min(sizes, key=lambda x: (sizes[x] < cores, abs(sizes[x] - cores)), default=None):
+        old, new = (NodeGroup.model_validate({"machine": each}) for each in (spec.machine, name))
+        changed = {key: value for key, value in new if value != getattr(old, key)}
+        if all(getattr(spec, key) == getattr(old, key) for key in changed):
+            yield ScenarioChange(
+                {("nodes", group, key): value for key, value in changed.items()},
+                {format_key_path(("nodes", group, "machine")): name},
+                (
+                    message(
+                        "change.machine", group=group, old=spec.machine, new=name, cores=new.cores
+                    ),
+                ),
+            )
 
 
 def keep_managers_odd(scenario: Scenario, group: str, count: int) -> int:

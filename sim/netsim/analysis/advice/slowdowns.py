@@ -12,6 +12,7 @@ from netsim.analysis.advice.bottlenecks.delays import list_largest_delays
 from netsim.core.criteria import MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
+from netsim.network.flows import list_weights
 from netsim.results.metrics.node_groups import explain_busiest_nodes
 
 # A delay of this fraction of the requests shows in the p99 latency.
@@ -94,10 +95,21 @@ def _measure_excessive_task_share(trial: TrialMeasurements, service: str) -> flo
     is_autoscaled = any(spec.autoscale for spec in trial.scenario.services.values())
     if has_events or is_autoscaled or {len(run.tasks) for run in runs} != {count}:
         return None
-    busiest = fmean(max(task.requests for task in run.tasks.values()) for run in runs)
-    fair = fmean(run.sum_over_tasks("requests") for run in runs) / count
+    # With weights, the task that is furthest above its intended share counts.
+    names = [task.name for task in trial.model.tasks_of(service)]
+    weights = dict(zip(names, list_weights(trial.model, names), strict=True))
+    tops = [
+        max(
+            ((x.requests, weights.get(k, 1)) for k, x in run.tasks.items()),
+            key=lambda x: x[0] / (x[1] or 1),
+        )
+        for run in runs
+    ]
+    busiest, weight = map(fmean, zip(*tops, strict=True))
+    total = fmean(run.sum_over_tasks("requests") for run in runs)
+    fair = total * weight / sum(weights.values())
     is_excessive = busiest > MIN_IMBALANCE_RATIO * fair + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(fair)
-    return busiest / fair / count if is_excessive else None
+    return busiest / total if is_excessive else None
 
 
 def _explain_throttling(trial: TrialMeasurements) -> Iterator[Message]:

@@ -13,6 +13,7 @@ from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.runner import Execution, judge_matrix, open_runner
 from netsim.analysis.failure_matrix.build import FailureMatrix
+from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.fix.fixer import Aim, Fixer
 from netsim.analysis.fix.goals import FixGoals
 from netsim.analysis.fix.result import (
@@ -32,6 +33,7 @@ from netsim.analysis.search.goals import list_redundancy_caveats
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
 from netsim.core.messages import Message, message
+from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.verdict import combine_statuses
@@ -75,7 +77,7 @@ def fix(
         matrix = FailureMatrix(runner, base, fixer.written).simulate().add_to(matrix)
         results[0] = _add_checks(results[0], judge_matrix(base, matrix))
         notes += warn_of_unchecked_starts(results, base.scenario), fixer.check_unlucky_placement()
-        notes.append(matrix.failure_matrix_note)
+        notes += matrix.failure_matrix_note, _warn_of_next_limit(fixer.written)
         manual_steps += fixer.find_manual_steps()
         is_interrupted = False
     changes, patched = (
@@ -176,6 +178,14 @@ def warn_of_unchecked_starts(goals: Sequence[GoalResult], scenario: Scenario) ->
         if estimate_startup_ps(spec) and spec.image.listens_after
     ]
     return message("fix.unchecked_start", services=names) if names else None
+
+
+def _warn_of_next_limit(patched: Evidence) -> Message | None:
+    """Name the busiest resource at the peak if the patch leaves it less than the usual margin."""
+    estimate = estimate_capacity(patched.metrics.model) if patched.metrics else None
+    if not estimate or (busiest := estimate.busiest).utilization <= NEAR_LIMIT_USAGE_FRACTION:
+        return None
+    return message("fix.next_limit", resource=busiest.name, utilization=busiest.utilization)
 
 
 def _list_caveats(fixer: Fixer, scenario: Scenario) -> Iterator[Message]:

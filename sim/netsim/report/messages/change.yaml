@@ -2,6 +2,8 @@
 all: "{{ steps | listed }}"
 cores: >-
   give each {{ group ~ " " if group not in ("node", "nodes") }}node {{ new }} CPUs instead of {{ old }}
+machine: >-
+  resize each {{ group ~ " " if group not in ("node", "nodes") }}node from {{ old }} to {{ new }} ({{ cores }} CPUs)
 hypervisor_cores: give hypervisor {{ hypervisor }} {{ new }} CPUs instead of {{ old }}
 nodes: >-
   run {{ new }} {{ group ~ " " if group not in ("node", "nodes") }}nodes instead of {{ old }}

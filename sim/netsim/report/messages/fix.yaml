@@ -31,3 +31,4 @@ unlucky_placement: >-
   The figures are for a typical placement. At least {{ share | percent }} of the placements that Swarm may
   choose load one node more, and a simulation of one of them missed "{{ threshold }}". Keep busy services
   apart with constraints or CPU reservations, or add nodes.
+next_limit: At the peak, the {{ resource | resource }} is still about {{ utilization | percent(2) }} utilized (calculated).

@@ -21,6 +21,7 @@ from netsim.analysis.advice.change import (
     change_replicas,
     keep_managers_odd,
     propose_cpu_limits,
+    propose_larger_machine,
 )
 from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.grouping import group_by_key
@@ -195,15 +196,23 @@ def _propose_node_scaling(
     """Propose ways to multiply the CPU capacity of a node group by `scale`.
 
     The first proposal is more cores per node. The second is more replicas of `top_service`, the
-    service that uses the most CPU, with more nodes if they are needed.
+    service that uses the most CPU, with more nodes if they are needed. The last is a larger type
+    of machine.
     """
     spec = scenario.nodes[group]
     cores = _scale_core_count(spec.cores, scale)
     if spec.machine is None and cores <= max(MAX_RECOMMENDED_CORES, 1.5 * spec.cores):
         step = message("change.cores", group=group, old=spec.cores, new=cores)
         yield ScenarioChange.from_keys_and_value([("nodes", group, "cores")], cores, step)
-    if top_service is None:
-        return
+    if top_service:
+        yield from _propose_scaling_out(scenario, group, top_service, scale)
+    yield from propose_larger_machine(scenario, group, cores)
+
+
+def _propose_scaling_out(
+    scenario: Scenario, group: str, top_service: str, scale: float
+) -> Iterator[ScenarioChange]:
+    spec = scenario.nodes[group]
     service = scenario.services[top_service]
     if any("node.hostname" in text for text in service.placement.constraints):
         return

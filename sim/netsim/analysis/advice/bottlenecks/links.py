@@ -15,6 +15,7 @@ from netsim.analysis.advice.bottlenecks.base import (
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
+from netsim.core.units import BIT_RATE_UNITS
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
@@ -30,8 +31,9 @@ MIN_SOFTIRQ_CPU_IMBALANCE_RATIO = 4.0
 
 
 def _propose_link_rate(path: PathTuple, rate_bps: int, step: Message) -> ScenarioChange:
+    unit = "Gbit" if rate_bps >= BPS_PER_GBIT else "Mbit"
     return ScenarioChange.from_keys_and_value(
-        [path], rate_bps, step, f"{rate_bps / BPS_PER_GBIT:g}Gbit"
+        [path], rate_bps, step, f"{rate_bps / BIT_RATE_UNITS[unit]:g}{unit}"
     )
 
 
