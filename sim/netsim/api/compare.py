@@ -40,7 +40,7 @@ class Comparison(ComparisonData, JsonDocument):
         return write_text_files(directory, texts)
 
     def _repr_html_(self) -> str:
-        return f"<pre>{escape(render_comparison_text(self, is_gate=True))}</pre>"
+        return f"<pre>{escape(render_comparison_text(self))}</pre>"
 
 
 def compare(

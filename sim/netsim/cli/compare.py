@@ -10,7 +10,7 @@ import typer
 
 from netsim.cli import options
 from netsim.cli.ci import write_summary
-from netsim.cli.errors import ExitCode
+from netsim.cli.errors import get_exit_code
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import create_output_directory, print_result, save_report
 from netsim.cli.progress import show_progress
@@ -83,7 +83,11 @@ def compare_scenarios(
     """
     from netsim.analysis.experiment.runner import Execution
     from netsim.api.compare import compare
-    from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
+    from netsim.report.text.compare import (
+        describe_verdict,
+        render_comparison_markdown,
+        render_comparison_text,
+    )
 
     overrides = options.parse_overrides(set_values, add_values)
     create_output_directory(out)
@@ -99,16 +103,16 @@ def compare_scenarios(
             execution=Execution(jobs=jobs),
             progress=progress,
         )
+    comparison = comparison.model_copy(update={"is_gate": fail_on is FailCondition.REGRESSION})
     write_summary(lambda: render_comparison_markdown(comparison), summary_file)
     report_path = save_report(comparison, out)
-    is_gate = fail_on is FailCondition.REGRESSION
     print_result(
         comparison.to_json,
-        lambda: render_comparison_text(comparison, report_path, is_gate=is_gate, verbose=verbose),
+        lambda: render_comparison_text(comparison, report_path, verbose=verbose),
         output_format,
         quiet=quiet,
     )
-    raise typer.Exit(ExitCode.FAIL if is_gate and comparison.regression else ExitCode.OK)
+    raise typer.Exit(get_exit_code(describe_verdict(comparison)[0]))
 
 
 def _split_paths(argument: Path) -> list[str]:

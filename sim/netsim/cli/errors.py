@@ -29,6 +29,11 @@ class ExitCode(IntEnum):
     INTERRUPTED = 130
 
 
+def get_exit_code(verdict: str) -> ExitCode:
+    """Return the exit code for the word with which every report of a result starts its verdict."""
+    return ExitCode.OK if verdict in ("PASS", "DONE", "ESTIMATE") else ExitCode[verdict]
+
+
 class UsageError(NetsimError):
     """The command line is wrong, or a file that it names cannot be written."""
 

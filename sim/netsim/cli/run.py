@@ -9,7 +9,7 @@ import typer
 
 from netsim.cli import options
 from netsim.cli.ci import write_ci_reports
-from netsim.cli.errors import ExitCode, UsageError, print_stderr, print_warning
+from netsim.cli.errors import ExitCode, UsageError, get_exit_code, print_stderr, print_warning
 from netsim.cli.export import ExportFormat, write_exports
 from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import (
@@ -30,12 +30,6 @@ if TYPE_CHECKING:
 
 ANALYSIS_HELP_HEADING = "Analysis options"
 PRECISION_HELP_HEADING = "Precision options"
-_EXIT_CODE_BY_VERDICT = {
-    "pass": ExitCode.OK,
-    "estimate": ExitCode.OK,
-    "inconclusive": ExitCode.INCONCLUSIVE,
-    "fail": ExitCode.FAIL,
-}
 
 
 def run_scenario(
@@ -164,6 +158,7 @@ def run_scenario(
     from netsim.analysis.experiment.runner import Execution
     from netsim.analysis.loading import load
     from netsim.api.run import run
+    from netsim.report.presentation.verdict import describe_verdict
     from netsim.report.text.terminal import IncrementalRunText
 
     if exports and out is None:
@@ -210,9 +205,7 @@ def run_scenario(
         output_format,
         quiet=quiet,
     )
-    raise typer.Exit(
-        ExitCode.INTERRUPTED if result.interrupted else _EXIT_CODE_BY_VERDICT[result.status]
-    )
+    raise typer.Exit(get_exit_code(describe_verdict(result).word))
 
 
 def _parse_stopping_rule(

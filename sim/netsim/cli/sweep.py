@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from enum import StrEnum
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated
 
 import typer
 
 from netsim.cli import options
 from netsim.cli.ci import write_summary
-from netsim.cli.errors import ExitCode, UsageError
+from netsim.cli.errors import ExitCode, UsageError, get_exit_code
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import (
     convert_write_errors_to_usage_errors,
@@ -20,11 +20,6 @@ from netsim.cli.output import (
 from netsim.cli.progress import show_progress
 
 SENSITIVITY_HELP_HEADING = "Sensitivity options"
-_EXIT_CODE_BY_STATUS = {
-    "pass": ExitCode.OK,
-    "inconclusive": ExitCode.INCONCLUSIVE,
-    "fail": ExitCode.FAIL,
-}
 
 
 class FailCondition(StrEnum):
@@ -121,7 +116,7 @@ def run_sweep(
     from netsim.analysis.sweep.sensitivity import Sensitivity
     from netsim.api.sweep import sweep
     from netsim.core.extras import require_extra
-    from netsim.report.text.sweep import render_sweep_markdown, render_sweep_text
+    from netsim.report.text.sweep import describe_verdict, render_sweep_markdown, render_sweep_text
 
     if method is None and (metric is not None or samples is not None):
         raise UsageError("--metric and --samples require --sensitivity morris or sobol")
@@ -142,20 +137,18 @@ def run_sweep(
             execution=Execution(jobs=jobs, dask_address=dask),
             progress=progress,
         )
-    gate: Literal["any", "all"] | None = None if fail_on is None else fail_on.value
-    write_summary(lambda: render_sweep_markdown(result, gate), summary_file)
+    result = result.model_copy(update={"fail_on": fail_on and fail_on.value})
+    write_summary(lambda: render_sweep_markdown(result), summary_file)
     report_path = None
     if out is not None:
         with convert_write_errors_to_usage_errors(out):
             report_path = result.save(out, parquet=parquet)[-1]
     print_result(
         result.to_json,
-        lambda: render_sweep_text(result, report_path, fail_on=gate, verbose=verbose),
+        lambda: render_sweep_text(result, report_path, verbose=verbose),
         output_format,
         quiet=quiet,
     )
-    if result.interrupted:
-        raise typer.Exit(ExitCode.INTERRUPTED)
-    if not result.simulated_points:
+    if not (result.simulated_points or result.interrupted):
         raise typer.Exit(ExitCode.INVALID_INPUT)
-    raise typer.Exit(_EXIT_CODE_BY_STATUS[result.judge(gate)] if gate else ExitCode.OK)
+    raise typer.Exit(get_exit_code(describe_verdict(result)[0]))

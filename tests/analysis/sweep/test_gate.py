@@ -62,7 +62,7 @@ def test_junit_has_a_test_case_for_each_point() -> None:
 def test_summary_of_a_large_sweep_keeps_the_failed_point() -> None:
     sweep = make_sweep(*["pass"] * MAX_TABLE_ROWS_SHOWN, "fail")
 
-    assert f"| v{MAX_TABLE_ROWS_SHOWN} | FAIL |" in render_sweep_markdown(sweep, "any")
+    assert f"| v{MAX_TABLE_ROWS_SHOWN} | FAIL |" in render_sweep_markdown(sweep)
 
 
 def test_different_values_never_share_a_label() -> None:

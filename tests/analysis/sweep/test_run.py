@@ -15,6 +15,7 @@ import netsim
 from netsim.analysis.sweep.result import SweepPoint
 from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.worker import flatten_estimates
+from netsim.report.text.sweep import render_sweep_text
 from netsim.results.schema.base import SampledEstimate
 
 WriteSweep = Callable[..., Path]
@@ -101,6 +102,37 @@ def test_rejected_points_have_a_status_and_a_reason(write_sweep: WriteSweep) -> 
 
     assert [point.status for point in sweep.points] == ["ok", "invalid", "limit"]
     assert [point.reason is not None for point in sweep.points] == [False, True, True]
+
+
+def test_variant_can_add_an_entry(write_sweep: WriteSweep) -> None:
+    variants = "variants: {a: {}, b: {+networks.mesh: {ingress: true, subnet: 10.9.0.0/29}}}"
+    overrides = {"services.web.replicas": 9}
+
+    sweep = netsim.sweep(write_sweep(variants), overrides=overrides)
+    with pytest.raises(netsim.ScenarioError) as error:
+        netsim.sweep(write_sweep(variants.replace("+", "")))
+
+    assert [point.status for point in sweep.points] == ["ok", "limit"]
+    assert "+networks.mesh" in error.value.problems[0].help
+
+
+def test_output_has_the_findings_and_the_percentile_of_the_threshold(
+    write_sweep: WriteSweep,
+) -> None:
+    file = write_sweep("vary: {services.web.ipvs.scheduler: [rr, wrr]}")
+
+    text = render_sweep_text(netsim.sweep(file, overrides={"services.web.replicas": 2}))
+
+    assert ("scheduler-ineffective" in text, "p50" in text, "p99" in text) == (True, True, False)
+
+
+def test_variants_with_other_loads_have_their_own_cheapest_point(write_sweep: WriteSweep) -> None:
+    variants = "variants: {a: {load.users.rate: 150/s}, b: {load.users.rate: 400/s}}"
+    vary = "vary: {services.web.work.workers: [3, 9]}, runs: 2"
+
+    sweep = netsim.sweep(write_sweep(f"{variants}, {vary}", WORKER_POOL_SCENARIO))
+
+    assert find_cheapest_passing_point_per_load(sweep) == [sweep.points[0], sweep.points[3]]
 
 
 def test_growing_backlog_fails_a_point_without_thresholds(write_sweep: WriteSweep) -> None:

@@ -60,7 +60,8 @@ _FAILOVER_TIME_FIELDS = (
 _CLEAR_DIFFERENCE_BY_METRIC = {"errors": 0.01, "outage": 5.0, "latency.p999": None}
 #: All runs of one side exceed all of the other by chance in 1 of 70 cases with this many runs.
 _MIN_RUNS_TO_COMPARE_MEANS = 4
-#: Nodes and resources below this utilization in both results are left out.
+#: Nodes and resources below this utilization in both results are left out, and a smaller change
+#: in the utilization of nodes counts as none.
 _MIN_UTILIZATION_TO_COMPARE = 0.01
 
 
@@ -290,6 +291,11 @@ def _are_intervals_far_apart(pair: _MetricSamplePair) -> bool:
 
 
 def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> ChangeVerdict:
+    if (
+        pair.metric.startswith("nodes.")
+        and abs(metric.difference.value or 0.0) < _MIN_UTILIZATION_TO_COMPARE
+    ):
+        return "same"
     is_significant = metric.p_adjusted is not None and metric.p_adjusted < SIGNIFICANCE_LEVEL
     is_large = metric.effect_size > MAX_NEGLIGIBLE_RELATIVE_CHANGE
     if (

@@ -100,6 +100,7 @@ class ComparisonData(AnalysisModel):
         new_failures: The thresholds that only the second result fails, and the node failures and
             updates from which only the first recovers.
         new_findings: The errors and warnings that only the second result has.
+        is_gate: Whether a regression makes the verdict FAIL. It is not part of the JSON.
         results: The two results. They are not part of the JSON.
     """
 
@@ -115,6 +116,7 @@ class ComparisonData(AnalysisModel):
     differences: tuple[MetricChange, ...]
     new_failures: tuple[Message, ...] = ()
     new_findings: tuple[Finding, ...] = ()
+    is_gate: bool = Field(default=True, exclude=True)
     results: tuple[ResultData, ResultData] = Field(exclude=True, repr=False)
 
     @property

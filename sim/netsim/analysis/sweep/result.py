@@ -10,6 +10,7 @@ from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.verdict import combine_statuses
+from netsim.scenario.findings import Finding
 
 #: The metric with the hourly cost of all nodes. It exists only if every node group has a price.
 PRICE_METRIC = "price_per_h"
@@ -40,6 +41,7 @@ class SweepPoint(AnalysisModel):
         metrics: Values by metric path, such as `users.latency.p99` (seconds). The paths that end
             in `.low` and `.high` hold the 95% confidence interval. Those that end in `.range_low`
             and `.range_high` hold the values with a faster or slower network stack.
+        findings: The errors and warnings about the point's scenario.
         cached: Whether the results come from an earlier sweep.
     """
 
@@ -52,6 +54,7 @@ class SweepPoint(AnalysisModel):
     unmet: tuple[ThresholdResult, ...] = ()
     sustained: bool | None = None
     metrics: MetricValues = {}
+    findings: tuple[Finding, ...] = ()
     cached: bool = Field(default=False, exclude=True)
 
     @property
@@ -124,6 +127,7 @@ class SweepData(AnalysisModel):
         design: "grid", "lhs", "sobol" or "morris".
         varied: The scenario paths that the sweep varies, after "variant" if it has variants.
         variants: The values that each variant sets, by path.
+        fail_on: The gate of `--fail-on`, which sets the verdict of all reports.
         interrupted: Whether some points were not run because of Ctrl-C.
         sensitivity: The ranking, if a sensitivity analysis was requested and completed.
         points: The points in the order of the design.
@@ -134,6 +138,7 @@ class SweepData(AnalysisModel):
     design: str
     varied: tuple[str, ...]
     variants: dict[str, dict[str, str]] = {}
+    fail_on: Literal["any", "all"] | None = None
     interrupted: bool = False
     sensitivity: SensitivityRanking | None = None
     points: tuple[SweepPoint, ...]

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 
 from netsim.analysis.sweep.quantity import to_base_unit
-from netsim.analysis.sweep.result import PRICE_METRIC, SweepData, SweepPoint
+from netsim.analysis.sweep.result import PRICE_METRIC, VARIANT_PARAMETER, SweepData, SweepPoint
+from netsim.analysis.sweep.spec import ADD_PREFIX
 
 #: Workload keys that set the demand. All other keys are choices, like the node count.
 LOAD_DEFINING_WORKLOAD_KEYS = (
@@ -34,6 +35,8 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
         load. The list is empty if the points have no cost, or prices that cannot be compared.
     """
     demand_paths = [path for path in sweep.varied if _is_offered_load_setting(path)]
+    if all(_is_offered_load_setting(path) for each in sweep.variants.values() for path in each):
+        demand_paths.append(VARIANT_PARAMETER)
     choice_paths = [path for path in sweep.varied if path not in demand_paths]
     if not sweep.has_comparable_prices and any(PRICE_METRIC in p.metrics for p in sweep.points):
         return []
@@ -45,7 +48,9 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
         if cost is None:
             return []
         costs[point.point] = cost
-        points_by_load[tuple(point.values[path] for path in demand_paths)].append(point)
+        values = sweep.variants.get(point.values.get(VARIANT_PARAMETER, ""), {}) | point.values
+        load = frozenset(item for item in values.items() if _is_offered_load_setting(item[0]))
+        points_by_load[load].append(point)
     return [
         min((p for p in points if p.result == "pass"), key=lambda p: costs[p.point], default=None)
         for points in points_by_load.values()
@@ -53,7 +58,5 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
 
 
 def _is_offered_load_setting(path: str) -> bool:
-    keys = path.split(".")
-    return keys[0] == "load" and (
-        len(keys) == 1 or (len(keys) > 2 and keys[2] in LOAD_DEFINING_WORKLOAD_KEYS)
-    )
+    keys = path.removeprefix(ADD_PREFIX).split(".")
+    return keys[0] == "load" and (len(keys) <= 2 or keys[2] in LOAD_DEFINING_WORKLOAD_KEYS)

@@ -36,6 +36,8 @@ from netsim.scenario.problems import (
 )
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
+#: A path that starts with this creates an entry, as `--add` does.
+ADD_PREFIX = "+"
 SWEEP_FILE_KEYS = (
     "scenario",
     "variants",
@@ -314,16 +316,19 @@ class _SweepReader:
                 load(scenario, apply_point(Overrides(), values | first))
             except ScenarioError as error:
                 for problem in select_override_path_problems(error):
-                    # A sweep can only change existing values, so the hint on --add does not apply.
-                    help = (problem.help or "").partition("--add ")[0].strip() or None
-                    section = ("variants", name) if problem.path in values else ("vary",)
-                    path = (*section, problem.path)
+                    help = problem.help and problem.help.replace("--add ", ADD_PREFIX).replace(
+                        "--set ", ""
+                    )
+                    key = ADD_PREFIX * problem.file.startswith("--add") + problem.path
+                    path = ("variants", name, key) if key in values else ("vary", key)
                     self._report_problem(path, problem.code, problem.message, help, of_key=True)
 
 
 def apply_point(base: Overrides, values: Mapping[str, str]) -> Overrides:
     """Return some overrides with the values of a point. The path `load` also takes `--load`."""
-    base = replace(base, from_file=(*base.from_file, *values))
+    added = {k.removeprefix(ADD_PREFIX): v for k, v in values.items() if k.startswith(ADD_PREFIX)}
+    base = replace(base, add={**base.add, **added}, from_file=(*base.from_file, *values, *added))
+    values = {path: value for path, value in values.items() if not path.startswith(ADD_PREFIX)}
     if (scaling := parse_load_option(values.get("load", ""))) is None:
         return base.with_values(values)
     base = base.with_values({path: value for path, value in values.items() if path != "load"})

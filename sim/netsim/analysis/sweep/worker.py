@@ -70,6 +70,7 @@ def simulate_point(point: SweepPoint, scenario: Scenario, settings: PointSetting
         thresholds={each.text: each.status for each in result.thresholds},
         unmet=tuple(each for each in result.thresholds if each.status != "pass"),
         sustained=not any(each.implicit and each.status == "fail" for each in result.thresholds),
+        findings=tuple(each for each in result.findings if each.severity != "note"),
         metrics=_collect_metrics(model, result),
     )
 

@@ -37,7 +37,6 @@ def render_comparison_text(
     comparison: ComparisonData,
     report_path: str | None = None,
     *,
-    is_gate: bool = False,
     verbose: bool = False,
 ) -> str:
     """Render a comparison for the terminal.
@@ -45,7 +44,6 @@ def render_comparison_text(
     Args:
         comparison: The comparison.
         report_path: The HTML report, if one was written.
-        is_gate: Whether a regression makes the command fail.
         verbose: Whether to show all inputs and metrics, with confidence intervals.
     """
     inputs = comparison.inputs[: None if verbose else MAX_CHANGED_INPUTS_SHOWN]
@@ -53,9 +51,6 @@ def render_comparison_text(
     hidden_metrics = len(comparison.differences) - len(
         _select_metric_changes_to_show(comparison, verbose=verbose)
     )
-    word, sentence = describe_verdict(comparison)
-    if comparison.regression and not is_gate:
-        word, sentence = "DONE", f"{sentence} Pass --fail-on regression to exit with code 99."
     return format_command_output(
         describe_header(comparison),
         format_section(
@@ -71,7 +66,7 @@ def render_comparison_text(
         ),
         format_notes(list_new_problems(comparison), "NEW PROBLEMS"),
         format_notes(list_notes(comparison)),
-        verdict=(word, sentence),
+        verdict=describe_verdict(comparison),
         report_path=report_path,
     )
 
@@ -114,7 +109,7 @@ def describe_header(comparison: ComparisonData) -> str:
 def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
     """Return the verdict of a comparison and a short explanation of it.
 
-    The verdict is FAIL if there is any regression, and PASS otherwise.
+    The verdict is PASS without a regression. With one, it is FAIL for a gate, and otherwise DONE.
     """
     if comparison.regression:
         worse = comparison.regressions
@@ -122,7 +117,9 @@ def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
         parts = [f"{format_count(len(worse), 'regression')}: {names}."] if worse else []
         if count := len(comparison.new_failures) + len(comparison.new_findings):
             parts.append(f"{format_count(count, 'new problem')}.")
-        return "FAIL", " ".join(parts)
+        if comparison.is_gate:
+            return "FAIL", " ".join(parts)
+        return "DONE", " ".join([*parts, "Pass --fail-on regression to exit with code 99."])
     if suspects := [change for change in comparison.differences if change.is_possible_regression]:
         names = join_with_conjunction(map(label_metric, suspects), limit=2)
         return "PASS", f"No significant regression, but {names} may be worse. Increase --runs."

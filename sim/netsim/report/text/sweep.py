@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Sequence
-from typing import Literal
 
 from netsim.analysis.sweep.result import (
     MAX_LOAD_METRIC,
@@ -32,6 +32,7 @@ from netsim.core.prices import format_monthly_cost
 from netsim.core.stats.intervals import Estimate
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
+from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.phrases import format_max_load
 from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
 from netsim.report.text.layout import format_section
@@ -67,14 +68,11 @@ _LABEL_BY_POINT_STATUS = {
     "not run": "NOT RUN",
 }
 
-FailOn = Literal["any", "all"] | None
-
 
 def render_sweep_text(
     sweep: SweepData,
     report_path: str | None = None,
     *,
-    fail_on: FailOn = None,
     verbose: bool = False,
 ) -> str:
     """Render the result of a parameter sweep for the terminal.
@@ -94,6 +92,7 @@ def render_sweep_text(
             else "",
         ),
         format_notes(_list_reasons(sweep.points[: len(shown)]), "REASONS"),
+        format_notes(list_sweep_findings(sweep, verbose=verbose), "FINDINGS"),
     ]
     if (ranking := sweep.sensitivity) is not None:
         title = f"SENSITIVITY of {ranking.metric} ({ranking.method.capitalize()} method)"
@@ -101,21 +100,21 @@ def render_sweep_text(
     return format_command_output(
         describe_header(sweep),
         *sections,
-        verdict=describe_verdict(sweep, fail_on),
+        verdict=describe_verdict(sweep),
         report_path=report_path,
     )
 
 
-def render_sweep_markdown(sweep: SweepData, fail_on: FailOn = None) -> str:
+def render_sweep_markdown(sweep: SweepData) -> str:
     """Render the verdict, the table and the reasons for the summary page of a CI job.
 
     Of a large sweep, the points that do not pass are shown first.
     """
-    word, sentence = describe_verdict(sweep, fail_on)
+    word, sentence = describe_verdict(sweep)
     columns, rows = build_table(sweep)
     is_passing = [point.gate_status == "pass" for point in sweep.points]
     shown = sorted(sorted(range(len(rows)), key=is_passing.__getitem__)[:MAX_TABLE_ROWS_SHOWN])
-    reasons = _list_reasons([sweep.points[index] for index in shown])
+    reasons = _list_reasons([sweep.points[index] for index in shown]) + list_sweep_findings(sweep)
     paragraphs = [
         f"## netsim sweep: {escape_markdown(describe_header(sweep))}",
         f"**{word}** {escape_markdown(sentence)}",
@@ -133,6 +132,27 @@ def _list_reasons(points: Sequence[SweepPoint]) -> list[str]:
         for reason, each in numbers.items()
         if reason
     ]
+
+
+def list_sweep_findings(sweep: SweepData, *, verbose: bool = False) -> list[str]:
+    """Return the first important finding of each kind, or else all, with its points."""
+    rows = ((row, point.point) for point in sweep.points for row in list_findings(point.findings))
+    groups = group_by_key(
+        (row.problem if verbose else row.code, (row, number))
+        for row, number in rows
+        if verbose or row.is_prominent
+    )
+    lines = []
+    for (row, first), *others in groups.values():
+        names = join_with_conjunction(sorted({number for _, number in others} - {first}), limit=8)
+        lines.append(
+            f"Point {first}{f' (likewise {names})' * bool(names)}: {row.problem} [{row.code}]"
+        )
+    return lines
+
+
+def _name_best(sweep: SweepData) -> str:
+    return "cheapest" if sweep.has_comparable_prices else "smallest"
 
 
 def explain_point(point: SweepPoint) -> str:
@@ -164,14 +184,16 @@ def describe_header(sweep: SweepData) -> str:
     return f"{sweep.scenario}: {format_count(len(sweep.points), 'point')} ({details})"
 
 
-def describe_verdict(sweep: SweepData, fail_on: FailOn = None) -> tuple[str, str]:
+def describe_verdict(sweep: SweepData) -> tuple[str, str]:
     """Return the verdict of a parameter sweep and a short summary of its results.
 
-    The verdict is DONE, or that of the gate `fail_on`. It is FAIL if no point could be simulated,
+    The verdict is DONE, or that of its gate. It is FAIL if no point could be simulated,
     and INTERRUPTED if the sweep was stopped early.
     """
     word, sentence = _summarize_points(sweep)
-    return sweep.judge(fail_on).upper() if fail_on and word == "DONE" else word, sentence
+    return sweep.judge(
+        sweep.fail_on
+    ).upper() if sweep.fail_on and word == "DONE" else word, sentence
 
 
 def _summarize_points(sweep: SweepData) -> tuple[str, str]:
@@ -196,9 +218,9 @@ def _summarize_points(sweep: SweepData) -> tuple[str, str]:
         sentence += f" It fails only with {labels.describe(shared)}."
     cheapest = find_cheapest_passing_point_per_load(sweep)
     if len(cheapest) == 1 and cheapest[0] is not None:
-        sentence += f" Cheapest: {labels.describe(cheapest[0].values)}."
+        sentence += f" {_name_best(sweep).capitalize()}: {labels.describe(cheapest[0].values)}."
     elif results["pass"] and cheapest:
-        sentence += " The cheapest point for each load is marked."
+        sentence += f" The {_name_best(sweep)} point for each load is marked."
     elif results["pass"] and any(PRICE_METRIC in point.metrics for point in sweep.points):
         sentence += " The cheapest is unknown: prices are missing or in different currencies."
     elif results["pass"] > 1 and any(path.startswith("nodes.") for path in sweep.varied):
@@ -220,7 +242,7 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
             *(labels.values[path][value] for path, value in point.values.items()),
             *(format_point_metric(point, metric) for metric in titles),
             _LABEL_BY_POINT_STATUS.get(point.status, (point.result or "-").upper())
-            + ("  <- cheapest" if point.point in cheapest else ""),
+            + (f"  <- {_name_best(sweep)}" if point.point in cheapest else ""),
         )
         for point in sweep.points
     ]
@@ -259,9 +281,13 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
         or (".routes." not in name and any(p.get_number(name) is not None for p in sweep.points))
     ]
     titles = {PRICE_METRIC: "Cost/month"} if PRICE_METRIC in known else {}
-    for suffix, title in (
-        (_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX if verbose else {}) | _COLUMN_TITLE_BY_METRIC_SUFFIX
-    ).items():
+    columns = dict(_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX if verbose else {})
+    limited = re.findall(r"\.latency\.\w+", " ".join(x for p in sweep.points for x in p.thresholds))
+    limited = [x for x in dict.fromkeys(limited) if any(name.endswith(x) for name in known)]
+    for suffix, title in _COLUMN_TITLE_BY_METRIC_SUFFIX.items():
+        is_replaced = suffix == P99_METRIC_SUFFIX and limited
+        columns |= {x: x.rpartition(".")[2] for x in limited} if is_replaced else {suffix: title}
+    for suffix, title in columns.items():
         names = [
             name for name in known if name.endswith(suffix) and not name.startswith("services.")
         ]

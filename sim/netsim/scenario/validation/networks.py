@@ -23,7 +23,7 @@ def check_networks(collector: ProblemCollector) -> None:
     for name, network in collector.scenario.networks.items():
         if name in RESERVED_NETWORKS:
             text = f'the name "{name}" is reserved for a network that Docker creates itself'
-            help = "choose another name"
+            help = "choose another name" + ', and add "ingress: true" to it' * (name == "ingress")
             collector.report(("networks", name), "RESERVED_NAME", text, help, of_key=True)
         if network.subnet is not None:
             subnet = IPv4Network(network.subnet)
