@@ -7,7 +7,6 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 
 from netsim.analysis.plan.result import (
-    GrowthForecast,
     PlanManifest,
     PlanPoint,
     PlanPrice,
@@ -118,7 +117,6 @@ def make_plan() -> Plan:
         status="found",
         summary=PlanSummary(unit="/s", current=100, value=200, low=200, high=220),
         limited_by=points[-1],
-        growth=GrowthForecast(rate=0.03, per="month", value=23.4, low=23.4, high=26.7),
         price=PlanPrice(per_h=0.36, current_per_h=0.36, per_million_requests=0.5),
         points=points,
         hostnames={"worker-1": "fra-app-01"},

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from pathlib import Path
 
 import jsonschema
@@ -53,6 +54,7 @@ def input_files(workspace: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             98,
             "INCONCLUSIVE",
         ),
+        (f"{PLAN} --growth 3%/month --months 2 --set duration=3s", 0, "PASS"),
         (f"{COMPARE} --fail-on regression", 0, "PASS"),
         (f"{COMPARE} {SLOWER} --fail-on regression", 99, "FAIL"),
         (f"{COMPARE} {SLOWER}", 0, "DONE"),
@@ -62,22 +64,38 @@ def input_files(workspace: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
         ("sweep invalid.yaml --jobs 1", 3, "FAIL"),
     ],
 )
-def test_last_line_matches_the_exit_code(command_line: str, exit_code: int, verdict: str) -> None:
-    result = invoke(command_line)
+def test_last_line_and_report_match_the_exit_code(
+    command_line: str, exit_code: int, verdict: str
+) -> None:
+    result = invoke(f"{command_line} -o out")
 
     assert result.exit_code == exit_code, result.output
+    page = Path("out/report.html").read_text(encoding="utf-8")
+    assert re.search(r'<p class="verdict.*?>([A-Z]+)<', page, re.DOTALL)[1] == verdict
     assert result.stdout.splitlines()[-1].split()[0] == verdict
 
 
-def test_plan_saves_the_answer_with_its_growth_forecast() -> None:
-    question = "--max-load users --threshold 'nodes.m-1.cpu < 80%' --growth 3%/month --tolerance 8%"
+def test_option_of_another_command_names_that_command() -> None:
+    result = invoke("run one.yaml --growth 8%/month")
+
+    assert result.exit_code == 2
+    assert "netsim plan" in result.stderr
+
+
+def test_compare_ignores_a_tiny_change_of_an_idle_cpu() -> None:
+    before, after = (netsim.load("one.yaml", {"services.web.work.cpu": x}) for x in ("9us", "19us"))
+
+    assert not netsim.compare(before, after).regressions
+
+
+def test_plan_saves_the_answer() -> None:
+    question = "--max-load users --threshold 'nodes.m-1.cpu < 80%' --tolerance 8%"
 
     plan = invoke_json(f"{PLAN} {question} -o out")
 
     assert plan == json.loads(Path("out/plan.json").read_text())
     assert plan["summary"]["value"] == pytest.approx(79, rel=0.08)
     assert plan["limited_by"]["bottleneck"] == "m-1/cpu"
-    assert 6 < plan["growth"]["value"] < 10.5
 
 
 def test_compare_accepts_a_saved_result_and_saves_a_report() -> None:

@@ -39,7 +39,7 @@ NO_QUORUM = PlanPoint(
     nodes_down=("worker-1",),
     reason=message("analysis.quorum_lost", remaining=0, managers=1),
 )
-NO_EXTRAS = {"growth": None, "price": None}
+NO_EXTRAS = {"price": None}
 PLAN_CHANGES = {
     "max_load": {},
     "min_nodes": NO_EXTRAS
@@ -150,7 +150,7 @@ def test_sweep_table(case: str, snapshot: SnapshotAssertion) -> None:
 def test_comparison_verdict(factor: float | tuple[float, ...], snapshot: SnapshotAssertion) -> None:
     changed = scale_samples(make_result(), {"workloads.users.latency_s.p99": factor})
 
-    assert render_comparison_text(netsim.compare(make_result(), changed), is_gate=True) == snapshot
+    assert render_comparison_text(netsim.compare(make_result(), changed)) == snapshot
 
 
 def test_comparison_as_markdown(snapshot: SnapshotAssertion) -> None:

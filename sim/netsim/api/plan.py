@@ -11,10 +11,11 @@ from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.loading import InputFiles
 from netsim.analysis.plan import search as analysis
 from netsim.analysis.plan.planner import SearchOptions
-from netsim.analysis.plan.result import PlanData, PlanQuestion
+from netsim.analysis.plan.result import MONTHS_PER_PERIOD, Growth, PlanData, PlanQuestion
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.api.tables import flatten_threshold
+from netsim.core.errors import EngineError
 from netsim.report.html.plan_page import render_plan
 from netsim.report.messages import render
 from netsim.report.text.plan import render_plan_text
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class Plan(PlanData, JsonDocument):
-    """The result of `netsim.plan`. The answer is in `summary`."""
+    """The result of `netsim.plan`. The answer is in `summary` or `forecast`."""
 
     @property
     def frame(self) -> pd.DataFrame:
@@ -69,6 +70,7 @@ def plan(
     accept: Sequence[str] = (),
     thresholds: Sequence[str] = (),
     growth: tuple[float, str] | None = None,
+    months: int | None = None,
     overrides: Mapping[str, object] | Overrides | None = None,
     search: SearchOptions | None = None,
     execution: Execution | None = None,
@@ -92,8 +94,10 @@ def plan(
             node to run on are ignored.
         thresholds: The conditions to meet, such as "p99 < 50ms". They default to the scenario's
             thresholds. The default checks of `netsim.run` apply too.
-        growth: With `max_load` or `cheapest`, a growth rate and its period, such as
-            `(0.03, "month")`.
+        growth: A growth rate of all workloads and its period, such as `(0.08, "month")`. The answer
+            is in `forecast`. `min_nodes` and `cheapest` instead size for the last month's load.
+        months: With `growth`, the length of the plan. The default is a year, and a forecast
+            reaches at least its first limit.
         overrides: Values to change in the file, as for `netsim.load`.
         search: The precision, seed and engine of the search.
         execution: The number of threads, or a Dask cluster. By default, all cores are used. This
@@ -121,6 +125,8 @@ def plan(
         n_plus=n_plus,
         cheapest=cheapest,
         margin=margin,
+        growth=growth and _convert_to_monthly(*growth),
+        months=months,
         accept=(accept,) if isinstance(accept, str) else tuple(accept),
     )
     return Plan.wrap(
@@ -129,10 +135,17 @@ def plan(
             question,
             catalog=catalog,
             thresholds=thresholds,
-            growth=growth,
             overrides=overrides,
             search=search or SearchOptions(),
             execution=execution or Execution(),
             progress=progress or ProgressCallbacks(),
         )
     )
+
+
+def _convert_to_monthly(rate: float, period: str) -> Growth:
+    if period not in MONTHS_PER_PERIOD:
+        raise EngineError(f"the period of --growth must be one of {', '.join(MONTHS_PER_PERIOD)}")
+    if not 0 < rate <= 2 ** MONTHS_PER_PERIOD[period] - 1:
+        raise EngineError("--growth must be above 0% and at most 100% a month")
+    return Growth(per_month=(1 + rate) ** (1 / MONTHS_PER_PERIOD[period]) - 1)

@@ -25,6 +25,17 @@ class NetsimCommand(TyperCommand):
         self.help, _, self._examples = (self.help or "").partition("\nExamples:\n")
         self.short_help = self.help.partition("\n")[0]  # Click would truncate it.
 
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Parse the arguments. For an option of another command, the error names that command."""
+        try:
+            return super().parse_args(ctx, args)
+        except Exception as error:
+            option, commands = getattr(error, "option_name", None), ctx.find_root().command.commands
+            owners = [k for k, x in commands.items() if any(option in p.opts for p in x.params)]
+            if len(owners) == 1 and self.name not in owners:
+                ctx.fail(f"No such option: {option}. It is an option of netsim {owners[0]}.")
+            raise
+
     def invoke(self, ctx: Any) -> Any:
         """Run the command, and turn any exception into a message and an exit code."""
         try:

@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from netsim.cli import options
-from netsim.cli.errors import ExitCode, UsageError
+from netsim.cli.errors import UsageError, get_exit_code
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import (
     create_output_directory,
@@ -23,13 +23,6 @@ PLANNING_HELP_HEADING = "Planning options"
 _GROWTH_RATE_PATTERN = re.compile(
     r"\+?([0-9]{1,4}(?:\.[0-9]{1,6})?)\s*%\s*/\s*(day|week|month|quarter|year)"
 )
-_EXIT_CODES = {
-    "found": ExitCode.OK,
-    "pass": ExitCode.OK,
-    "inconclusive": ExitCode.INCONCLUSIVE,
-    "impossible": ExitCode.FAIL,
-    "fail": ExitCode.FAIL,
-}
 
 
 def plan_capacity(
@@ -102,8 +95,16 @@ def plan_capacity(
         str | None,
         declare_option(
             "--growth RATE",
-            "With --max-load or --cheapest, estimate when a load that grows at this rate, such as "
-            "3%/month, reaches the maximum.",
+            "Grow all workloads at this rate, such as 8%/month, and plan what to change by when. "
+            "--min-nodes and --cheapest instead size for the last month.",
+            PLANNING_HELP_HEADING,
+        ),
+    ] = None,
+    months: Annotated[
+        int | None,
+        declare_option(
+            "--months N",
+            "The length of the plan for --growth. Default: 12, and at least up to the first limit.",
             PLANNING_HELP_HEADING,
         ),
     ] = None,
@@ -141,14 +142,15 @@ def plan_capacity(
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Find the maximum load, the minimum node count or the cheapest machines.
+    """Plan for growth, or find the max load, node count or cheapest machines.
 
     Simulates the scenario at different loads or sizes until it finds the point at which the
     thresholds fail. Exits with code 0 if it finds an answer, 98 if the result is inconclusive, and
     99 if the thresholds cannot be met.
 
     Examples:
-        netsim plan scenario.yaml --max-load users --threshold "p99 < 200ms" --growth 5%/month
+        netsim plan scenario.yaml --growth 8%/month -o out
+        netsim plan scenario.yaml --max-load users --threshold "p99 < 200ms"
         netsim plan scenario.yaml --min-nodes worker --n-plus 1
         netsim plan scenario.yaml --cheapest worker --catalog hetzner --n-plus 1
     """
@@ -158,7 +160,7 @@ def plan_capacity(
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
-    from netsim.report.text.plan import render_plan_text
+    from netsim.report.text.plan import describe_verdict, render_plan_text
 
     precision = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
@@ -183,6 +185,7 @@ def plan_capacity(
             accept=accept or (),
             thresholds=thresholds or (),
             growth=None if growth is None else _parse_growth_rate(growth),
+            months=months,
             overrides=options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times),
             search=SearchOptions(
                 tolerance=precision, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
@@ -197,8 +200,7 @@ def plan_capacity(
         output_format,
         quiet=quiet,
     )
-    is_interrupted = result.manifest.interrupted
-    raise typer.Exit(ExitCode.INTERRUPTED if is_interrupted else _EXIT_CODES[result.status])
+    raise typer.Exit(get_exit_code(describe_verdict(result)[0]))
 
 
 def _parse_margin(text: str) -> float:

@@ -119,7 +119,6 @@ def test_cheapest_matches_cpu_arithmetic(
         cheapest="worker",
         catalog=write(tmp_path, "c.yaml", CATALOG),
         n_plus=n_plus,
-        growth=(0.1, "month"),
     )
 
     document = plan.to_dict()
@@ -131,8 +130,6 @@ def test_cheapest_matches_cpu_arithmetic(
     (best,) = (each for each in plan.candidates if each.status == "pass")
     # The quick search for the maximum load has a tolerance of 8%.
     assert 1 + (best.headroom or 0) == pytest.approx(cpus / 2.5, rel=0.08)
-    assert plan.growth is not None
-    assert 1.1 ** (plan.growth.value or 0) == pytest.approx(1 + (best.headroom or 0))
     assert "analysis.unpriced_machines" in {note.code for note in plan.notes}
     assert f"{answer[2]}.00 EUR" in render_plan_text(plan)
     assert build_cost_vs_max_load_chart(plan).data[0].y == (answer[2],)

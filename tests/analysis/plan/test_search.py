@@ -16,7 +16,6 @@ import netsim
 from netsim import SearchOptions
 from netsim.analysis.loading import loads
 from netsim.analysis.plan.result import PlanPoint, PlanSummary
-from netsim.analysis.plan.search import forecast_time_until_capacity_reached
 
 WriteScenario = Callable[[str], Path]
 
@@ -311,20 +310,3 @@ def test_long_run_sustains_the_max_load_found_with_short_runs() -> None:
     assert plan.summary.value == pytest.approx(1530, rel=0.1)
     assert summary.load_status == "near_capacity"
     assert summary.capacity.factor.value >= 1
-
-
-def test_growth_forecast_compounds() -> None:
-    """From 100 to 150 req/s at 3% takes ln(1.5) / ln(1.03) = 13.7 periods."""
-    summary = PlanSummary(unit="/s", current=100, value=150, low=148, high=152)
-
-    growth = forecast_time_until_capacity_reached(summary, 0.03, "month")
-
-    assert (growth.low, growth.value, growth.high) == pytest.approx(
-        (13.26, 13.72, 14.17), abs=0.005
-    )
-
-
-def test_growth_forecast_is_zero_when_already_overloaded() -> None:
-    summary = PlanSummary(unit="/s", current=100, value=80)
-
-    assert forecast_time_until_capacity_reached(summary, 0.03, "month").value == 0

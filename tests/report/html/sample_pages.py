@@ -43,6 +43,9 @@ REALISTIC_PAGES: dict[str, Callable[[], str]] = {
         lambda: render_run(netsim.run(_ROOT / "scenarios/quickstart.yaml", advice="quick"))
     ),
     "market": lambda: render_run(netsim.run(_STACKS / "market/swarm.yaml", advice="quick")),
+    "forecast": lambda: render_plan(
+        netsim.plan(_ROOT / "scenarios/capacity/growth.yaml", growth=(0.08, "month"))
+    ),
     "large-swarm": _render_large_swarm,
     "video-sweep": lambda: render_sweep(
         netsim.sweep(_STACKS / "video/sweep.yaml", overrides={"duration": "4s"}, cache=False)

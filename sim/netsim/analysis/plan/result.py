@@ -2,16 +2,37 @@
 
 from __future__ import annotations
 
+import math
 from typing import Literal
 
 from pydantic import Field, computed_field
 
 from netsim.analysis.result_base import AnalysisModel
+from netsim.core.cause import Cause
 from netsim.core.messages import Message
+from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.manifest import ScenarioIdentity
+from netsim.results.schema.summary import ResourceLimit
 from netsim.results.schema.thresholds import Status, ThresholdResult
 
 PlanStatus = Literal["found", "impossible", "pass", "fail", "inconclusive"]
+
+
+MONTHS_PER_PERIOD = {"day": 12 / 365, "week": 84 / 365, "month": 1, "quarter": 3, "year": 12}
+
+
+class Growth(AnalysisModel):
+    """The compound growth of all workloads. A `per_month` of 0.08 is 8%."""
+
+    per_month: RoundedFloat
+
+    def compute_factor(self, month: int) -> float:
+        """Return a month's multiple of today's load, with few enough digits for `--load`."""
+        return float(f"{(1 + self.per_month) ** month:.4g}")
+
+    def count_months(self, factor: float | None) -> float | None:
+        """Return the months until the load reaches a multiple of today's, or 0 if it has."""
+        return factor and max(0.0, round(math.log(factor) / math.log1p(self.per_month), 1))
 
 
 class PlanQuestion(AnalysisModel):
@@ -26,6 +47,8 @@ class PlanQuestion(AnalysisModel):
         margin: With `cheapest`, the further load and memory that the machines must allow for, as
             a fraction.
         accept: Services whose outage is accepted. Crashes that leave them no node are ignored.
+        growth: Asks for a forecast. `min_nodes` and `cheapest` instead size for its last month.
+        months: The length of the plan, if it was given.
     """
 
     max_load: str | None
@@ -34,6 +57,8 @@ class PlanQuestion(AnalysisModel):
     cheapest: str | None = None
     margin: float = 0.0
     accept: tuple[str, ...] = ()
+    growth: Growth | None = None
+    months: int | None = None
 
 
 class PlanSummary(AnalysisModel):
@@ -112,22 +137,88 @@ class PlanCandidate(PlanPoint):
     max_headroom: float | None = None
 
 
-class GrowthForecast(AnalysisModel):
-    """The time until a growing load reaches the maximum load.
+class Runway(AnalysisModel):
+    """A simulated max load, and the time until the load reaches it, with 95% confidence intervals.
 
     Attributes:
-        rate: Compound growth per period: 0.03 is 3%.
-        per: The period: "day", "week", "month", "quarter" or "year".
-        value: Number of periods. 0 if the current load is already too high, None if unknown.
-        low: Lower end of the 95% confidence interval, in periods.
-        high: Upper end of the 95% confidence interval, in periods.
+        factor: The max load as a multiple of today's load, as in `summary.capacity` of a run.
+        months: The months from today. 0 if the load is already higher.
+        node: The node that is down, if any.
     """
 
-    rate: float
-    per: str
-    value: float | None
-    low: float | None
-    high: float | None
+    factor: Estimate
+    months: Estimate
+    node: str | None = None
+
+
+class ForecastStep(AnalysisModel):
+    """The swarm after some changes, and how long it lasts. Month 0 is today.
+
+    Attributes:
+        month: When the changes are due, which is the last month of the step before.
+        last_month: The last month of the plan whose load passed a plain run. None if none did.
+        status: The verdict of that run or, without one, of today's.
+        command: The command for that run.
+        changes: What to change or buy.
+        notes: The side effects of the changes.
+        set: The changes of this and all earlier steps, as values for `--set`.
+        monthly_cost: The cost of all nodes. None if a price is unknown.
+        capacity: The max load, with the crashes that `n_plus` tolerates.
+        bottleneck: The resource that limits it.
+        limit: What fails first above it.
+        node_down: The max load after the worst crash that is no outage. None with `n_plus`.
+        single_points: The nodes whose crash is an outage at any load.
+    """
+
+    month: int
+    last_month: int | None
+    status: Status
+    command: str
+    changes: tuple[Message, ...] = ()
+    notes: tuple[Message, ...] = ()
+    set: dict[str, str] = {}
+    monthly_cost: RoundedFloat | None = None
+    capacity: Runway
+    bottleneck: Cause | None = None
+    limit: Message | None = None
+    node_down: Runway | None = None
+    single_points: tuple[str, ...] = ()
+
+    @property
+    def end_month(self) -> int:
+        """The `last_month`, or -1 if there is none."""
+        return -1 if self.last_month is None else self.last_month
+
+
+class Forecast(AnalysisModel):
+    """When a growing load fails the thresholds, and what to change by when.
+
+    Attributes:
+        growth: The growth of all workloads.
+        months: The length of the plan.
+        load_rps: Today's peak load.
+        today: The swarm without changes.
+        limits: What runs out in it, as in `summary.capacity.limits` of a run.
+        steps: The changes, in order.
+    """
+
+    growth: Growth
+    months: int
+    load_rps: RoundedFloat
+    today: ForecastStep
+    limits: tuple[ResourceLimit, ...] = ()
+    steps: tuple[ForecastStep, ...] = ()
+
+    @computed_field  # type: ignore[prop-decorator]
+    @property
+    def months_left(self) -> RoundedFloat | None:
+        """The months until the thresholds fail without a change. None if no load failed."""
+        return self.today.capacity.months.value
+
+    @property
+    def stages(self) -> tuple[ForecastStep, ...]:
+        """The current swarm, followed by the steps."""
+        return self.today, *self.steps
 
 
 class PlanPrice(AnalysisModel):
@@ -177,7 +268,7 @@ class PlanData(AnalysisModel):
         candidates: The answer, why each type fails at a lower cost, and some more expensive
             alternatives, ordered by cost.
         limited_by: The failing point next to the answer, which shows what sets the limit.
-        growth: The forecast, if a growth rate was given.
+        forecast: The forecast, if that was the question.
         price: The cost, if every node group has a price.
         currency: The currency of all costs, such as "EUR". None if the prices name none.
         contradictions: Pairs of a passing and a failing point that are in the wrong order. The
@@ -202,7 +293,7 @@ class PlanData(AnalysisModel):
     diff: str = ""
     candidates: tuple[PlanCandidate, ...] = ()
     limited_by: PlanPoint | None = None
-    growth: GrowthForecast | None = None
+    forecast: Forecast | None = None
     price: PlanPrice | None = None
     currency: str | None = None
     contradictions: tuple[tuple[float, float], ...] = ()

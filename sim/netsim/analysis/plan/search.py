@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import math
 import os
+import re
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -13,13 +13,14 @@ from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.patch import describe_edits
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.rates import has_only_users_without_think_time
 from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
+from netsim.analysis.plan.forecast import DEFAULT_MONTHS, MAX_MONTHS, Forecaster
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions, get_scalable_load
 from netsim.analysis.plan.result import (
-    GrowthForecast,
     PlanCandidate,
     PlanData,
     PlanManifest,
@@ -55,7 +56,6 @@ def plan(
     question: PlanQuestion,
     *,
     thresholds: Sequence[str],
-    growth: tuple[float, str] | None,
     overrides: Mapping[str, object] | Overrides | None,
     search: SearchOptions,
     execution: Execution,
@@ -63,9 +63,18 @@ def plan(
     catalog: str | os.PathLike[str] | None = None,
 ) -> PlanData:
     """Answer a capacity question. `netsim.plan` documents the arguments."""
-    _validate_plan_goal(question, has_growth=growth is not None, has_catalog=catalog is not None)
+    _validate_plan_goal(question, has_catalog=catalog is not None)
     group = question.min_nodes if question.cheapest is None else question.cheapest
     engine, original = resolve_engine(search.engine), load(file, overrides)
+    question, original, notes = _apply_growth(question, original)
+    if (
+        re.fullmatch(r"all|\*|.*,.*", question.max_load or "")
+        and question.max_load not in original.load
+    ):
+        raise EngineError(
+            "--max-load takes one workload; netsim run reports the max load of all of them, and "
+            "--growth RATE when it is reached"
+        )
     require_known_name("workload", question.max_load, original.load)
     if question.max_load is not None:
         get_scalable_load(original, question.max_load)  # Fail before the engine is compiled.
@@ -95,6 +104,7 @@ def plan(
     seed = scenario.seed if search.seed is None else search.seed
     started_at_s, candidates, change = time.perf_counter(), list[PlanCandidate](), None
     summary, is_interrupted = PlanSummary(unit="/s" if question.max_load else "nodes"), True
+    forecaster = None
     with open_runner(execution, Effort(), seed, engine) as runner, suppress(Interrupted):
         planner = CapacityPlanner(runner, NPlus(question.n_plus, question.accept), search)
         if question.cheapest is not None:
@@ -102,6 +112,9 @@ def plan(
             candidates, change = _find_cheapest_machines(
                 planner, base, question.cheapest, types, question.margin
             )
+        elif question.growth and group is None:
+            summary, forecaster = PlanSummary(unit="/s"), Forecaster(planner, question.growth)
+            forecaster.run(base, question.months)
         elif question.max_load is not None:
             summary = planner.find_max_load(base, question.max_load)
         elif question.min_nodes is not None:
@@ -129,12 +142,12 @@ def plan(
         set=dict(change.cli_overrides) if change else {},
         diff=describe_edits(original, change)["diff"] if change else "",
         limited_by=planner.limiting_point,
-        growth=growth and forecast_time_until_capacity_reached(summary, *growth),
+        forecast=forecaster.forecast if forecaster else None,
         price=_estimate_price(scenario, question, summary),
         currency=scenario.price.currency if scenario.price else None,
         contradictions=tuple(planner.non_monotonic_pairs),
         points=tuple(sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)),
-        notes=(*dict.fromkeys(planner.notes), *catalog_notes),
+        notes=(*notes, *dict.fromkeys(planner.notes), *catalog_notes),
         hostnames=get_hostnames(scenario),
         manifest=PlanManifest(
             seed=seed,
@@ -146,20 +159,39 @@ def plan(
             interrupted=is_interrupted,
         ),
     )
-    return _add_cheapest_machine_to_plan(result, candidates, types, growth) if types else result
+    return _add_cheapest_machine_to_plan(result, candidates, types) if types else result
 
 
-def _validate_plan_goal(question: PlanQuestion, *, has_growth: bool, has_catalog: bool) -> None:
+def _apply_growth(
+    question: PlanQuestion, scenario: Scenario
+) -> tuple[PlanQuestion, Scenario, list[Message]]:
+    """Return the question and the scenario that `--growth` leads to, with notes on them."""
+    if question.growth is None:
+        return question, scenario, []
+    if has_only_users_without_think_time(scenario):
+        raise EngineError('--growth needs a workload with "rate", or with "users" and "think_time"')
+    if scenario.is_load_assumed:
+        raise EngineError("--growth needs your current load: pass it with --load, such as 120/s")
+    if question.cheapest or question.min_nodes:
+        factor = question.growth.compute_factor(month := question.months or DEFAULT_MONTHS)
+        note = message("analysis.grown", month=month, factor=factor)
+        return question, Experiment(scenario, load_factor=factor).loaded, [note]
+    notes = [message("analysis.all_grow")] * bool(question.max_load and len(scenario.load) > 1)
+    notes += [message("analysis.assumed_forecast")] * bool(scenario.assumptions)
+    return question.model_copy(update={"max_load": None}), scenario, notes
+
+
+def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool) -> None:
     goals = 3 - (question.max_load, question.min_nodes, question.cheapest).count(None)
     if goals > 1:
         raise EngineError("--max-load, --min-nodes and --cheapest cannot be used together")
-    if not goals and not question.n_plus:
+    if not (goals or question.n_plus or question.growth):
         raise EngineError(
-            "nothing to plan: pass --max-load WORKLOAD, --min-nodes GROUP, --cheapest GROUP or "
-            "--n-plus 1"
+            "nothing to plan: pass --growth 5%/month, --max-load WORKLOAD, --min-nodes GROUP, "
+            "--cheapest GROUP or --n-plus 1"
         )
-    if has_growth and question.max_load is None and question.cheapest is None:
-        raise EngineError("--growth requires --max-load WORKLOAD or --cheapest GROUP")
+    if question.months is not None and not (question.growth and 0 < question.months <= MAX_MONTHS):
+        raise EngineError(f"--months requires --growth, and must be from 1 to {MAX_MONTHS}")
     if has_catalog and question.cheapest is None:
         raise EngineError("--catalog requires --cheapest GROUP")
     if question.margin and question.cheapest is None:
@@ -218,6 +250,8 @@ def _find_cheapest_machines(
         planner.notes.append(message("analysis.machine_assumptions", services=unsized))
     elif order:
         planner.limiting_point = max(order, key=lambda each: each.monthly_cost)
+    if not search.best and len(scenario.nodes) > 1:
+        planner.notes.append(message("analysis.one_group", group=group))
     if margin:
         planner.notes.append(message("analysis.margin", margin=margin))
     return candidates, change
@@ -227,16 +261,12 @@ def _add_cheapest_machine_to_plan(
     result: PlanData,
     candidates: Sequence[PlanCandidate],
     types: Sequence[MachineType],
-    growth: tuple[float, str] | None,
 ) -> PlanData:
     values: dict[str, object] = {"candidates": tuple(candidates)}
     values["currency"] = types[0].price.currency
     if best := next((each for each in candidates if each.status == "pass"), None):
         values |= best.model_dump(include={"machine", "count", "monthly_cost"})
         values["summary"] = result.summary.model_copy(update={"value": best.count})
-        if growth and best.headroom is not None:
-            load = PlanSummary(unit="/s", current=1, value=1 + best.headroom)
-            values["growth"] = forecast_time_until_capacity_reached(load, *growth)
         machine = next(each for each in types if each.name == best.machine)
         listed = load_machine_catalog().get(machine.spec.machine or "", {}).get("price")
         if listed and parse_price(listed.value) == machine.price:
@@ -279,19 +309,3 @@ def _estimate_price(
         return None
     per_h = current_per_h + group.price.per_h * (summary.value - group.count)
     return PlanPrice(per_h=per_h, current_per_h=current_per_h)
-
-
-def forecast_time_until_capacity_reached(
-    summary: PlanSummary, rate: float, period: str
-) -> GrowthForecast:
-    """Forecast how long a growing load takes to reach the maximum load that a plan found.
-
-    `rate` is the growth per `period`, such as 0.03 for 3% per month.
-    """
-    value, low, high = (
-        None
-        if load is None or not summary.current
-        else max(0.0, math.log(load / summary.current) / math.log1p(rate))
-        for load in (summary.value, summary.low, summary.high)
-    )
-    return GrowthForecast(rate=rate, per=period, value=value, low=low, high=high)

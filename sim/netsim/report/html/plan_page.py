@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from netsim.analysis.plan.result import PlanData
 from netsim.core.formatting import format_quantity
 from netsim.report.html import charts
+from netsim.report.html.forecast_page import render_forecast
 from netsim.report.html.page import render_page
 from netsim.report.text import plan as wording
 
@@ -18,6 +19,8 @@ _AXIS_TITLES = {"/s": "Load (req/s)", "users": "Concurrent users", "nodes": "Nod
 
 def render_plan(plan: PlanData) -> str:
     """Return the result of a capacity search (`netsim plan`) as a self-contained HTML report."""
+    if plan.forecast:
+        return render_forecast(plan, plan.forecast)
     figures = {
         text: build_metric_vs_load_or_nodes_chart(plan, index)
         for index, text in enumerate(plan.thresholds)

@@ -86,3 +86,12 @@ better_assumption: >-
   {{ path }} is assumed to be {{ assumed }}; with {{ value }}, the error is {{ error | change }}
 sampling_noise: this may be random noise; increase --runs
 unexplained: no assumption in the scenario explains this
+
+# Plans for growth.
+grown: The answer is for month {{ month }}, when all workloads have grown to {{ factor | number }}x.
+all_grow: With --growth, all workloads grow, so --max-load has no effect.
+assumed_forecast: The months depend on values that netsim has assumed. `netsim run` lists them with their effect.
+rebalance: Swarm moves no running task to a new node, so run `docker service update --force` after adding nodes.
+one_group: >-
+  Only the {{ group }} nodes were changed. If another group is the limit, use --growth alone or netsim fix, which can
+  change several groups.

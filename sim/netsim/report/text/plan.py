@@ -19,6 +19,7 @@ from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import to_sentence
+from netsim.report.text.forecast import ForecastText
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import (
     FormattedTable,
@@ -40,6 +41,8 @@ def render_plan_text(
 
     `verbose` adds a table of every load or node count that was simulated.
     """
+    if plan.forecast:
+        return ForecastText(plan, plan.forecast).render(report_path, verbose=verbose)
     explicit_count = len(plan.thresholds) - plan.implicit_thresholds
     thresholds = (
         f"  {text}" + (" (default)" if index >= explicit_count else "")
@@ -109,7 +112,7 @@ def describe_header(plan: PlanData) -> str:
     elif question.cheapest is not None:
         subject = f"cheapest machines for node group {question.cheapest}"
     else:
-        subject = "redundancy check"
+        subject = "forecast" if question.growth else "redundancy check"
     return f"{plan.scenario.name}: {subject}{_describe_tolerated_node_failures(plan)}"
 
 
@@ -123,6 +126,8 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
 
     The verdict is PASS, FAIL, INCONCLUSIVE or INTERRUPTED.
     """
+    if plan.forecast:
+        return ForecastText(plan, plan.forecast).verdict[:2]
     summary, is_load = plan.summary, plan.question.max_load is not None
     subject = ("Max load" if is_load else "Minimum") + _describe_tolerated_node_failures(plan)
     if plan.question.cheapest is not None and plan.status != "inconclusive":
@@ -210,9 +215,6 @@ def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
         if point.errors:
             causes = ", ".join(f"{cause}: {n:,}" for cause, n in sorted(point.errors.items()))
             yield "Errors", format_count(sum(point.errors.values()), "failed request"), causes
-    if (growth := plan.growth) is not None and growth.value is not None:
-        time_left = f"{format_number(growth.value, 2)} {growth.per}s" if growth.value else "none"
-        yield "Time left", time_left, f"at {format_percent(growth.rate)} growth per {growth.per}"
     if (price := plan.price) is not None:
         if price.per_million_requests is None:
             detail = f"currently {format_monthly_cost(price.current_per_h, plan.currency)}"

@@ -1,0 +1,282 @@
+"""The months until a growing load fails its thresholds, and the changes that postpone that."""
+
+from __future__ import annotations
+
+import json
+import math
+from bisect import bisect_left
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+
+from netsim.analysis.advice.change import ScenarioChange, can_scale, change_replicas, join_changes
+from netsim.analysis.advice.explain import explain_failure
+from netsim.analysis.experiment.cases import explain_unsupported
+from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
+from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.rates import compute_load_rps
+from netsim.analysis.experiment.replay import describe_command
+from netsim.analysis.experiment.runner import check_deployment
+from netsim.analysis.experiment.stopping import Stopping, StoppingRule
+from netsim.analysis.plan.planner import CapacityPlanner
+from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway
+from netsim.analysis.search.capacity import LoadSearch, MaxLoad
+from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
+from netsim.analysis.search.goals import iter_n_plus, verify
+from netsim.analysis.search.limits import iter_calculated_crashes, rank_limits
+from netsim.analysis.search.recommendations import MIN_CAPACITY_GAIN_FACTOR
+from netsim.analysis.search.root_cause import (
+    BOTTLENECK_TEST_OVERLOAD_FACTOR,
+    explain_limit,
+    find_root_cause,
+)
+from netsim.analysis.search.shortfall import Shortfall
+from netsim.core.errors import EngineError
+from netsim.core.messages import message
+from netsim.core.prices import HOURS_PER_MONTH
+from netsim.core.stats.intervals import Estimate
+from netsim.network.model.entities import Model
+
+DEFAULT_MONTHS, MAX_MONTHS = 12, 120
+
+
+class _Purchase(Shortfall):
+    """A shortfall that is made up with capacity, preferably at a known price."""
+
+    def propose_changes(self) -> Iterator[ScenarioChange]:
+        changes, metrics = super().propose_changes(), self.evidence[0].metrics
+        system = self.evidence[0].experiment.system
+        filled = (_fill_new_nodes(metrics.model, x) if metrics else x for x in changes)
+        yield from sorted(filled, key=lambda each: each.apply_to(system).price is None)
+
+
+def _fill_new_nodes(model: Model, change: ScenarioChange) -> ScenarioChange:
+    """Scale each service that runs on all nodes of a growing group, so that the load stays even."""
+    scenario, values = model.scenario, change.values_by_key_path
+    for name, tasks in model.services.items():
+        spec, nodes = scenario.services[name], {task.node.name: task.node.group for task in tasks}
+        is_free = spec.mode == "replicated" and ("services", name, "replicas") not in values
+        if is_free and len(nodes) > 1 and len({*nodes.values()}) == 1 and can_scale(scenario, name):
+            group = tasks[0].node.group
+            if (
+                len(nodes)
+                == scenario.nodes[group].count
+                < (new := values.get(("nodes", group, "count"), 0))
+            ):
+                replicas = math.ceil(spec.replicas * new / len(nodes))
+                change = change.combine(change_replicas(name, spec.replicas, replicas))
+    return change
+
+
+@dataclass
+class Forecaster:
+    """Alternates between a search for the max load and one for the changes that raise it.
+
+    Attributes:
+        planner: Has the runner and the tolerated crashes, and receives the status and the notes.
+        growth: The growth of all workloads.
+        forecast: The result so far, which an interruption keeps.
+    """
+
+    planner: CapacityPlanner
+    growth: Growth
+    forecast: Forecast | None = None
+    _steps: list[ForecastStep] = field(default_factory=list)
+
+    def run(self, base: Experiment, months: int | None) -> None:
+        """Plan for some months. The default is a year, and at least up to the first limit."""
+        planner, runner = self.planner, self.planner.runner
+        found = self._find_max_load(base)
+        first_limit = self.growth.count_months(found.factor.high or found.factor.value) or 0
+        months = months or min(MAX_MONTHS, max(DEFAULT_MONTHS, math.ceil(first_limit)))
+        self.forecast = Forecast(
+            growth=self.growth,
+            months=months,
+            load_rps=compute_load_rps(base.system, [found.peaks[0].pilot]),
+            today=(step := self._describe(base, found, (), 0, months)),
+            limits=rank_limits(runner, found),
+        )
+        is_spent = runner.allow(math.inf)
+        while (
+            step.end_month < months
+            and len(self._steps) < runner.effort.max_steps
+            and not is_spent()
+        ):
+            if not (changes := self._find_changes(base, found, step, months)):
+                break
+            found = self._find_max_load(base := base.with_changes(changes))
+            later = self._describe(base, found, changes, step.end_month + 1, months)
+            if later.end_month <= step.end_month:
+                break
+            self._steps.append(step := later)
+            self.forecast = self.forecast.model_copy(update={"steps": tuple(self._steps)})
+            if any(
+                path[::2] == ("nodes", "count") for x in changes for path in x.values_by_key_path
+            ):
+                planner.notes.append(message("analysis.rebalance"))
+        if self.forecast.today.status != "pass":
+            planner.status = self.forecast.today.status
+        elif step.end_month == months:
+            planner.status = "found"
+
+    def _find_max_load(self, base: Experiment) -> MaxLoad:
+        planner, runner, effort = self.planner, self.planner.runner, self.planner.runner.effort
+        if check_deployment(base):
+            raise EngineError("the scenario cannot be deployed; netsim check shows why")
+        # Plain runs decide each step's last month, so only the first limit needs more precision.
+        rule, tolerance = effort.load.at_most(effort.change.runs), effort.tolerance
+        if not base.changes:
+            rule, tolerance = effort.load, min(self.growth.per_month, tolerance)
+        rule, tolerance = (
+            rule.at_most(planner.options.max_runs),
+            max(tolerance, planner.options.tolerance),
+        )
+        found = planner.search_loads(base, rule, tolerance) if planner.goal.size else None
+        planner.evaluated_points.clear()
+        return (
+            found
+            or LoadSearch(
+                runner, runner.list_peaks(base), rule, tolerance, may_be_coarse=True
+            ).run()
+        )
+
+    def _find_changes(
+        self, base: Experiment, found: MaxLoad, step: ForecastStep, months: int
+    ) -> Changes:
+        """Return the changes for a load that clearly fails, at least that of the next month."""
+        runner, effort, capacity = (
+            self.planner.runner,
+            self.planner.runner.effort,
+            step.capacity.factor.value or 0,
+        )
+        load = max(
+            self.growth.compute_factor(step.end_month + 1),
+            MIN_CAPACITY_GAIN_FACTOR * capacity,
+            min(BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity, self.growth.compute_factor(months)),
+        )
+
+        def iter_evidence(changed: Experiment, rule: StoppingRule) -> Iterator[Evidence]:
+            yield from filter(None, [check_deployment(changed)])
+            yield from (runner.decide(x.on(changed).at_load(load), rule) for x in found.peaks)
+            if changed.system.has_planned_events:
+                yield runner.decide(changed, rule)
+            yield from iter_n_plus(runner, self.planner.goal, changed, effort.probe)
+
+        rule = effort.change._replace(trusts_one_pass=False)
+        goal = Goal(lambda *x: take_until_failure(iter_evidence(*x)), _Purchase, rule)
+        search = ChangeSearch(
+            base.at_load(load).with_changes, effort.max_tries, runner.allow(math.inf)
+        )
+        first = search.improve(goal, (), 1)
+        changes = search.improve(goal, first, effort.max_steps)
+        return first if changes == first else search.prune([], changes)
+
+    def _run_months(
+        self, base: Experiment, first: int, expected: int, end: int
+    ) -> dict[int, Evidence]:
+        """Return the plain runs that find the last month that passes, from `first` to `end`."""
+        runner, runs = self.planner.runner, dict[int, Evidence]()
+
+        def misses(month: int) -> bool:
+            grown = base.at_load(self.growth.compute_factor(month))
+            rule = runner.choose_rule(grown, None, Stopping())
+            runs[month] = find_worst(verify(runner, grown, rule, self.planner.goal))
+            return runs[month].status != "pass"
+
+        if not misses(month := max(first, min(expected, end))):
+            while month < end and not misses(month := month + 1):
+                pass
+        elif month > first and misses(month - 1):
+            # The max load leaves out the scenario's own faults, so it can be far too high.
+            bisect_left(range(month - 1), 1, first, key=misses)
+        return runs
+
+    def _narrow(self, factor: Estimate, runs: Mapping[int, Evidence]) -> Estimate:
+        """Return the interval of a max load, with the plain runs as further tested loads."""
+        passed, failed = (
+            [self.growth.compute_factor(k) for k, x in runs.items() if x.status == status]
+            for status in ("pass", "fail")
+        )
+        low, high = max(passed, default=0.0), min(failed, default=math.inf)
+        if factor.low and low < factor.low < high:
+            low = factor.low
+        if factor.high and low < factor.high < high:
+            high = factor.high
+        if high == math.inf:
+            return Estimate(None, low, None)
+        is_inside = factor.value is not None and low <= factor.value <= high
+        return Estimate(factor.value if is_inside else math.sqrt(low * high), low, high)
+
+    def _format_command(self, base: Experiment, values: dict[str, str]) -> str:
+        runner, thresholds = self.planner.runner, base.system.thresholds
+        if thresholds != base.scenario.thresholds:
+            values = values | {"thresholds": json.dumps(thresholds)}
+        command = describe_command(
+            base.loaded, seed=runner.seed, runs=None, engine="auto", advice=runner.effort.level
+        )
+        return command.model_copy(update={"set": command.set | values}).format_for_shell()
+
+    def _describe(
+        self, base: Experiment, found: MaxLoad, changes: Changes, first: int, end: int
+    ) -> ForecastStep:
+        """Describe a swarm that is needed from month `first`, and how long it lasts."""
+        runs = self._run_months(
+            base, first, int(self.growth.count_months(found.sustained) or 0), end
+        )
+        last = max((month for month, x in runs.items() if x.status == "pass"), default=None)
+        factor, price = self._narrow(found.factor, runs), base.system.price
+        if (factor.high or math.inf) < (found.factor.low or 0):
+            root, limit = None, explain_failure(find_worst(runs.values()))
+        else:
+            root, limit = find_root_cause(self.planner.runner, found), explain_limit(found)
+        values = {key: text for each in base.changes for key, text in each.cli_overrides.items()}
+        node_down, fatal = self._lose_worst_node(found)
+        return ForecastStep(
+            month=max(0, first - 1),
+            last_month=last,
+            status=runs[last or first].status,
+            changes=join_changes(changes).instructions if changes else (),
+            notes=join_changes(changes).list_notes() if changes else (),
+            set=values,
+            monthly_cost=price and price.per_h * HOURS_PER_MONTH,
+            capacity=self._convert_to_months(factor),
+            bottleneck=root and root.bottleneck.to_cause(),
+            limit=limit,
+            node_down=node_down,
+            single_points=fatal,
+            command=self._format_command(
+                base.at_load(self.growth.compute_factor(last or first)), values
+            ),
+        )
+
+    def _convert_to_months(self, factor: Estimate, node: str | None = None) -> Runway:
+        value, low, high = map(self.growth.count_months, (factor.value, factor.low, factor.high))
+        return Runway(factor=factor, months=Estimate(value, low, high), node=node)
+
+    def _lose_worst_node(self, found: MaxLoad) -> tuple[Runway | None, tuple[str, ...]]:
+        """Return the max load after the worst crash that is no outage, and the nodes of the others.
+
+        The demand model chooses the crash.
+        """
+        runner, peaks = self.planner.runner, select_held_peaks(found.peaks)
+        crashes = [(x, peak) for peak in peaks for x in iter_calculated_crashes(runner, peak)]
+        fatal = tuple(sorted({x.case.subject for x, _ in crashes if x.saturations is None}))
+        survived = [pair for pair in crashes if pair[0].factor]
+        if (
+            self.planner.goal.size
+            or not (survived and found.sustained)
+            or explain_unsupported(peaks[0].loaded)
+        ):
+            return None, fatal
+        crash, peak = min(survived, key=lambda pair: pair[0].factor)
+        # An overload would prolong the recovery, and with it the warm-up of every run.
+        light = peak.at_load(min(1.0, min(crash.factor, found.sustained) / 2))
+        if not (runs := runner.decide(light.during(crash.case)).case_runs):
+            return None, fatal
+        effort, after = runner.effort, [replace(x.after(runs[0]), length=x.length) for x in peaks]
+        tolerance = effort.change_tolerance if peak.changes else effort.tolerance
+        # With `events`, the search tests only constant loads, as the recovery in the warm-up needs.
+        search = LoadSearch(
+            runner, after, effort.load.at_most(effort.change.runs), tolerance, events=lambda *_: ()
+        )
+        factor = search.run().factor
+        return self._convert_to_months(factor, crash.case.subject), fatal

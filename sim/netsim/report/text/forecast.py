@@ -1,0 +1,192 @@
+"""The wording of `netsim plan --growth`, for the terminal and the HTML report."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from netsim.analysis.plan.result import Forecast, ForecastStep, PlanData, Runway
+from netsim.core.formatting import format_count, format_percent, format_rps, join_with_conjunction
+from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
+from netsim.report.messages import render
+from netsim.report.presentation.limits import format_factor, label_limit
+from netsim.report.presentation.phrases import format_max_load, to_sentence
+from netsim.report.presentation.view import Verdict
+from netsim.report.text.layout import format_section, format_table, wrap
+from netsim.report.text.page import (
+    FormattedTable,
+    format_command_output,
+    format_notes,
+    replace_node_names,
+)
+
+MAX_LIMITS_SHOWN = 3
+
+
+class ForecastText:
+    """The sentences and tables of a plan's forecast."""
+
+    def __init__(self, plan: PlanData, forecast: Forecast) -> None:
+        self.plan, self.forecast = plan, forecast
+        self._today, self._final = forecast.today, forecast.stages[-1]
+        down = format_count(plan.question.n_plus, "node")
+        self.condition = f"any {down} down" if plan.question.n_plus else "all nodes up"
+
+    def render(self, report_path: str | None, *, verbose: bool) -> str:
+        """Return the terminal output. `verbose` adds all limits, and each step's plain run."""
+        figures = [
+            (label, f"{value} ({detail})") for label, value, detail, _ in self.list_key_figures()
+        ]
+        steps = []
+        for step in self.forecast.stages:
+            when, change, cost, load, lasts, limit = self._format_step(step)
+            price = f", {cost} per month" * (step.monthly_cost is not None)
+            details = f"Max load {load}{price}. Verified until: {lasts}. Next limit: {limit}."
+            steps += [
+                wrap(f"{when}: {change}"),
+                wrap(details, "    "),
+                f"    {step.command}" * verbose,
+            ]
+        limits: list[tuple[str, ...]] = [
+            (
+                label_limit(each),
+                self._format_full(each.factor),
+                self._format_full(each.node_down_factor),
+            )
+            for each in self.forecast.limits[: None if verbose else MAX_LIMITS_SHOWN]
+        ]
+        table = FormattedTable(("Resource", "All nodes up", "Worst node down"), limits)
+        return format_command_output(
+            self.header,
+            format_section("FORECAST", format_table(figures)),
+            format_section("WHAT RUNS OUT (calculated, without changes)", table.format()),
+            format_section("STEPS (simulated)", *steps),
+            format_notes(self.list_notes()),
+            verdict=self.verdict[:2],
+            report_path=report_path,
+        )
+
+    @property
+    def header(self) -> str:
+        """The scenario and the question."""
+        rate, months = (
+            format_percent(self.forecast.growth.per_month),
+            format_count(self.forecast.months, "month"),
+        )
+        return f"{self.plan.scenario.name}: all workloads grow by {rate} a month for {months}"
+
+    @property
+    def verdict(self) -> Verdict:
+        """The verdict, which agrees with the exit code."""
+        today, final, steps = self._today, self._final, self.forecast.steps
+        if today.status != "pass":
+            text = f"The thresholds {'fail' if today.status == 'fail' else 'are undecided'} today."
+        elif today.last_month == self.forecast.months:
+            text = f"The swarm lasts through month {today.last_month} without a change."
+        else:
+            text = f"Without a change, the thresholds hold through month {today.last_month}."
+        if steps:
+            count = format_count(len(steps), "step")
+            text += f" With {count}, they hold through month {final.last_month}."
+        if self.plan.manifest.interrupted:
+            return Verdict("INTERRUPTED", text, "warning")
+        if final.end_month < self.forecast.months:
+            text += f" No change was found for month {final.end_month + 1}."
+        if is_fragile := today.single_points or (
+            today.node_down and today.node_down.months.value == 0
+        ):
+            text += " Warning: one node crash can break them today."
+        if self.plan.status == "found":
+            return Verdict("PASS", text, "warning" if is_fragile else "good")
+        return Verdict(
+            self.plan.status.upper(), text, "bad" if self.plan.status == "fail" else "warning"
+        )
+
+    def list_key_figures(self) -> Iterator[tuple[str, str, str, str]]:
+        """Yield the label, value, detail and status of each key figure."""
+        forecast, today = self.forecast, self._today
+        end = forecast.load_rps * forecast.growth.compute_factor(forecast.months)
+        yield (
+            "Peak load today",
+            format_rps(forecast.load_rps),
+            f"{format_rps(end)} in month {forecast.months}",
+            "",
+        )
+        for label, each in (
+            ("Thresholds fail", today.capacity),
+            ("With a node down", today.node_down),
+        ):
+            if each:
+                condition = (
+                    self._rename(f"without {each.node}") if each.node else f"with {self.condition}"
+                )
+                detail = f"max load {self._format_load(each)} {condition}"
+                yield label, _format_months(each), detail, "fail" * (each.months.value == 0)
+        if self._final.monthly_cost is not None:
+            detail = f"{self._format_cost(today)} today" if forecast.steps else "unchanged"
+            yield (
+                "Monthly cost" + " after all steps" * bool(forecast.steps),
+                self._format_cost(self._final),
+                detail,
+                "",
+            )
+
+    def build_step_table(self) -> FormattedTable:
+        """Return a row for the current swarm and for each step."""
+        columns = ("When", "Change", "Cost per month", "Max load", "Verified until", "Next limit")
+        return FormattedTable(columns, [*map(self._format_step, self.forecast.stages)])
+
+    def list_notes(self) -> Iterator[str]:
+        """Yield the risks that the steps leave, and the caveats."""
+        if nodes := self._final.single_points:
+            names = self._rename(join_with_conjunction(nodes, "or", limit=3))
+            yield f"If {names} crashes, requests fail at any load, because nothing can replace it."
+        last, left = self.forecast.months, self._final.capacity.months.value
+        if self.plan.status == "found" and left is not None and left < last + 1:
+            yield f"Month {last} leaves almost no headroom. Use --months to plan beyond it."
+        if self.forecast.steps and not self.plan.question.n_plus:
+            yield "The steps are for all nodes up. With --n-plus 1, they also allow for a crash."
+        if self._today.status == "fail" and self._today.limit:
+            yield self._rename(f"Today, {render(self._today.limit).removesuffix('.')}.")
+        if self.forecast.steps and self._final.monthly_cost is None:
+            yield 'The cost is unknown. It needs a "machine" or "price" for each node group.'
+        notes = (note for step in self.forecast.steps for note in step.notes)
+        yield from dict.fromkeys(map(render, (*notes, *self.plan.notes)))
+
+    def _format_step(self, step: ForecastStep) -> tuple[str, ...]:
+        limit = step.bottleneck.message if step.bottleneck else step.limit
+        return (
+            "Today" if step is self._today else f"By month {step.month}" if step.month else "Now",
+            to_sentence(join_with_conjunction(map(render, step.changes)) or "no change"),
+            self._format_cost(step),
+            self._format_load(step.capacity),
+            "-" if step.last_month is None else f"month {step.last_month}",
+            self._rename(render(limit)).removesuffix(".") if limit else "none found",
+        )
+
+    def _format_load(self, runway: Runway) -> str:
+        return format_max_load(runway.factor.map_increasing(lambda x: x * self.forecast.load_rps))
+
+    def _format_cost(self, step: ForecastStep) -> str:
+        return format_monthly_cost(
+            step.monthly_cost and step.monthly_cost / HOURS_PER_MONTH, self.plan.currency
+        )
+
+    def _format_full(self, factor: float | None) -> str:
+        if not factor:
+            return "-" if factor is None else "outage"
+        months = self.forecast.growth.count_months(factor)
+        return f"{f'month {months:.1f}' if months else 'today'} ({format_factor(factor)})"
+
+    def _rename(self, text: str) -> str:
+        return replace_node_names(text, self.plan.hostnames)
+
+
+def _format_months(runway: Runway) -> str:
+    """Format the interval of the time left in whole months, rounded outward."""
+    low, high = math.floor(runway.months.low or 0), runway.months.high
+    if high is None:
+        return f"after month {low}"
+    if not high:
+        return "today"
+    return f"month {low} to {math.ceil(high)}" if low else f"today to month {math.ceil(high)}"

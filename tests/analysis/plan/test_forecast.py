@@ -1,0 +1,107 @@
+"""A plan for growth agrees with arithmetic and with plain runs."""
+
+from __future__ import annotations
+
+import math
+import shlex
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.cli.main import main
+from tests.helpers import REPO_ROOT
+
+#: Both workloads together need 0.8 of the two CPUs, so the threshold fails at 1.75x.
+STORE = """netsim: 1
+duration: 10s
+warmup: 1s
+runs: 3
+nodes: {box: {role: manager, machine: hetzner/ccx13}}
+services: {db: {ports: ["80:80"], storage: local, work: {cpu: 40ms}}}
+load:
+  reads: {from: outside, to: "db:80", rate: {constant: 15/s}}
+  writes: {from: outside, to: "db:80", rate: {constant: 5/s}}
+thresholds: [nodes.box-1.cpu < 70%]
+"""
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    (path := tmp_path / "store.yaml").write_text(STORE)
+    return path
+
+
+def test_all_workloads_grow_and_a_store_gets_a_larger_machine(file: Path) -> None:
+    plan = netsim.plan(file, growth=(0.08, "month"))
+
+    (step,) = plan.forecast.steps
+    assert plan.forecast.months_left == pytest.approx(math.log(1.75, 1.08), abs=0.4)
+    assert (plan.status, step.month, step.last_month) == ("found", 7, 12)
+    assert step.set == {"nodes.box.machine": "hetzner/ccx23"}
+    assert step.monthly_cost == pytest.approx(netsim.load(file, step.set).price.per_h * 730)
+    assert step.single_points == ("box-1",)
+
+
+@pytest.mark.slow
+def test_slow_growth_is_followed_up_to_the_first_limit(file: Path) -> None:
+    forecast = netsim.plan(file, growth=(0.2, "year")).forecast
+
+    assert forecast.months >= forecast.months_left == pytest.approx(12 * math.log(1.75, 1.2), abs=2)
+
+
+@pytest.mark.slow
+def test_swarm_that_fails_today_gets_a_step_now(file: Path) -> None:
+    plan = netsim.plan(file, growth=(0.02, "month"), overrides=netsim.Overrides(load=2))
+
+    assert (plan.status, plan.forecast.months_left, plan.forecast.steps[0].month) == ("fail", 0, 0)
+
+
+@pytest.mark.slow
+def test_plan_that_runs_out_of_changes_does_not_pass(file: Path) -> None:
+    plan = netsim.plan(file, growth=(0.2, "month"))
+
+    assert (plan.status, plan.forecast.steps[-1].last_month) == ("inconclusive", 6)
+
+
+@pytest.mark.slow
+def test_own_fault_that_fails_a_plain_run_leaves_no_time(file: Path) -> None:
+    overrides = {"faults": "[{at: 1s, link_down: box-1, for: 5s}]", "load.reads.timeout": "1s"}
+
+    plan = netsim.plan(
+        file, growth=(0.08, "month"), overrides=overrides, thresholds=["errors < 1%"]
+    )
+
+    assert (plan.status, plan.forecast.months_left) == ("fail", 0)
+
+
+@pytest.mark.slow
+def test_cheapest_machine_is_sized_for_the_last_month(file: Path) -> None:
+    assert netsim.plan(file, cheapest="box", growth=(0.08, "month")).machine == "hetzner/cx33"
+
+
+@pytest.mark.slow
+def test_shop_with_a_daily_peak() -> None:
+    """The peak needs 57% of the app nodes' CPUs and 38% of the database's."""
+    shop = REPO_ROOT / "tests/data/agreement/growth.yaml"
+
+    forecast = netsim.plan(shop, growth=(0.08, "month")).forecast
+
+    assert [each.service for each in forecast.limits[:2]] == ["web", "db"]
+    assert forecast.today.node_down.months.value < 2
+    assert forecast.steps[-1].last_month == 12
+    for step in forecast.stages:
+        assert main([*shlex.split(step.command)[1:], "--advice", "none"]) == 0
+    later = netsim.load(shop, netsim.Overrides(load=1.08 ** (forecast.months_left + 1)))
+    assert netsim.run(later, advice="none").status == "fail"
+
+
+@pytest.mark.slow
+def test_fix_names_what_its_patch_leaves_nearly_full(file: Path) -> None:
+    file.write_text(STORE.replace("70%", "90%"))
+
+    fix = netsim.fix(str(file), overrides=netsim.Overrides(load=4.25))
+
+    assert {"nodes.box.machine": "hetzner/ccx23"} in [each.set for each in fix.changes]
+    (note,) = (each for each in fix.notes if each.code == "fix.next_limit")
+    assert note.params["utilization"] == pytest.approx(4.25 * 0.8 / 4, abs=0.01)
