@@ -39,3 +39,14 @@ def test_max_load_is_half_of_the_resolvers_queries() -> None:
 
     assert summary.capacity.cause.code == "dns"
     assert summary.capacity.rps.value == pytest.approx(100, rel=0.05)
+
+
+def test_bursts_above_the_resolvers_limit_are_not_blamed_on_the_timeout() -> None:
+    overrides = {"nodes.node.resolver.qps": 20, "load.users.rate": "9/s", "duration": "60s"}
+    scenario = load(
+        {f"{CALL}.connection": "new", "thresholds": "[users.errors < 0.1%]", **overrides}
+    )
+
+    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+
+    assert {each.code for each in (summary.capacity.cause, *summary.causes)} == {"dns"}

@@ -190,7 +190,7 @@ def _confine_named_files(
     if source is None:
         return
     folder = os.path.dirname(source)
-    options = {f"--add {path}" for path in overrides.add}
+    options = {f"--add {path}" for path in overrides.add if path not in overrides.from_file}
     options |= {f"--set {path}" for path in overrides.set if path not in overrides.from_file}
 
     def is_trusted(node: YamlNode) -> bool:

@@ -26,7 +26,7 @@ class Overrides:
         load: The factor by which all workloads are multiplied, as with `--load 2x`.
         load_rps: The total request rate to scale the workloads to, as with `--load 120/s`.
         nodes: The cluster on which to run a stack file, as with `--nodes 3x4`.
-        from_file: The paths in `set` that come from a sweep file. Like a scenario, their values
+        from_file: The paths that come from a sweep file. Like a scenario, their values
             can name only files in the repository.
 
     Example:

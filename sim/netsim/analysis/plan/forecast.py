@@ -6,7 +6,7 @@ import json
 import math
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
 from netsim.analysis.advice.change import ScenarioChange, can_scale, change_replicas, join_changes
 from netsim.analysis.advice.explain import explain_failure
@@ -41,6 +41,11 @@ DEFAULT_MONTHS, MAX_MONTHS = 12, 120
 
 class _Purchase(Shortfall):
     """A shortfall that is made up with capacity, preferably at a known price."""
+
+    @property
+    def is_met(self) -> bool:
+        # Plain runs verify the step later, so a wide interval alone is no reason to buy more.
+        return all(x.leaning != "fail" and x.margin > 0 for x in self.unmet)
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         changes, metrics = super().propose_changes(), self.evidence[0].metrics
@@ -80,7 +85,6 @@ class Forecaster:
     planner: CapacityPlanner
     growth: Growth
     forecast: Forecast | None = None
-    _steps: list[ForecastStep] = field(default_factory=list)
 
     def run(self, base: Experiment, months: int | None) -> None:
         """Plan for some months. The default is a year, and at least up to the first limit."""
@@ -95,28 +99,36 @@ class Forecaster:
             today=(step := self._describe(base, found, (), 0, months)),
             limits=rank_limits(runner, found),
         )
-        is_spent = runner.allow(math.inf)
-        while (
-            step.end_month < months
-            and len(self._steps) < runner.effort.max_steps
-            and not is_spent()
-        ):
-            if not (changes := self._find_changes(base, found, step, months)):
-                break
-            found = self._find_max_load(base := base.with_changes(changes))
-            later = self._describe(base, found, changes, step.end_month + 1, months)
-            if later.end_month <= step.end_month:
-                break
-            self._steps.append(step := later)
-            self.forecast = self.forecast.model_copy(update={"steps": tuple(self._steps)})
-            if any(
-                path[::2] == ("nodes", "count") for x in changes for path in x.values_by_key_path
-            ):
+        for later in self._iter_steps(base, found, step, months):
+            self.forecast = self.forecast.model_copy(
+                update={"steps": (*self.forecast.steps, later)}
+            )
+            if any(x.code in ("change.nodes", "change.managers") for x in later.changes):
                 planner.notes.append(message("analysis.rebalance"))
         if self.forecast.today.status != "pass":
             planner.status = self.forecast.today.status
-        elif step.end_month == months:
+        elif self.forecast.stages[-1].end_month == months:
             planner.status = "found"
+
+    def _iter_steps(
+        self, base: Experiment, found: MaxLoad, step: ForecastStep, months: int
+    ) -> Iterator[ForecastStep]:
+        """Yield the steps. Changes that do not gain a whole month become part of the next one."""
+        first, changes = step.end_month + 1, list[ScenarioChange]()
+        for _ in range(self.planner.runner.effort.max_steps):
+            capacity = step.capacity.factor.value or 0
+            if first > months or not (
+                new := self._find_changes(base, found, capacity, first, months)
+            ):
+                return
+            changes += new
+            found = self._find_max_load(base := base.with_changes(new))
+            step = self._describe(base, found, tuple(changes), first, months)
+            if step.last_month is not None:
+                yield step
+                first, changes = step.last_month + 1, []
+            elif (step.capacity.factor.value or 0) <= capacity:
+                return
 
     def _find_max_load(self, base: Experiment) -> MaxLoad:
         planner, runner, effort = self.planner, self.planner.runner, self.planner.runner.effort
@@ -140,16 +152,12 @@ class Forecaster:
         )
 
     def _find_changes(
-        self, base: Experiment, found: MaxLoad, step: ForecastStep, months: int
+        self, base: Experiment, found: MaxLoad, capacity: float, first: int, months: int
     ) -> Changes:
-        """Return the changes for a load that clearly fails, at least that of the next month."""
-        runner, effort, capacity = (
-            self.planner.runner,
-            self.planner.runner.effort,
-            step.capacity.factor.value or 0,
-        )
+        """Return the changes for a load clearly above `capacity`, at least for month `first`."""
+        runner, effort = self.planner.runner, self.planner.runner.effort
         load = max(
-            self.growth.compute_factor(step.end_month + 1),
+            self.growth.compute_factor(first),
             MIN_CAPACITY_GAIN_FACTOR * capacity,
             min(BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity, self.growth.compute_factor(months)),
         )
@@ -166,9 +174,9 @@ class Forecaster:
         search = ChangeSearch(
             base.at_load(load).with_changes, effort.max_tries, runner.allow(math.inf)
         )
-        first = search.improve(goal, (), 1)
-        changes = search.improve(goal, first, effort.max_steps)
-        return first if changes == first else search.prune([], changes)
+        first = next(search.iter_steps(goal), ())
+        changes = first and search.improve(goal, first, effort.max_steps)
+        return first if changes == first else search.prune([], changes) or first
 
     def _run_months(
         self, base: Experiment, first: int, expected: int, end: int

@@ -6,6 +6,7 @@ import dataclasses
 import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import reduce
 from itertools import product
 
@@ -247,7 +248,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             client = str(limit.key_path[1])
             is_workload = limit.key_path[0] == "load"
             step = message("change.keep_alive", client=client, size=size, is_workload=is_workload)
-            yield BottleneckCandidate(
+            candidate = BottleneckCandidate(
                 code,
                 client,
                 resource_label(f"{limit.where}/{kind}"),
@@ -256,6 +257,14 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 [change_connection([path], pool, step)],
                 is_utilization_analytical_estimate=True,
             )
+            yield candidate
+            # Bursts exceed a resolver's limit before the mean rate does, and a run shows that.
+            if code == "dns" and any(
+                x.cause.message.code == "impact.resolver_limit"
+                for run in trial.records
+                for x in run.failures
+            ):
+                yield replace(candidate, is_utilization_analytical_estimate=False)
 
 
 def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
