@@ -214,7 +214,6 @@ def build_surviving_model(
         services=services,
         tasks=tasks,
         down_nodes=frozenset(down),
-        packet_routes={},
     )
 
 

@@ -9,8 +9,11 @@ import pytest
 
 from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.models import ModelCache
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from netsim.network.demand.compute import compute_demand
 from netsim.results.records.run_record import WorkloadRecord
 from netsim.scenario.overrides import Overrides
 from tests.analysis.experiments import decide
@@ -35,12 +38,33 @@ def simulate_last(*variants: dict[str, str]) -> WorkloadRecord:
 
 @pytest.mark.parametrize(
     "change",
-    [{"load.users.rate": "70/s"}, {"services.web.work.cpu": "2ms"}, {"nodes.node.nic.mtu": "1200"}],
+    [
+        {"load.users.rate": "70/s"},
+        {"services.web.work.cpu": "2ms"},
+        {"services.web.replicas": "3"},
+        {"nodes.node.nic.mtu": "1200"},
+    ],
 )
 def test_trial_does_not_depend_on_earlier_trials(change: dict[str, str]) -> None:
     alone, after_another = simulate_last(change), simulate_last({}, change)
 
     assert np.array_equal(alone.components_ps, after_another.components_ps)
+
+
+def test_demand_does_not_depend_on_the_models_that_share_its_routes() -> None:
+    models = ModelCache()
+    first = models.get(loads(SCENARIO))
+    compute_demand(first)
+    changes = {
+        "services.web.replicas": "3",
+        "load.users.response_size": "1KiB",
+        "load.users.connection": "{pool: 2}",
+    }
+    for key, value in changes.items():
+        scenario = loads(SCENARIO, overrides={key: value})
+
+        assert models.get(scenario).packet_routes is first.packet_routes
+        assert compute_demand(models.get(scenario)) == compute_demand(build_model(scenario))
 
 
 def test_pickled_record_is_small_and_keeps_its_latencies() -> None:

@@ -5,23 +5,23 @@ from __future__ import annotations
 from dataclasses import replace
 
 from netsim.core.messages import Message, message
-from netsim.network.build import build_model, reuse_model
+from netsim.network.build import KEYS_UNUSED_BY_BUILD, build_model, reuse_model
 from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
 # Variants that differ only in these scenario keys have the same packet routes.
-KEYS_THAT_KEEP_ROUTES = ("duration", "warmup", "load", "thresholds", "faults", "operations")
-# The same holds for these keys of a service.
-SERVICE_KEYS_THAT_KEEP_ROUTES = ("work", "resources")
+KEYS_THAT_KEEP_ROUTES = (*KEYS_UNUSED_BY_BUILD, "load", "services")
+# A search tests a variant at several loads and events, and then rarely returns to it.
+MAX_KEPT_VARIANTS = 4
 
 
 class ModelCache:
-    """The first model of each distinct swarm. Any thread can use it."""
+    """The first model and the latest ones. Any thread can use it."""
 
     def __init__(self) -> None:
-        self._first_model_by_swarm: list[tuple[object, Model]] = []
+        self._models: list[Model] = []
 
     def get(self, scenario: Scenario) -> Model:
         """Return a variant's model, which is built only if no earlier one can be reused.
@@ -29,20 +29,17 @@ class ModelCache:
         Raises:
             ScenarioError: The variant is invalid.
         """
-        models = (model for _, model in self._first_model_by_swarm)
-        reused = (x if x.scenario is scenario else reuse_model(x, scenario) for x in models)
+        reused = (x if x.scenario is scenario else reuse_model(x, scenario) for x in self._models)
         return next(filter(None, reused), None) or self.add(build_model(scenario))
 
     def add(self, model: Model) -> Model:
-        """Let a model share its packet routes with the others of the same swarm, and return it."""
-        blank = dict.fromkeys(SERVICE_KEYS_THAT_KEEP_ROUTES)
-        services = {name: vars(spec) | blank for name, spec in model.scenario.services.items()}
-        swarm = vars(model.scenario) | dict.fromkeys(KEYS_THAT_KEEP_ROUTES) | {"services": services}
-        swarm["placement"] = model.placement
-        for other, first in self._first_model_by_swarm:
-            if other == swarm:
-                return replace(model, packet_routes=first.packet_routes)
-        self._first_model_by_swarm.append((swarm, model))
+        """Keep a model, let it share the packet routes of equal hardware, and return it."""
+        blank, kept = dict.fromkeys(KEYS_THAT_KEEP_ROUTES), self._models
+        for other in kept:
+            if vars(other.scenario) | blank == vars(model.scenario) | blank:
+                model = replace(model, packet_routes=other.packet_routes)
+                break
+        self._models = [*kept[:1], model, *kept[1:MAX_KEPT_VARIANTS]]
         return model
 
 

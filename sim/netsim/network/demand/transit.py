@@ -16,6 +16,7 @@ from netsim.network.path.routes import (
     build_link_specs_by_resource_name,
     build_reply_packet_path,
     build_request_packet_path,
+    is_node_forwarding_packets,
 )
 from netsim.network.stage import PacketPath, StageExecutionContext
 
@@ -63,17 +64,18 @@ def _compute_transit(model: Model, flow: Flow) -> Transit:
     for stop in flow.stops:
         hosts.append(next((x for x in stop if get_node_name(model, x) not in nodes), stop[0]))
         nodes.append(get_node_name(model, hosts[-1]))
-    route = model, flow.reachability, hosts[0], hosts[-1], hosts[1] if hosts[2:] else None
     is_udp, policy = len(flow.message_bytes) == 1, flow.client.connection
-    paths = build_request_packet_path(*route, udp=is_udp), build_reply_packet_path(*route)
-    cost = _PathCost(model)
-    for path, size_bytes in zip(paths, flow.message_bytes, strict=False):
-        cost.add_message(path, size_bytes, 1.0)
     connects = 0.0 if is_udp else policy.connects_per_request
     handshakes = connects * (1 + policy.tls)
+    cost = _PathCost(model)
+    forwards = [
+        is_node_forwarding_packets(model, model.nodes[x]) for x in nodes if x in model.nodes
+    ]
+    key = flow.reachability.route_kind, *nodes, *forwards, tuple(flow.message_bytes), handshakes
+    if key not in model.packet_routes:
+        model.packet_routes[key] = _sum_path_costs(model, flow, hosts, handshakes).time_s
+    cost.time_s.update(model.packet_routes[key])
     if handshakes:
-        for path in (build_request_packet_path(*route, is_new=True), paths[1]):
-            cost.add_message(path, 0, handshakes)
         lookup = plan_dns_lookup(model, flow.reachability, hosts[0], flow.client.to)
         if lookup and not flow.client.dns.keeps_answer:
             cost.add_time("", StageExecutionContext.DELAY, connects * lookup.upstream_ps)
@@ -100,6 +102,19 @@ def _compute_transit(model: Model, flow: Flow) -> Transit:
         tuple(a + b for a, b in zip(thread_s, softirq_s, strict=True)),
         tuple(thread_s),
     )
+
+
+def _sum_path_costs(model: Model, flow: Flow, hosts: list[str], handshakes: float) -> _PathCost:
+    """Return the cost of a flow's messages and handshakes, given one host for each of its stops."""
+    route = model, flow.reachability, hosts[0], hosts[-1], hosts[1] if hosts[2:] else None
+    cost, is_udp = _PathCost(model), len(flow.message_bytes) == 1
+    paths = build_request_packet_path(*route, udp=is_udp), build_reply_packet_path(*route)
+    for path, size_bytes in zip(paths, flow.message_bytes, strict=False):
+        cost.add_message(path, size_bytes, 1.0)
+    if handshakes:
+        for path in (build_request_packet_path(*route, is_new=True), paths[1]):
+            cost.add_message(path, 0, handshakes)
+    return cost
 
 
 class _PathCost:

@@ -186,7 +186,8 @@ class Model:
         tasks_without_address: Names of the tasks that never start because a subnet is full. They
             appear in no other attribute.
         down_nodes: The nodes that have crashed, in a model from `build_surviving_model`.
-        packet_routes: A cache of the packet routes between nodes. Copies of the model share it.
+        packet_routes: A cache of the packet routes between nodes and of their costs. Models with
+            the same nodes and networks can share it.
         switch: The device that implements `fabric`.
         cached_function_results: Storage for `cached_per_model`.
     """

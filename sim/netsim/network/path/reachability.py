@@ -77,6 +77,12 @@ class Reachability:
     failure: Literal["timeout", "refused"] | None = None
     external: str = ""
 
+    @property
+    def route_kind(self) -> tuple[object, ...]:
+        """The properties that determine the packet paths between given nodes."""
+        networks = self.network, self.egress_network
+        return self.kind, networks, self.uses_container_address, self.external
+
 
 def determine_how_target_is_reached(
     model: Model, src: str, target: Target, requested_network: str | None = None

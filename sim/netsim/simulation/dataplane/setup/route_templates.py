@@ -54,17 +54,6 @@ NODE_ROW_LINK_FIELD_NAMES = (
 )
 
 
-def _get_route_kind(reach: Reachability) -> tuple[object, ...]:
-    """Return the properties of a way to reach a target that determine its packet routes."""
-    return (
-        reach.kind,
-        reach.network,
-        reach.egress_network,
-        reach.uses_container_address,
-        reach.external,
-    )
-
-
 def _describe_route_ends(model: Model, names: SourceIngressTargetNodes) -> tuple[object, ...]:
     """Return the properties of a connection's nodes that determine its packet routes."""
     nodes, wan = [model.nodes.get(name or "") for name in names], model.fabric.wan
@@ -121,7 +110,7 @@ class RouteTemplateBuilder:
         That requires similar `source` nodes, the same protocol and the same way of reaching the
         target. Packet routes are built once for each group.
         """
-        key = self.get_identical_hardware_group_id(source), _get_route_kind(reach), udp
+        key = self.get_identical_hardware_group_id(source), reach.route_kind, udp
         return self._route_classes.setdefault(key, len(self._route_classes) + 1)
 
     def build_node_row_routing_fields(self, node: SwarmNode) -> dict[str, int]:
@@ -194,7 +183,7 @@ class RouteTemplateBuilder:
             topology.servers[target].node if target in topology.servers else target,
         )
         model, is_udp = topology.model, client.is_udp
-        key = _describe_route_ends(model, nodes), _get_route_kind(reach), is_udp
+        key = _describe_route_ends(model, nodes), reach.route_kind, is_udp
         # An earlier run may have built the routes for equivalent nodes, which give the same rows.
         nodes, routes = model.packet_routes.get(key) or (
             nodes,
