@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 import numpy as np
+import numpy.typing as npt
 
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.records import view_table_rows_as_numpy
@@ -131,24 +132,26 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
             memory.cells, run.busy_ps_by_time_slice, 0, len(by_name) * run.timeline.slice_count
         ).reshape(len(by_name), -1)[ids],
         np.ones(count, np.bool_),
-        waits.astype(np.int32),
+        waits,
         _collect_burst_credits(memory),
     )
 
 
-def _collect_wait_histograms(memory: DataPlaneMemory, resource_ids: Int64Array) -> Int64Array:
+def _collect_wait_histograms(
+    memory: DataPlaneMemory, resource_ids: Int64Array
+) -> npt.NDArray[np.int32]:
     """Return the waiting-time histograms of the given resources as one sparse array.
 
     Each row holds a resource ID, a bucket index and a count. Empty buckets are left out.
     """
-    waits, histograms = [np.zeros((0, 3), np.int64)], memory.histograms.reshape(-1, BUCKET_COUNT)
+    waits, histograms = [np.zeros((0, 3), np.int32)], memory.histograms.reshape(-1, BUCKET_COUNT)
     for first in range(0, len(resource_ids), HISTOGRAMS_PER_SCAN_BATCH):
         batch_ids = resource_ids[first : first + HISTOGRAMS_PER_SCAN_BATCH]
         counts = histograms[batch_ids]
         # A flat boolean mask is scanned several times as fast as a matrix of integers.
         rows, buckets = np.divmod(np.flatnonzero(counts != 0), BUCKET_COUNT)
         waits.append(
-            np.column_stack([batch_ids[rows], buckets, counts[rows, buckets]]).astype(np.int64)
+            np.column_stack([batch_ids[rows], buckets, counts[rows, buckets]]).astype(np.int32)
         )
     return np.vstack(waits)
 

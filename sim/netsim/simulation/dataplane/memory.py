@@ -624,7 +624,7 @@ class DataPlaneMemory:
         if not route_cache.are_route_tables_full(self.run):
             return False
         if self.run.route_cache.left < route_cache.MIN_FREE_CACHE_ENTRIES:
-            self.route_cache_size *= 4
+            self.route_cache_size *= 2
         self._resize_tables(moves_routes=True)
         return True
 

@@ -43,7 +43,7 @@ from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 MAX_EPHEMERAL_PORT_CURSORS = 1 << 16
 INITIAL_FLOW_RECORD_COUNT = 4096
 #: Untouched pages use no memory, whereas growing the array copies all of it.
-INITIAL_TABLE_MEMORY_INTEGERS = 1 << 23
+INITIAL_TABLE_MEMORY_INTEGERS, MIN_TABLE_MEMORY_GROWTH_INTEGERS = 1 << 23, 1 << 26
 
 _FREE_RECORD_COUNT_OFFSET = layout.ConntrackState.PLACES["free_record_count"]
 
@@ -136,7 +136,8 @@ class FlowTable:
         """Reserve `cells` zeroed integers at the end of the state array. Return their offset."""
         first, self._used = self._used, self._used + cells
         if self._used > len(self.memory):
-            grown = allocate_aligned_zeros(len(self.memory) + max(3 * len(self.memory), cells))
+            growth = max(len(self.memory), MIN_TABLE_MEMORY_GROWTH_INTEGERS, cells)
+            grown = allocate_aligned_zeros(len(self.memory) + growth)
             # The unused part is not copied, so it stays unmapped.
             grown[:first] = self.memory[:first]
             self.memory = grown
