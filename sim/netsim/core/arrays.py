@@ -1,5 +1,6 @@
 """Type aliases for NumPy arrays, and allocators for large arrays of zeros."""
 
+import ctypes
 import math
 import mmap
 from contextlib import suppress
@@ -30,6 +31,12 @@ def allocate_aligned_zeros(size: int) -> Int64Array:
 def release_pages(part: Int64Array) -> None:
     """Free the memory of a slice of `allocate_aligned_zeros`, whose contents become undefined."""
     _advise(part, "MADV_DONTNEED")
+
+
+def trim_heap() -> None:
+    """Return the pages of freed arrays to the system, which glibc otherwise keeps."""
+    with suppress(AttributeError, OSError, TypeError):
+        ctypes.CDLL(None).malloc_trim(0)
 
 
 def _advise(part: Any, advice: str) -> None:

@@ -261,7 +261,8 @@ class DataPlane(DataPlaneState):
         They are part of reference cycles, and Python's collector counts objects and not bytes, so
         it would free them only several runs later.
         """
-        for owner in (self.memory.builder, self.memory, self.topology.flow_tables, self.topology):
+        memory, topology = self.memory, self.topology
+        for owner in (self.accounting, memory.builder, memory, topology.flow_tables, topology):
             vars(owner).clear()
 
     def collect_run_statistics(self, *, complete: bool) -> RunRecord:

@@ -16,6 +16,7 @@ from netsim.core.arrays import (
     allocate_aligned_zeros,
     allocate_sparse_zeros,
     release_pages,
+    trim_heap,
 )
 from netsim.core.errors import StalledSimulationError
 from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner
@@ -421,6 +422,8 @@ class DataPlaneMemory:
             spare = SPARE_INTS_AFTER_COMPACT_TABLES if is_compact else SPARE_SPACE_FACTOR * size
             self.cells = allocate_aligned_zeros(size + spare)
             self.cells[:header] = old[:header]
+        if len(self.topology.servers) > MAX_TASKS_FOR_COMPACT_TABLES:
+            trim_heap()  # The tables are mapped separately, so they cannot reuse those pages.
         run = tables.view_memory_as_run_state(self.cells)
         old_route_cache = old[run.route_cache.first :][: used_cells.get("route_cache", 0)]
         for name in names:
