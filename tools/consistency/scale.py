@@ -43,7 +43,7 @@ def check_file(file: str) -> Iterator[Observation]:
     for row in (each for each in result.summary.failure_matrix if each.workloads_left_out):
         run = row.typical_run
         values = {key: value for key, value in run.set.items() if not key.startswith("load")}
-        full = netsim.run(file, overrides=values, runs=1, first_run=run.run, advice="none")
+        full = netsim.run(netsim.load(file, values), runs=1, first_run=run.run, advice="none")
         exact = full.failovers[0].failed_requests
         is_close = abs(run.failed_requests - exact) <= max(REQUEST_TOLERANCE, TOLERANCE * exact)
         yield SAME_FAILURES.observe(is_close, f"{row.target} {run.failed_requests} {exact}")

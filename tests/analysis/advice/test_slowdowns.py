@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from netsim.report.server.cluster_map import build_cluster_map
 
 import netsim
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate

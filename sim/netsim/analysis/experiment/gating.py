@@ -95,7 +95,7 @@ class WorkloadReach:
 
 
 def _notices_late(client: ClientSpec) -> bool:
-    keeps_target = client.dns.cache or client.dns.once or client.connection.is_channel
+    keeps_target = client.dns.keeps_answer or client.connection.is_channel
     return bool(keeps_target or not client.timeout)
 
 
@@ -104,8 +104,9 @@ class LoadGate:
     """Sets the rates of one run. Call it once per simulated second.
 
     A workload has its full rate from the command that begins to remove a task that it reaches, or
-    lists one that is not ready. It keeps it until that is over, and for one timeout after the event
-    or a failed request, because a request that hangs fails only then.
+    lists one that is not ready. It keeps it until that is over, and until no request has failed
+    for two seconds. After the event, or a failure at the low rate, it also waits for one timeout,
+    because a request that hangs fails only then.
 
     Attributes:
         reach: The workloads.
@@ -136,7 +137,8 @@ class LoadGate:
             self._start(run)
         counts = plane.count_finished_requests()[:, 1].tolist()
         failed = dict(zip(plane.topology.request_stats.names, counts, strict=True))
-        self._open(run, [x for x in self.reach.gated if failed[x] > self._failed[x]], now_s, 1)
+        for name in (x for x in self.reach.gated if failed[x] > self._failed[x]):
+            self._open(run, [name], now_s + 1, name not in self._until_s)
         self._failed = failed
         is_over = now_s > self.at_s and not run.swarm.failovers.has_unrecovered_failovers()
         if self.mode == "busy" and is_over:
@@ -196,9 +198,10 @@ class LoadGate:
         for name in (each for each in names if each in self.reach.gated):
             if name not in self._until_s:
                 run.scale_rate(name, 1.0)
-            wait_s = timeouts * (run.scenario.load[name].timeout or 0) / PS_PER_S
+            timeout_ps = run.scenario.load[name].timeout or 0
+            wait_s = timeouts * timeout_ps / PS_PER_S
             is_for_good = is_slow or (
-                name in self.reach.unpredictable and not (wait_s and self.mode == "outage")
+                name in self.reach.unpredictable and not (timeout_ps and self.mode == "outage")
             )
             until_s = float("inf") if is_for_good else at_s + wait_s + 1
             self._until_s[name] = max(until_s, self._until_s.get(name, 0.0))

@@ -70,6 +70,8 @@ COLLAPSE_SAFETY_FACTOR = 0.9
 # Chance explains this part of the gap between the busiest resource of a short run and an even load,
 # up to this ratio. The rest lasts, because connections are spread unevenly.
 CHANCE_SHARE, MAX_CHANCE_FACTOR = 0.25, 1.1
+# Users plan with the lower end, so a coarse search tests one more load if that is further away.
+MAX_TOLERANCES_BELOW = 1.25
 # Fewer sessions that keep being closed can all be connected by chance when a run ends.
 MIN_SESSIONS = 20
 ERROR_CHECKS = (".errors", ".failed", "healthy")
@@ -279,19 +281,26 @@ class LoadSearch:
         else:
             guess = self._locate(space, guess, steps)[0]
         guess, known = space.clamp(guess), [1.0] if self._is_reliable(1.0, rule) else []
-        bracket = self._bisect(space, [*known, below * guess, above * guess], rule)
-        if bracket.crossing and bracket.limiting_check == "capacity":
-            # A utilization levels off at 100%, so interpolating it over a wide bracket overshoots.
-            nearest = max(x for x in self._evidence if x <= bracket.crossing)
-            spare = to_point_verdict(self._evidence[nearest]).margins.get("capacity", 0.0)
-            saturating = nearest / (1 - spare) if 0 < spare < 1 else math.inf
-            bracket = bracket._replace(crossing=min(bracket.crossing, saturating))
-        elif bracket.crossing and (bracket.passing_bound or 0) < guess < (
-            bracket.failing_bound or 0
-        ):
-            # Latency is far from linear over a wide bracket, and the ramp has seen its inside.
-            bracket = bracket._replace(crossing=math.sqrt(bracket.crossing * guess))
+        bracket = self._place(
+            self._bisect(space, [*known, below * guess, above * guess], rule), guess
+        )
+        low, value = bracket.passing_bound, bracket.crossing
+        if low and value and 1 - low / value > MAX_TOLERANCES_BELOW * self.tolerance:
+            nearer = space.clamp(below * value)
+            if self._test(rule, nearer).status == "pass":
+                bracket = bracket._replace(passing_bound=nearer)
         return bracket, guess
+
+    def _place(self, bracket: SearchResult, guess: float) -> SearchResult:
+        """Return a wide bracket with a better crossing than a straight line between its ends."""
+        if not (crossing := bracket.crossing):
+            return bracket
+        if bracket.limiting_check == "capacity":  # A utilization levels off at 100%.
+            nearest = max(x for x in self._evidence if x <= crossing)
+            spare = to_point_verdict(self._evidence[nearest]).margins.get("capacity", 0.0)
+            crossing = min(crossing, nearest / (1 - spare)) if 0 < spare < 1 else crossing
+        is_inside = (bracket.passing_bound or 0) < guess < (bracket.failing_bound or 0)
+        return bracket._replace(crossing=math.sqrt(crossing * guess) if is_inside else crossing)
 
     def _discount_chance(self, guess: float) -> float:
         """Return a load between one that saturates a short run, and one that an even load would.

@@ -88,8 +88,9 @@ def _iter_changes(
             return [blocked]
         return [runner.decide(each.on(base).at_load(load), rule) for each in before.peaks]
 
-    # A higher load is only a direction, and no promise.
-    goal = Goal(gather, Shortfall, effort.change if load == 1 else effort.change.at_most(1), ())
+    # A higher load is only a direction, and no promise. But the runs of a large swarm differ widely.
+    is_repeated = load == 1 or before.is_coarse
+    goal = Goal(gather, Shortfall, effort.change if is_repeated else effort.change.at_most(1), ())
     search = ChangeSearch(before.peaks[0].with_changes, effort.max_tries, runner.allow(budget))
     finisher = replace(search, stop=runner.allow(budget * OVERLOAD_BUDGET_FACTOR ** (load == 1)))
     if (known := before.evidence.get(load)) and known.runs and not before.peaks[1:]:
