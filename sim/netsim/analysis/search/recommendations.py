@@ -14,7 +14,10 @@ from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
 from netsim.analysis.search.changes import ChangeSearch, Goal
 from netsim.analysis.search.harm import build_recommendation, measure_performance, repeat
-from netsim.analysis.search.root_cause import BOTTLENECK_TEST_OVERLOAD_FACTOR
+from netsim.analysis.search.root_cause import (
+    BOTTLENECK_TEST_OVERLOAD_FACTOR,
+    MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR,
+)
 from netsim.analysis.search.shortfall import Shortfall
 from netsim.core.messages import message
 from netsim.results.schema.summary import Performance, Recommendation, Summary
@@ -88,9 +91,8 @@ def _iter_changes(
             return [blocked]
         return [runner.decide(each.on(base).at_load(load), rule) for each in before.peaks]
 
-    # A higher load is only a direction, and no promise. But the runs of a large swarm differ widely.
-    is_repeated = load == 1 or before.is_coarse
-    goal = Goal(gather, Shortfall, effort.change if is_repeated else effort.change.at_most(1), ())
+    # A higher load is only a direction, and no promise.
+    goal = Goal(gather, Shortfall, effort.change if load == 1 else effort.change.at_most(1), ())
     search = ChangeSearch(before.peaks[0].with_changes, effort.max_tries, runner.allow(budget))
     finisher = replace(search, stop=runner.allow(budget * OVERLOAD_BUDGET_FACTOR ** (load == 1)))
     if (known := before.evidence.get(load)) and known.runs and not before.peaks[1:]:
@@ -117,6 +119,8 @@ def _choose_load(before: MaxLoad) -> float:
     """Return the load to aim for. One that was already simulated is preferred."""
     if (capacity := before.sustained) < 1:
         return 1.0
+    if before.is_coarse:  # A smaller gain would be lost in the difference between two runs.
+        return MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
     target = BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
     return max((x for x in before.list_failing_loads() if capacity < x <= target), default=target)
 
