@@ -89,6 +89,16 @@ def test_scenario_that_depends_on_time_keeps_its_duration(overrides: dict[str, s
     assert len(list_planned_durations_s(overrides)) == 1
 
 
+@pytest.mark.parametrize(("size", "warmup_s"), [("1KiB", 1), ("300KiB", 2)])
+def test_warm_up_lets_large_congestion_windows_settle(size: str, warmup_s: int) -> None:
+    """Each connection is used every 0.6 s, which takes seven eighths of its window."""
+    values = {"load.users.connection.pool": "6000", "load.users.response_size": size}
+
+    period = short_runs.choose_first_period(loads(BUSY, overrides=values), 1e8)
+
+    assert period.warmup_ps == warmup_s * SECOND_PS
+
+
 QueueRunner = Callable[[dict[str, str]], netsim.Result]
 
 

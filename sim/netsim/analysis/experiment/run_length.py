@@ -10,6 +10,7 @@ from netsim.analysis.experiment.rates import count_requests, measure_rps
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.latency import compute_mean_latency_ps
@@ -49,6 +50,8 @@ TAIL_STANDARD_DEVIATIONS = 3.6
 
 #: A run waits at most this long for a workload to use each connection of its pool.
 MAX_POOL_CYCLE_S = 600
+#: The uses of a connection after which its window has settled, and the usual payload of a packet.
+WINDOW_SETTLING_USES, SEGMENT_BYTES = 3, 1400
 #: With fewer requests, the busiest of many nodes is mostly the unluckiest.
 MIN_REQUESTS_PER_NODE = 1000
 
@@ -239,6 +242,7 @@ class RunLength:
         warmup_ps = (
             scenario.warmup_ps if scenario.start == "cold" else WARMUP_FRACTION * duration_ps
         )
+        warmup_ps = max(warmup_ps, min(scenario.warmup_ps, estimate_window_settling_ps(scenario)))
         return RunPeriod(math.ceil(max(warmup_ps, self.min_warmup_ps)), math.ceil(duration_ps))
 
     def cover(self, duration_ps: int) -> RunLength:
@@ -270,6 +274,22 @@ def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
     if policy.kind == "new" or policy.is_channel or is_on_demand or not rps:
         return 0.0
     return min(policy.size / rps, policy.idle / PS_PER_S if policy.idle else math.inf)
+
+
+def estimate_window_settling_ps(scenario: Scenario) -> float:
+    """Return the time until the congestion windows of the workloads' pools have settled.
+
+    A steady start opens a window to twice its message. Each idle RTO halves it (RFC 2861), so it
+    takes a few uses to find its level if it is neither kept nor reset between two requests.
+    """
+    tcp, times_ps = load_tcp_constants(), [0.0]
+    for load in scenario.load.values():
+        idle_ps = estimate_pool_cycle_s(load, load.rate.peak_per_s if load.rate else 0) * PS_PER_S
+        packets = 2 * max(load.request_and_response_bytes) / SEGMENT_BYTES
+        halvings = idle_ps // tcp.rto_min_ps
+        if halvings and packets * 0.5**halvings > tcp.initial_window_packets:
+            times_ps.append(WINDOW_SETTLING_USES * idle_ps)
+    return max(times_ps)
 
 
 def estimate_longest_pool_cycle_s(scenario: Scenario, pilot: RunRecord) -> float:

@@ -18,6 +18,7 @@ from netsim.analysis.experiment.run_length import (
     count_needed_requests,
     estimate_relaxation_ps,
     estimate_settling_ps,
+    estimate_window_settling_ps,
 )
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.time_units import PS_PER_S
@@ -66,7 +67,8 @@ def choose_first_period(scenario: Scenario, events_per_run: float) -> RunPeriod 
         MIN_REQUESTS / sum(rates.values()),
         *(count_needed_requests(scenario, name, runs) / rps for name, rps in rates.items()),
     )
-    return _fit(scenario, MIN_DURATION_S * PS_PER_S, duration_s * PS_PER_S)
+    warmup_ps = max(MIN_DURATION_S * PS_PER_S, estimate_window_settling_ps(scenario))
+    return _fit(scenario, warmup_ps, duration_s * PS_PER_S)
 
 
 def is_too_short(evidence: Evidence) -> bool:
