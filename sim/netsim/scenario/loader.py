@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import chain
-from typing import Literal, Protocol
+from typing import Any, Literal, Protocol
 
 from pydantic import ValidationError
 
@@ -271,9 +271,8 @@ def _build_scenario(
         help = 'a scenario starts with "netsim: 1"; run "netsim init" to create one'
         problems.append(tree.create_problem((), "WRONG_TYPE", text, help))
         return None
-    data = {
-        k: v if k == "description" else sanitize_strings(v) for k, v in tree.to_python().items()
-    }
+    plain: Any = tree.to_python()
+    data = {k: v if k == "description" else sanitize_strings(v) for k, v in plain.items()}
     scenario: Scenario | None
     try:
         scenario, is_partial = Scenario.model_validate(data), False

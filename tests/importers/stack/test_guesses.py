@@ -161,3 +161,15 @@ def test_outage_gets_the_setting_of_its_longest_phase(tmp_path: Path) -> None:
 
     assert [each.title.code for each in fix.changes] == ["change.start_interval"]
     assert fix.goals[1].after.failed_requests < 60 < 250 < fix.goals[1].before.failed_requests
+
+
+@pytest.mark.slow
+def test_missed_goal_gets_the_patch_and_the_fact_that_would_meet_it(tmp_path: Path) -> None:
+    """A task that ignores SIGTERM is killed with the requests on Traefik's connections."""
+    stack = write(tmp_path, ROUTED.replace("nginx:1.27", "node:22"))
+    given = Overrides({"services.site.work.io_wait": "300ms"}, **SMALL)
+
+    fix = netsim.fix(stack, zero_downtime=True, overrides=given)
+
+    assert fix.status == "fail"
+    assert "drain" in [each.value for each in fix.goals[1].deciding]

@@ -243,7 +243,9 @@ class Fixer:
         for aim in (each for each in self.aims if each.is_required):
             for index, value, goal in iter_alternatives(aim.goal, original) if aim.goal else ():
                 self.on_step(message("fix.other_value", subject=original.guesses[index].subject))
-                self.alternatives.append(replace(aim, goal=goal, alternative=(index, value)))
+                self.alternatives.append(
+                    replace(aim, goal=goal, is_out_of_reach=False, alternative=(index, value))
+                )
                 self._pursue(self.alternatives[-1])
 
     def _list_reachable_aims(self) -> list[Aim]:
@@ -274,7 +276,11 @@ class Fixer:
 
     def _prune(self) -> None:
         goals = [aim.goal for aim in self._list_reachable_aims() if aim.goal]
-        self.changes = self._search.prune(goals, self.changes)
+        earlier, self.changes = self.changes, self._search.prune(goals, self.changes)
+        reasons = [self._search.get_reason(each) for each in earlier if each not in self.changes]
+        for aim in (each for each in self.aims if each.goal in reasons):
+            # A lucky run can make a change look needless, so the verification may bring it back.
+            aim.was_met, aim.is_out_of_reach = True, False
 
     def _iter_refuted_aims(self) -> Iterator[Aim]:
         """Yield each aim that the search had met by luck, with the runs that fail as its goal."""

@@ -35,6 +35,9 @@ def _iter_ports(stack: Stack, service: StackService) -> Iterator[int | None]:
     for proxy in list_proxies(stack).values():
         if call := proxy.get_call(service.name):
             yield call.servers[service.name].port
+    for key, node in service.get_mapping_at_path("labels").items():
+        if key.lower().endswith(".loadbalancer.server.port") and str(node.value).isdecimal():
+            yield int(str(node.value))
     if published := pick_public_port(service):
         yield published.target
     address = re.compile(rf"(?://|@){re.escape(service.name)}:(\d{{2,5}})\b")
