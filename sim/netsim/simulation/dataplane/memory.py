@@ -98,7 +98,7 @@ MAX_TASKS_FOR_COMPACT_TABLES = 100
 #: The largest gap after a compact table, and the spare space at the end of the array. That space
 #: needs no memory until it is used.
 MAX_COMPACT_TABLE_GAP_INTS, SPARE_INTS_AFTER_COMPACT_TABLES = 1 << 12, 1 << 23
-#: The spare space after larger tables, as a multiple of their size.
+#: The spare space after larger tables at the start of a run, as a multiple of their size.
 SPARE_SPACE_FACTOR = 2
 #: Stands in the builder's tables for a row that compiled code has created.
 EMPTY_PLACEHOLDER_ROW = pack_int64_row(())
@@ -420,7 +420,7 @@ class DataPlaneMemory:
             names, self._first_unused_cell = INTS_PER_ROW_BY_TABLE, header
             size = header + sum(map(capacity, names))
             spare = SPARE_INTS_AFTER_COMPACT_TABLES if is_compact else SPARE_SPACE_FACTOR * size
-            self.cells = allocate_aligned_zeros(size + spare)
+            self.cells = allocate_aligned_zeros(size if used_cells else size + spare)
             self.cells[:header] = old[:header]
         if len(self.topology.servers) > MAX_TASKS_FOR_COMPACT_TABLES:
             trim_heap()  # The tables are mapped separately, so they cannot reuse those pages.
