@@ -7,6 +7,7 @@ netsim: 1
 name: vlan-macvlan
 duration: 10s
 warmup: 1s
+start: cold
 nodes:
   plant: {count: 3, role: manager, cores: 4, nic: {rate: 1Gbit}}
 fabric: {vlans: {20: {gateway: true}, 30: {gateway: false}}}

@@ -210,6 +210,7 @@ def run_script(
 def simulate_row(row: Row, runs: int = RUNS_PER_ROW, engine: str = "fast") -> float:
     """Return the median of a row's metric over several runs, in seconds. It can be infinite."""
     overrides = {key: json.dumps(value) for key, value in row.fields.get("set", {}).items()}
+    overrides["start"] = "cold"  # The script decides which tasks the first connections can reach.
     model = build_model(loads(json.dumps(row.situation["scenario"]), overrides=overrides))
     fault_ps = parse_duration(row.fields.get("fault_at", row.situation["fault_at"]))
     values_s = []
