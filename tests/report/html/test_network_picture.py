@@ -81,3 +81,19 @@ thresholds: [many.latency.p95 < 1s, few.latency.p50 < 1s, few.latency.p95 < 100m
 
     assert result.summary.workload == "few"
     assert ParsedPage(render_run(result)).get_texts(".tile.fail dt") == ["p95 latency (few)"]
+
+
+def test_flow_engine_shows_its_full_links() -> None:
+    scenario = loads("""
+netsim: 1
+duration: 2s
+nodes: {a: {role: manager, nic: {rate: 100Mbit}}, b: {}}
+services:
+  db: {placement: {constraints: [node.role == manager]}}
+  store: {placement: {constraints: [node.role == worker]}}
+load: {backup: {from: db, to: store, bulk: 1GiB}}
+""")
+    result = netsim.run(scenario, runs=1, advice="none", engine="flow")
+
+    assert result.table("links").rate_bps.max() == pytest.approx(1e8, rel=0.02)
+    assert ParsedPage(render_run(result)).count("[data-node=a-1] .nic.u4[aria-pressed]") == 1
