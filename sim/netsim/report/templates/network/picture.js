@@ -6,13 +6,23 @@ async function loadDetails(picture) {
   return new DOMParser().parseFromString(await new Response(stream).text(), "text/html");
 }
 
-document.addEventListener("click", async ({ target }) => {
-  const key = target.closest("[data-select]")?.dataset.select;
-  if (!key) return;
-  const picture = target.closest(".network"), inspector = picture.querySelector(".inspector");
+let selectedKey = null;
+
+async function showSelection() {
+  const picture = document.querySelector(".network");
   const details = await (picture.details ??= loadDetails(picture));
-  inspector.replaceChildren(details.getElementById(key).content.cloneNode(true));
+  const template = details.getElementById(selectedKey);
+  if (!template) return;
+  picture.querySelector(".inspector").replaceChildren(template.content.cloneNode(true));
   for (const each of picture.querySelectorAll("[aria-pressed]")) each.ariaPressed = null;
-  for (const each of picture.querySelectorAll(`[data-select=${key}]`)) each.ariaPressed = "true";
+  for (const each of picture.querySelectorAll(`[data-select=${selectedKey}]`)) each.ariaPressed = "true";
+}
+
+document.addEventListener("click", async ({ target }) => {
+  const part = target.closest("[data-select]");
+  if (!part) return;
+  selectedKey = part.dataset.select;
+  await showSelection();
+  const inspector = document.querySelector(".inspector");
   if (inspector.getBoundingClientRect().top > innerHeight - 100) inspector.scrollIntoView({ block: "nearest" });
 });

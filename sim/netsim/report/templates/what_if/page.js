@@ -50,6 +50,7 @@ function showLoadFactor() {
 
 async function ask(sizeGroup = null) {
   request.abort();
+  selectedKey = null; // A new answer starts at its own bottleneck.
   const { signal } = (request = new AbortController());
   const question = { values: readValues(), action, size_group: sizeGroup };
   // The address keeps the changes across a reload.
@@ -78,6 +79,7 @@ function show({ stage, ...parts }) {
   const focusedId = document.activeElement.id;
   for (const [id, html] of Object.entries(parts)) document.getElementById(id).innerHTML = html;
   if (focusedId) document.getElementById(focusedId)?.focus({ preventScroll: true });
+  if (parts.map && selectedKey) showSelection();
   if (stage) setStage(stage);
   if (stage === "error") $("#sizing").replaceChildren();
   if (parts.sizing) $("#sizing").scrollIntoView({ block: "nearest" });
