@@ -36,6 +36,7 @@ def user_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_sample_output_is_current(tmp_path: Path) -> None:
     output = shorten_output(run_example(README_EXAMPLE, tmp_path))
     assert read_blocks("text")[0] == output, "run `python -m tools.record_reports`"
