@@ -15,7 +15,7 @@ MAX_LATENESS_S = 0.0015
 
 
 def score(rows: list[Row]) -> None:
-    """Print each prediction beside its measurement."""
+    """Print each prediction next to its measurement."""
     count = 0
     for row in rows:
         value = predict(row)

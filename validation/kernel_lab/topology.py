@@ -63,7 +63,7 @@ def enter(namespace: str) -> None:
 
 
 def isolate() -> None:
-    """Restart this program in namespaces of its own, so that all it creates ends with it."""
+    """Restart this program in new namespaces, so that all it creates ends with it."""
     if os.getpid() != 1:
         options = "-nmpf", "--mount-proc", "--kill-child"
         os.execvp("unshare", ["unshare", *options, sys.executable, *sys.orig_argv[1:]])

@@ -138,7 +138,7 @@ async def wait_until(condition: Callable[[], object]) -> None:
 
 
 def read_usage(node: int) -> tuple[float, int]:
-    """Return the CPU time (s) and the resident memory (MB) of dockerd, or zeros without it."""
+    """Return the CPU time (s) and the resident memory (MB) of dockerd, or zeros if it is down."""
     fields = run_script("shell", node, "cat /proc/$(cat /run/docker.pid)/stat 2> /dev/null").split()
     if not fields:
         return 0, 0

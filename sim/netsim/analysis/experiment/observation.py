@@ -122,7 +122,7 @@ def count_failed_async_calls(record: RunRecord, index: int = 0) -> float:
 
 
 def find_worst_run(runs: Sequence[CaseRun]) -> CaseRun:
-    """Return the run after which harm is most likely. Calls that nobody awaits hang unnoticed."""
+    """Return the run after which harm is most likely. Asynchronous calls hang unnoticed."""
 
     def rank(run: CaseRun) -> tuple[bool, int, int]:
         calls = (x for place, x in run.record.accounts.items() if place.kind == "async_call")
@@ -297,7 +297,7 @@ class Observation:
         if case.drained:
             case, record = replace(case, steps=list_steps(record)), merge_drains(record)
             scenario = case.add_to(scenario, self._at_ps)
-        # Out-of-memory kills are events of their own, but here they are part of the case.
+        # Out-of-memory kills are separate events, but here they are part of the case.
         index = [event["fault"] for event in record.failovers].index(case.label)
         record = record.with_events([index])
         return CaseRun(scenario, record, measure_client_impact(record, 0), case)

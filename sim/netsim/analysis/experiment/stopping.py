@@ -74,7 +74,7 @@ class StoppingRule(NamedTuple):
         early_precision: The same half-width of the busiest workload, without which the experiment
             does not end before `runs`.
         may_shorten: Whether shorter runs may decide a large scenario.
-        may_extend: Whether longer runs follow if these were too short to tell.
+        may_extend: Whether longer runs follow if these were too short to decide.
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
         rules_out_luck: Whether an event that must lose nothing gets as many runs as that needs.
         max_events: The work that one run of a crash or update may be expected to take.

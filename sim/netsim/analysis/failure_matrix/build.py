@@ -62,7 +62,7 @@ class FailureMatrix:
     Args:
         runner: Decides the experiments.
         base: The scenario. Its own faults and operations are left out.
-        written: The evidence of its own runs.
+        written: The evidence for the scenario as written.
         only_thresholds: Whether to leave out the cases that no threshold covers.
 
     Attributes:

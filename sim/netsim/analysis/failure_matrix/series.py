@@ -56,7 +56,7 @@ class CaseSeries:
     Attributes:
         case: The case.
         peak: The experiment to which it is added.
-        calm: The evidence without it.
+        calm: The evidence with no event.
         screener: The screener of that peak.
         prediction: What that expects.
         peak_overrides: Returns the `--set` options that hold the load at that peak.
@@ -117,7 +117,7 @@ class CaseSeries:
 
     @property
     def checks(self) -> list[ThresholdResult]:
-        """The checks after the event, except those that are not met even without it."""
+        """The checks after the event, except those that are not met even with no event."""
         unmet = {
             x.text for x in self.calm.checks if is_missed(x) or (x.value is None and not x.implicit)
         }

@@ -174,7 +174,7 @@ class LoadSearch:
         current = [self._measure_current_load(each, known) for each in self.peaks]
         self._record(1.0, current, self.runner.effort.probe)
         self._bound, self._exhausted = min(map(self._compute_bound, current), key=lambda x: x[0])
-        # Nothing queues far below the capacity, and each simulated second has a cost of its own.
+        # Nothing queues far below the capacity, and each simulated second has a fixed cost.
         self._min_factor = min(1.0, self._bound) / MAX_RUN_STRETCH
         guess = min(self._bound, *(predict_capacity(each) or math.inf for each in current))
         guess = guess if guess < math.inf else 1.0

@@ -130,7 +130,7 @@ def add_dropped_k6_iterations(traffic: Traffic, path: Path) -> Traffic:
     with open_log(path) as file:
         for line in file:
             if (match := _K6_ITERATION_PATTERN.search(line)) and b'"Metric"' not in line:
-                # A missed arrival has a point of its own. Work left at `maxDuration` shares one.
+                # A missed arrival has its own point. Work left at `maxDuration` shares one.
                 counts[match[1].decode()] += _K6_VALUE_PATTERN.findall(line)[:1] == [b"1"]
     _add_dropped_requests(traffic, *counts.values())
     return traffic

@@ -38,5 +38,5 @@ scheduler_bypassed: "{{ service }} uses endpoint_mode dnsrr, so its connections 
 weights_ignored: The scheduler {{ scheduler }} ignores the weights of {{ service }}. wrr, wlc and sed use them.
 weights_missing: "{{ service }} has no ipvs.weights, so wrr is the same as Docker's rr."
 rare_connections: >-
-  The clients of {{ service }} rarely open a connection, and {{ scheduler }} cannot tell a busy one from an
+  The clients of {{ service }} rarely open a connection, and {{ scheduler }} cannot distinguish a busy one from an
   idle one. It spreads the requests much like {{ "wrr" if has_weights else "Docker's rr" }}.

@@ -260,7 +260,7 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         """Return the resource closest to saturation, and its utilization in a part of each run.
 
         Among many resources with few jobs each, one is always busy by chance. A run therefore has
-        a busiest resource of its own only among those with many jobs. CPU limits and connection
+        its own busiest resource only among those with many jobs. CPU limits and connection
         pools have no time series, and get the value of the whole run.
         """
         if not names:

@@ -248,7 +248,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             start = end
 
     def _report_entries(self, task_ids: Int64Array, nodes: Int64Array, is_reported: Bools) -> None:
-        """Tell the callbacks about the work of `apply_entries_to_node_views`."""
+        """Notify the callbacks of the work of `apply_entries_to_node_views`."""
         removals = (
             self._table.latest_entry_kind[task_ids] == CommandKind.BACKEND_REMOVE.value
         ).nonzero()[0]

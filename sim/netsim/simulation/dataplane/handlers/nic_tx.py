@@ -203,7 +203,7 @@ def admit_skb(run: RunState, skb: Skb, link: LinkTransmitQueue, overhead_bytes: 
         is_admitted = not link.feature_flags & tables.HAS_SHARED_BUFFER and trim_to_fit(
             run, skb, link.buffer_bytes - link.backlog_bytes, link.rate_bps, overhead_bytes
         )
-    if skb.packet_count < packets:  # The tail counts as an skb of its own.
+    if skb.packet_count < packets:  # The tail counts as a separate skb.
         count_arrival_at_resource(run, link.resource_counters_id)
     if skb.packet_count < packets or not is_admitted:
         count_drop_at_resource(run, link.resource_counters_id)

@@ -494,7 +494,7 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
         run.now_ps - attempt.server_arrived_at_ps,
         run.now_ps,
     ):
-        attempt.failure_reason = Reason.LATE_RESPONSE  # Nothing tells the client.
+        attempt.failure_reason = Reason.LATE_RESPONSE  # The client is not notified.
         push_release_worker_operation(run, attempt_id)
         return
     size_bytes = (

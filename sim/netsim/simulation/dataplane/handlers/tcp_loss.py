@@ -1,6 +1,6 @@
 """How a TCP sender reacts to ACKs and to their absence, with SACK and RACK (RFC 8985).
 
-An ACK tells the sender of all that had arrived when it was sent, so it also replaces earlier ACKs
+An ACK covers all data that had arrived when it was sent, so it also replaces earlier ACKs
 that were lost. The sender detects a loss when data sent later is acknowledged. If there is none,
 it sends a tail loss probe, and finally falls back to the retransmission timeout.
 """
@@ -62,7 +62,7 @@ def handle_ack(run: RunState, stream_id: StreamId, ack_sent_ps: Ps) -> None:
 
 
 def acknowledge_arrivals(run: RunState, stream: TcpStream, until_ps: Ps, ack_at_ps: Ps) -> int:
-    """Tell a sender at `ack_at_ps` what had arrived by `until_ps`. Return the number of packets."""
+    """Acknowledge at `ack_at_ps` what had arrived by `until_ps`. Return the number of packets."""
     arrivals, before = stream.unacked_arrivals, stream.in_flight_packets
     has_more = (
         arrivals.head != NULL_ROW_INDEX and run.queue_entries[arrivals.head].first <= until_ps

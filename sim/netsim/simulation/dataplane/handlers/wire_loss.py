@@ -1,4 +1,4 @@
-"""Random loss of single packets. Those between two losses travel on as an skb of their own."""
+"""Random loss of single packets. Those between two losses travel on as a separate skb."""
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.latency_components import COMPONENT_COUNT
