@@ -51,8 +51,8 @@ EXAMPLES = {
     "growth": Example(
         "netsim plan scenarios/capacity/growth.yaml --growth 8%/month",
         "capacity-plan.png",
-        "main",
-        ".topbar, details, footer",
+        "#summary",
+        ".topbar, details, [download]",
     ),
     "quickstart": Example("netsim run scenarios/quickstart.yaml", "first-screen.png"),
 }
