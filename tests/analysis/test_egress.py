@@ -50,3 +50,14 @@ def test_bursts_above_the_resolvers_limit_are_not_blamed_on_the_timeout() -> Non
     summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
 
     assert {each.code for each in (summary.capacity.cause, *summary.causes)} == {"dns"}
+
+
+def test_recommended_max_load_stays_within_the_ports() -> None:
+    """A port is open for 3.03 s and in TIME_WAIT for 60 s."""
+    call, bank = "{to: bank, connection: new}", "{rtt: 30ms, response_time: {constant: 3s}}"
+    values = {"services.web.work.workers": 1000, "load.users.rate": "300/s", "warmup": "4s"}
+    scenario = load({CALL: call, "external.bank": bank, "load.users.connection": "new", **values})
+
+    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+
+    assert summary.recommendations[0].after.rps.value == pytest.approx(28232 / 63.03, rel=0.005)

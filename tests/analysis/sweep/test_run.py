@@ -116,6 +116,17 @@ def test_variant_can_add_an_entry(write_sweep: WriteSweep) -> None:
     assert "+networks.mesh" in error.value.problems[0].help
 
 
+def test_added_entry_cannot_name_a_file_outside_the_repository(
+    write_sweep: WriteSweep, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    (secret := tmp_path_factory.mktemp("elsewhere") / "p.yaml").write_text("MARKER: 1")
+
+    sweep = netsim.sweep(write_sweep(f"variants: {{a: {{+nodes.w: {{profile: '{secret}'}}}}}}"))
+
+    assert sweep.points[0].status == "invalid"
+    assert "MARKER" not in sweep.to_json()
+
+
 def test_output_has_the_findings_and_the_percentile_of_the_threshold(
     write_sweep: WriteSweep,
 ) -> None:

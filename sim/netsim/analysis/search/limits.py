@@ -37,10 +37,10 @@ class Crash(NamedTuple):
 def iter_calculated_crashes(runner: Runner, peak: Experiment) -> Iterator[Crash]:
     """Yield the distinct crashes of one node. Of a large swarm, only the riskiest count."""
     model = runner.models.get(peak.loaded)
-    screener, demand = Screener(model, compute_demand(model)), compute_demand(model)
+    screener = Screener(model, compute_demand(model))
     cases = list_node_failures(model, peak.pilot, with_followers=False)
     left = max(1, runner.effort.ranked_tasks // (len(model.tasks) + len(model.nodes)))
-    if cases[left:] and demand.resources:
+    if cases[left:]:
         risks = {x: screener.predict(x, is_exact=False).screening.utilization for x in cases}
         cases.sort(key=lambda case: (not case.services_only_on_this_node, -risks[case]))
     for case in cases:
@@ -71,6 +71,10 @@ def rank_limits(runner: Runner, found: MaxLoad) -> tuple[ResourceLimit, ...]:
 
 def _iter_limits(runner: Runner, peak: Experiment) -> Iterator[ResourceLimit]:
     model, crashes = runner.models.get(peak.loaded), list(iter_calculated_crashes(runner, peak))
+    # Without a crash of one of its own nodes, the worst case of a group or service is unknown.
+    untested = {*model.scenario.nodes, *model.services}.difference(
+        *((model.nodes[x.case.subject].group, *x.case.description.services) for x in crashes)
+    )
     for key, up in find_saturations(model, model).items():
         after = [
             (x.saturations[key].factor, x.case.subject)
@@ -82,7 +86,7 @@ def _iter_limits(runner: Runner, peak: Experiment) -> Iterator[ResourceLimit]:
             for x in crashes
             if x.saturations is None and _is_lost(model, x.case, up)
         ]
-        factor, node = min(after, default=(None, None))
+        factor, node = min(after) if after and key[1] not in untested else (None, None)
         if up.factor < MAX_LOAD_FACTOR:
             yield ResourceLimit(
                 resource=up.resource,

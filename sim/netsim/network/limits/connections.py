@@ -264,7 +264,11 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
             closed = 0  # No rate of new connections can use up the ports.
         if closed == 0 and keep_alive < MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
             continue
-        used, is_pooled = round(closed * share + keep_alive), keep_alive > closed
+        waiting = 0.0  # An external service can take seconds, and the port is in use meanwhile.
+        if flow and flow.client.connection.kind == "new" and flow.reachability.external:
+            open_s = estimate_handling_ps(model.scenario, flow.client.to.name) / PS_PER_S
+            waiting = demand.new_connections_per_s * open_s / range_count
+        used, is_pooled = round(closed * share + keep_alive + waiting), keep_alive > closed
         owner = f"docker-proxy on {demand.source}" if kind == "proxy" else demand.source
         fix = message("limit.fix_proxy_ports") if kind == "proxy" else None
         yield make_limit(

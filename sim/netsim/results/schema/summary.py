@@ -43,7 +43,7 @@ class ResourceLimit(ResultModel):
     """The multiple of the current request rates that fills it while all nodes are up."""
     node_down_factor: RoundedFloat | None = None
     """The same after the worst crash of one node. It is 0 if the loss of the resource's node is an
-    outage, and null if no surviving swarm uses the resource."""
+    outage, and null if no crash that affects it was calculated."""
     node_down: str | None = None
     """The node of that crash."""
 
