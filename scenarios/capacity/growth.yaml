@@ -3,7 +3,7 @@
 # app nodes remove the first limit. The database has one task, so it needs a larger machine.
 netsim: 1
 name: growth
-duration: 30s
+duration: 20s
 warmup: 5s
 nodes:
   manager: {count: 3, role: manager, machine: hetzner/cx23}
@@ -11,11 +11,11 @@ nodes:
   data: {machine: hetzner/ccx13, labels: {tier: data}}
 services:
   web:
-    replicas: 12
+    replicas: 4
     ports: ["80:8000"]
     placement: {constraints: [node.labels.tier == app]}
-    work: {cpu: {lognormal: {mean: 70ms, cv: 0.7}}, workers: 8}
-    calls: [{to: db, timeout: 2s}]
+    work: {cpu: {lognormal: {mean: 70ms, cv: 0.7}}, workers: 32}
+    calls: [{to: db}]
   db:
     storage: local
     placement: {constraints: [node.labels.tier == data]}
@@ -24,5 +24,4 @@ load:
   guests: {from: outside, to: "web:80", rate: 100/s, timeout: 5s}
   partners: {from: outside, to: "web:80", rate: 20/s, timeout: 5s}
 thresholds:
-  - guests.latency.p95 < 400ms
-  - guests.errors < 0.1%
+  - guests.latency.p95 < 600ms

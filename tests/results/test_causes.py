@@ -99,6 +99,15 @@ def test_causes_that_differ_only_by_node_are_merged() -> None:
     assert {cause.where, *cause.message.params["nodes"]} == {"back-1", "back-2", "back-3"}
 
 
+def test_nodes_that_crash_together_are_one_cause() -> None:
+    web = "{mode: global, ports: ['80:80']}"
+    crash = {"nodes.back": "{count: 5, labels: {rack: a}}", "faults": "[{at: 2s, crash: rack=a}]"}
+
+    (event,) = run_chain(crash | {"services": f"{{web: {web}}}", "outside": "{}"}).failovers
+
+    assert (event.cause.code, event.cause.share) == ("undetected_node", pytest.approx(1, abs=0.05))
+
+
 def test_cpu_shortage_names_the_stolen_share() -> None:
     steal = {"faults": "[{at: 2s, steal: back-1, share: 90%}]", "nodes.back.cores": 1}
 

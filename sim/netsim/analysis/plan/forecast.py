@@ -174,9 +174,9 @@ class Forecaster:
         search = ChangeSearch(
             base.at_load(load).with_changes, effort.max_tries, runner.allow(math.inf)
         )
-        first = next(search.iter_steps(goal), ())
-        changes = first and search.improve(goal, first, effort.max_steps)
-        return first if changes == first else search.prune([], changes) or first
+        start = next(search.iter_steps(goal), ())
+        # Pruning would drop the replicas for new nodes, which only a later month needs.
+        return start and search.improve(goal, start, effort.max_steps)
 
     def _run_months(
         self, base: Experiment, first: int, expected: int, end: int
@@ -266,7 +266,11 @@ class Forecaster:
         The demand model chooses the crash.
         """
         runner, peaks = self.planner.runner, select_held_peaks(found.peaks)
-        crashes = [(x, peak) for peak in peaks for x in iter_calculated_crashes(runner, peak)]
+        crashes = [
+            (x, peak)
+            for peak in peaks
+            for x in iter_calculated_crashes(runner, peak, runner.models.get(peak.loaded))
+        ]
         fatal = tuple(sorted({x.case.subject for x, _ in crashes if x.saturations is None}))
         survived = [pair for pair in crashes if pair[0].factor]
         if (

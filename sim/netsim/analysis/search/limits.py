@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.analysis.experiment.cases import Case, list_node_failures
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failure_matrix.screening import Screener
@@ -34,9 +35,8 @@ class Crash(NamedTuple):
         return min((each.factor for each in self.saturations.values()), default=math.inf)
 
 
-def iter_calculated_crashes(runner: Runner, peak: Experiment) -> Iterator[Crash]:
+def iter_calculated_crashes(runner: Runner, peak: Experiment, model: Model) -> Iterator[Crash]:
     """Yield the distinct crashes of one node. Of a large swarm, only the riskiest count."""
-    model = runner.models.get(peak.loaded)
     screener = Screener(model, compute_demand(model))
     cases = list_node_failures(model, peak.pilot, with_followers=False)
     left = max(1, runner.effort.ranked_tasks // (len(model.tasks) + len(model.nodes)))
@@ -60,7 +60,7 @@ def rank_limits(runner: Runner, found: MaxLoad) -> tuple[ResourceLimit, ...]:
     limits = (
         x
         for peak in select_held_peaks(found.peaks)
-        for x in _iter_limits(runner, peak.at_load(load))
+        for x in _iter_limits(runner, peak.at_load(load), found.evidence.get(load))
     )
     ranked: dict[tuple[str, str], ResourceLimit] = {}
     for each in sorted(limits, key=lambda each: each.factor):
@@ -69,8 +69,17 @@ def rank_limits(runner: Runner, found: MaxLoad) -> tuple[ResourceLimit, ...]:
     return tuple(ranked.values())
 
 
-def _iter_limits(runner: Runner, peak: Experiment) -> Iterator[ResourceLimit]:
-    model, crashes = runner.models.get(peak.loaded), list(iter_calculated_crashes(runner, peak))
+def _iter_limits(
+    runner: Runner, peak: Experiment, known: Evidence | None
+) -> Iterator[ResourceLimit]:
+    # The demand of a simulated model is already calculated, which takes seconds in a large swarm.
+    metrics = (
+        known.metrics
+        if known and known.experiment.peak == peak.peak and not known.experiment.case
+        else None
+    )
+    model = metrics.model if metrics else runner.models.get(peak.loaded)
+    crashes = list(iter_calculated_crashes(runner, peak, model))
     # Without a crash of one of its own nodes, the worst case of a group or service is unknown.
     untested = {*model.scenario.nodes, *model.services}.difference(
         *((model.nodes[x.case.subject].group, *x.case.description.services) for x in crashes)

@@ -98,6 +98,8 @@ def rank_causes(losses: Iterable[Loss]) -> dict[Cause, list[Loss]]:
 
 
 def _identify_apart_from_node(cause: Cause) -> tuple[str, str]:
+    if cause.code == CauseCode.UNDETECTED_NODE:  # Chance decides which balancer loses more.
+        return cause.code, ""
     params = cause.message.params
     is_on_node = cause.where in (params.get("node"), *str(params.get("link")).split("/"))
     return cause.code, cause.message.code if is_on_node else cause.where
