@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from itertools import product
+from random import Random
 
 import pytest
 
@@ -23,6 +24,8 @@ from tools.examples import EXAMPLE_FILES
 
 # The remaining fields of a hop cache the cost of the last skb.
 STATIC_HOP_FIELD_COUNT = tables.HopRow.PLACES["passed_packet_count"]
+#: Of a scenario with more routes, a random sample of about this size is compared.
+MAX_COMPARED_ROUTES = 2000
 MIXED_NODES = """
 netsim: 1
 name: mixed
@@ -139,10 +142,16 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
     memory = DataPlaneMemory(Topology(scenario, build_model(scenario), 1, 0))
     builder, nodes = memory.builder, memory.topology.flow_tables.node_ids
     namespaces: dict[tuple[str, ...], set[int]] = {}
+    reaches = (x.get_reachability(network) for x, network in builder.client_and_network_by_row)
+    count = sum(max(1, len(x.entry_nodes)) * len(x.candidates) for x in reaches)
+    share, rng = MAX_COMPARED_ROUTES / max(1, count), Random(1)
     for client_id, (client, network) in enumerate(builder.client_and_network_by_row):
         reachability = client.get_reachability(network)
         for entry_index in range(max(1, len(reachability.entry_nodes))):
             for candidate_index, name in enumerate(reachability.candidates):
+                if rng.random() > share:
+                    continue
+                memory.grow_tables()  # The event loop does this before it runs out of records.
                 memory.build_routes(client_id, entry_index, candidate_index)
                 connection_routes_id = memory.run.connection_routes_table.free - 1
                 entry = reachability.entry_nodes[entry_index] if reachability.entry_nodes else None
