@@ -63,6 +63,7 @@ kept-beyond-ports:
       limits: {client-ports first -> server: [1500, 1000, risk]}
       failed: {first: {ports_exhausted: 0.25}} # the last 500 of 2,000
   scenario: |
+    start: cold
     duration: 2s
     warmup: 0s
     nodes: {box: {count: 2, role: manager, cores: 8, profile: kernel.yaml}}
@@ -112,6 +113,7 @@ names-outside:
   variants:
     "": {per_s: {fetch: 2560}, limits: {dns-lookups crawler: [1200, 1024, risk]}} # 1,024 lookups of 0.4 s
   scenario: |
+    start: cold
     duration: 4s
     warmup: 2s
     nodes: {box: {role: manager, cores: 16}}
