@@ -1,6 +1,6 @@
 """Compares the speed of netsim and other simulators on the same workloads.
 
-Usage: `python -m benchmarks.compare_simulators [--rounds 2] [--only PREFIX ...] [--write]`
+Usage: `python -m benchmarks.compare_simulators [--rounds 1] [--only PREFIX ...] [--write]`
 
 Each measurement runs in a new process. The rounds are interleaved and the fastest one counts.
 Compare the ratios, because absolute numbers depend on the machine. Simulators that are not
@@ -58,8 +58,8 @@ PEER_CASES = {
         "ns-3": ("ns3", "32 0.02"),
     },
     "Three-tier chain (requests)": {
-        "AsyncFlow, 33 stages": ("asyncflow", "asyncflow_chain.py 2000 4 33"),
-        "AsyncFlow, three servers": ("asyncflow", "asyncflow_chain.py 2000 4 8"),
+        "AsyncFlow, 33 stages": ("asyncflow", "asyncflow_chain.py 2000 5 33"),
+        "AsyncFlow, three servers": ("asyncflow", "asyncflow_chain.py 2000 5 8"),
     },
     "Bulk transfers, 100 hosts (transfers)": {"SimGrid": ("simgrid", "100 10000")},
     "Bulk transfers, 300 hosts (transfers)": {"SimGrid": ("simgrid", "300 15000")},
@@ -189,7 +189,7 @@ def format_timings(timings: TimingTable) -> str:
 def main() -> None:
     """Run the selected benchmarks and print their tables."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=2)
+    parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--write", action="store_true", help="update docs/benchmarks.md")
     parser.add_argument("--only", nargs="+", default=[""], help="prefixes of the benchmarks to run")
     parser.add_argument("--python", action="append", default=[], metavar="MODULE=PATH")
