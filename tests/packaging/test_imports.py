@@ -8,18 +8,16 @@ import shutil
 import subprocess
 import sys
 import tomllib
+from graphlib import TopologicalSorter
 from importlib.metadata import packages_distributions
 from pathlib import Path
 
 import grimp
-import numpy as np
 import pytest
-from scipy.sparse.csgraph import connected_components
 
 from tests.helpers import REPO_ROOT
 
 HEAVY_MODULES = {"pandas", "plotly", "scipy.stats", "matplotlib"}
-MAX_CYCLE_FILES = 10
 #: The extras that add features, as opposed to development tools.
 FEATURE_EXTRAS = ("dask", "parquet", "sensitivity", "serve", "ssh", "traces")
 
@@ -87,22 +85,9 @@ def graph() -> grimp.ImportGraph:
     return grimp.build_graph("netsim", include_external_packages=True, cache_dir=None)
 
 
-@pytest.fixture(scope="module")
-def cycles(graph: grimp.ImportGraph) -> list[list[str]]:
-    """The groups of modules that import each other, directly or indirectly."""
-    modules = np.array(sorted(graph.modules))
-    edges = [np.isin(modules, list(graph.find_modules_directly_imported_by(m))) for m in modules]
-    count, labels = connected_components(np.array(edges), connection="strong")
-    groups = (modules[labels == label].tolist() for label in range(count))
-    return [group for group in groups if len(group) > 1]
-
-
-def test_no_import_cycle_crosses_packages(cycles: list[list[str]]) -> None:
-    assert [c for c in cycles if len({tuple(module.split(".")[:2]) for module in c}) > 1] == []
-
-
-def test_no_import_cycle_exceeds_ten_files(cycles: list[list[str]]) -> None:
-    assert [cycle for cycle in cycles if len(cycle) > MAX_CYCLE_FILES] == []
+def test_no_modules_import_each_other(graph: grimp.ImportGraph) -> None:
+    imports = {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
+    TopologicalSorter(imports).prepare()  # Raises CycleError, which lists the modules.
 
 
 def normalize_name(requirement: str) -> str:
