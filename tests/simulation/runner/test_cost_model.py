@@ -62,8 +62,9 @@ load:
 """
 
 
-def write_large_scenario(nodes: int, runs: int = 1) -> str:
+def write_large_scenario(nodes: int, runs: int = 1, start: str = "steady") -> str:
     return f"""netsim: 1
+start: {start}
 duration: 2s
 warmup: 0s
 runs: {runs}
@@ -169,14 +170,16 @@ def get_memory_error(monkeypatch: pytest.MonkeyPatch, memory: str, text: str, jo
 def test_memory_error_suggests_what_would_fit(
     monkeypatch: pytest.MonkeyPatch, memory: str, nodes: int, jobs: int, suggestion: str
 ) -> None:
-    assert suggestion in get_memory_error(monkeypatch, memory, write_large_scenario(nodes, 8), jobs)
+    assert suggestion in get_memory_error(
+        monkeypatch, memory, write_large_scenario(nodes, 8, "cold"), jobs
+    )
 
 
 def test_suggested_model_size_fits_in_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    error = get_memory_error(monkeypatch, "160MiB", write_large_scenario(1000))
+    error = get_memory_error(monkeypatch, "160MiB", write_large_scenario(1000, start="cold"))
     [nodes] = map(int, re.findall(r"(\d+) nodes", error))
     assert 100 < nodes < 1000
-    assert netsim.run(loads(write_large_scenario(nodes))).manifest.events
+    assert netsim.run(loads(write_large_scenario(nodes, start="cold"))).manifest.events
 
 
 def test_cgroup_limit_caps_available_memory(

@@ -36,6 +36,7 @@ CONTROL_PLANE_WORK_UNIT_NAMES = (
 )
 #: The cost items of simulating traffic event by event.
 TRAFFIC_WORK_UNIT_NAMES = (
+    "passed_backend",
     "simulated_second",
     "request",
     "event",
