@@ -10,6 +10,7 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.cases import list_cases, list_drains, list_zone_failures
+from netsim.analysis.failure_matrix.overload import mark_overload
 from netsim.analysis.failure_matrix.screening import Prediction, Screener
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
@@ -236,3 +237,14 @@ def test_screened_row_passes_only_at_twice_the_interval_of_a_riskier_row(
 
     assert verdict.status == status
     assert verdict.reason is not None
+
+
+@pytest.mark.parametrize(("utilization", "is_in_doubt"), [(0.8, False), (0.95, True)])
+def test_nearly_full_swarm_is_in_doubt_without_a_run_of_its_aftermath(
+    utilization: float, *, is_in_doubt: bool
+) -> None:
+    row = next(x for x in run_without_budget().summary.failure_matrix if x.target == "zone=b")
+    screening = row.screening.model_copy(update={"utilization": utilization})
+    row = row.model_copy(update={"method": "simulated", "screening": screening})
+
+    assert mark_overload(row, loads(ZONES)).may_be_overloaded == is_in_doubt

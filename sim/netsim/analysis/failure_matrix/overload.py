@@ -15,6 +15,10 @@ from netsim.results.thresholds.verdict import combine_statuses
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.schema.root import Scenario
 
+#: From this expected utilization on, uneven balancing can saturate a resource, and its backlog can
+#: grow too slowly to show within seconds.
+NEARLY_FULL = 0.9
+
 
 def mark_overload(row: FailureImpact, scenario: Scenario) -> FailureImpact:
     """Return a simulated row with `is_ongoing` or `may_be_overloaded` set, if either applies."""
@@ -44,5 +48,7 @@ def _judge_aftermath(checks: Sequence[ThresholdResult], scenario: Scenario) -> S
 def _guess(row: FailureImpact) -> Status:
     """Judge a row whose aftermath was not simulated."""
     is_queued = row.outcome_cause is not None and row.outcome_cause.code == CauseCode.BACKLOG
-    is_full = row.kind in ("node", "zone") and row.screening and row.screening.utilization >= 1
+    is_full = (
+        row.kind in ("node", "zone") and row.screening and row.screening.utilization >= NEARLY_FULL
+    )
     return "inconclusive" if is_queued or is_full else "pass"

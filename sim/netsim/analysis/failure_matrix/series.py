@@ -27,6 +27,7 @@ from netsim.analysis.experiment.observation import (
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.experiment.replay import describe_case, list_overrides
 from netsim.analysis.experiment.runner import Runner, judge_as
+from netsim.analysis.failure_matrix.overload import NEARLY_FULL
 from netsim.analysis.failure_matrix.rows import (
     build_failure_matrix_row,
     build_screened_row,
@@ -45,8 +46,6 @@ from netsim.results.schema.thresholds import ThresholdResult
 BASELINE_CHECKS = ("sustained", "connected", "capacity")
 #: The time of the event in the command for a screened case.
 PLANNED_EVENT_AT_S = 5
-#: Closer to saturation, a backlog can grow too slowly to show within seconds.
-MAX_GATED_UTILIZATION = 0.9
 
 
 @dataclass(eq=False)
@@ -96,7 +95,7 @@ class CaseSeries:
             return "outage"
         if "utilization" not in prediction.screening.doubts:
             return "idle"
-        has_room = prediction.screening.utilization < MAX_GATED_UTILIZATION
+        has_room = prediction.screening.utilization < NEARLY_FULL
         return "busy" if has_room and prediction.outcome == "recovered" else "none"
 
     @cached_property

@@ -99,11 +99,10 @@ def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
     node_ports = {
         name for node in trial.model.nodes.values() for name in node.switch_port_names_per_link
     }
-    busiest = next(
-        (name for name in resources.list_by_kind("switch") if name not in node_ports), None
-    )
-    if busiest is None:
+    links = [name for name in resources.list_by_kind("switch") if name not in node_ports]
+    if not links:
         return
+    busiest = resources.measure_busiest(links)
     rates_bps: dict[PathTuple, int] = {}
     if fabric.rate is not None:
         rates_bps["fabric", "rate"] = fabric.rate
@@ -120,8 +119,8 @@ def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
     yield BottleneckCandidate(
         "link",
         "fabric",
-        resource_label(busiest),
-        resources[busiest].utilization.value or 0.0,
+        resource_label(busiest.name),
+        busiest.mean,
         {path: bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK for path, bps in rates_bps.items()},
         changes,
     )
