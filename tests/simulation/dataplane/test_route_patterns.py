@@ -53,7 +53,7 @@ SCENARIO_PATHS = {
         *EXAMPLE_FILES.values(),
         REPO_ROOT / "benchmarks" / "chain.yaml",
     ]
-    if path.stem not in ("address-exhaustion", "mtu-blackhole", "datacenter")
+    if path.stem not in ("address-exhaustion", "mtu-blackhole")
 }
 
 

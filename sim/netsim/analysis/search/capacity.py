@@ -299,7 +299,8 @@ class LoadSearch:
             nearest = max(x for x in self._evidence if x <= crossing)
             spare = to_point_verdict(self._evidence[nearest]).margins.get("capacity", 0.0)
             crossing = min(crossing, nearest / (1 - spare)) if 0 < spare < 1 else crossing
-        is_inside = (bracket.passing_bound or 0) < guess < (bracket.failing_bound or 0)
+        # The ramp is only one run, so it may lower the estimate but not raise it.
+        is_inside = (bracket.passing_bound or 0) < guess < crossing
         return bracket._replace(crossing=math.sqrt(crossing * guess) if is_inside else crossing)
 
     def _discount_chance(self, guess: float) -> float:

@@ -408,7 +408,7 @@ def _describe_row(
         outcome, tone = "partly simulated", "neutral"
     is_crowded = row.imbalance and row.imbalance.utilization_after >= 1 and not row.thresholds
     if row.outcome == "recovered" and (row.may_be_overloaded or is_crowded):
-        outcome, tone = "may stay overloaded", "warn"
+        outcome, tone = "may stay overloaded", "warning"
     if row.method == "screened" and row.outcome != "not_simulated":
         outcome += " (screened)"
     return FailureMatrixRow(
