@@ -217,7 +217,6 @@ class WhatIfSession:
             self._files,
             PlanQuestion(max_load=None, min_nodes=group, n_plus=1),
             thresholds=(),
-            growth=None,
             overrides=build_overrides(self._load_unmodified_scenario(), question.values),
             search=SearchOptions(),
             execution=Execution(),
