@@ -15,6 +15,8 @@ from functools import partial
 from typing import Literal
 
 from netsim.analysis.advice.explain import predict_capacity
+from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import MAX_LOAD_FACTOR, MaxLoad
@@ -235,6 +237,13 @@ def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:
     return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, keep))
 
 
+def _predict_exhaustion(evidence: Evidence) -> float:
+    """Return the load factor at which ports or a conntrack table run out, or infinity."""
+    candidates = trial.bottleneck_candidates if (trial := get_trial(evidence)) else ()
+    usages = (x.utilization for x in candidates if x.cause_code in ("ports", "conntrack"))
+    return min((evidence.experiment.load_factor / x for x in usages if x), default=math.inf)
+
+
 def _simulate_to_refine_max_load(
     runner: Runner, peak: Experiment, scenario: Scenario, predicted: float
 ) -> float:
@@ -253,7 +262,7 @@ def _simulate_to_refine_max_load(
         if not (evidence := runner.decide(variant.at_load(factor))).runs:
             break
         if evidence.leaning != "fail":
-            measured = predict_capacity(evidence) or predicted
+            measured = min(predict_capacity(evidence) or predicted, _predict_exhaustion(evidence))
             return min(measured, MAX_LOAD_EXTRAPOLATION_FACTOR * max(factor, predicted), failing)
         factor, failing = factor / 2, factor
     return min(predicted, failing)

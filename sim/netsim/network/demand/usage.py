@@ -129,7 +129,7 @@ class Usage(Ledger):
         client, policy, senders = flow.client, flow.client.connection, flow.stops[0]
         if policy.kind == "new" or len(flow.message_bytes) == 1:
             return
-        size = policy.size
+        size = policy.max_size
         if isinstance(client, WorkloadSpec):
             size = size if client.client else -(-size // len(senders))
             size, senders = size * len(senders), [str(flow.key_path[1])]

@@ -245,6 +245,12 @@ class ConnectionPolicy(SchemaModel):
         return self.pool or 1
 
     @property
+    def max_size(self) -> int:
+        """The `size` at the highest load, which is larger if the pool grows with the rate."""
+        grows = self.reuse_interval and "pool" not in self.model_fields_set
+        return self.max_pool if grows else self.size
+
+    @property
     def is_pool_assumed(self) -> bool:
         """Whether there is a pool although neither the scenario nor a preset says so."""
         is_given = "pool" in self.model_fields_set or self.max_idle is not None

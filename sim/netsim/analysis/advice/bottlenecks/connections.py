@@ -22,6 +22,7 @@ from netsim.analysis.advice.bottlenecks.timeouts import (
 )
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.client_settings import change_connection
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import (
@@ -87,6 +88,8 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
         pool = load.connection
         demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.size
         demand /= pool.streams
+        if demand < SATURATED_UTILIZATION:  # More load fills it only once it has stopped growing.
+            demand, pool = demand * (pool.size / pool.max_size), pool.replace(pool=pool.max_size)
         description = message("bottleneck.workload_pool", workload=name, size=pool.size)
         candidate = _build_pool_bottleneck_candidate(
             [("load", name, "connection")], pool, description, demand, None
