@@ -339,6 +339,9 @@ class LoadSearch:
         bound = 1 / limiting[0].utilization if limiting else math.inf
         for each in candidates if peak.scaled_share == 1 else ():
             usage = each.utilization * each.is_utilization_analytical_estimate
+            # Users slow down once another resource is full, so more of them use no more ports.
+            if not scaled and usage < min(1.0, trial.max_utilization):
+                continue
             if usage * min(bound, MAX_LOAD_FACTOR) >= SATURATED_UTILIZATION and not _is_fixed(
                 each, peak, trial
             ):
