@@ -203,7 +203,7 @@ class FailureMatrix:
 
     def _list_required(self) -> list[CaseSeries]:
         """Return the worst zone and crash if they are affordable, and the worst update that is."""
-        required, left = [], self._factor * self.runner.effort.required_case_events
+        required, left = list[CaseSeries](), self._factor * self.runner.effort.required_case_events
         kinds = [
             x.case.description.kind for x in self.series if self._is_covered(x.case.description)
         ]
