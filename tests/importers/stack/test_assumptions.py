@@ -275,7 +275,8 @@ def test_range_of_each_input_agrees_with_a_search_at_its_ends() -> None:
     file = DATA / "stack" / "files" / "001.yml"
 
     def summarize(overrides: dict[str, str]) -> Summary:
-        scenario = netsim.load(file, overrides)
+        # New connections would fill the conntrack tables at the best values, which takes minutes.
+        scenario = netsim.load(file, overrides | {"load.users.connection": "{pool: 512}"})
         return netsim.run(scenario, advice="quick", failure_matrix=False).summary
 
     inputs = [each for each in summarize({}).assumptions if each.at_low_per_s]
