@@ -61,6 +61,8 @@ def list_places(scenario: Scenario, code: str) -> Iterable[str]:
         return scenario.sessions
     if code in ("jobs_lost", "slow_redelivery"):
         return [name for name, service in scenario.services.items() if service.consume]
+    if "." in code or code == "stop_grace_period":  # The setting that a phase names.
+        return [*scenario.services]
     return *scenario.services, *scenario.networks, "managers"
 
 

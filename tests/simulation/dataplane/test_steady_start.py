@@ -8,6 +8,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+import netsim
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits.alignment import check_round_robin_alignment
 from netsim.results.records.run_record import RunRecord
@@ -198,3 +200,18 @@ def test_run_warns_if_the_past_is_too_large(
     monkeypatch.setattr(steady_start, "MAX_CLOSED_CONNECTIONS", 60 * 120 // 4)
     (warning,) = simulate(tmp_path, {CONNECTION: "new", "outside.clients": 1}).warnings
     assert warning.params == {"share": 0.25}
+
+
+def test_reused_snat_ports_do_not_fill_the_table_of_a_task() -> None:
+    """Three nodes have fewer ports than the task has entries, so no rate can fill its table."""
+    text = """netsim: 1
+duration: 500ms
+warmup: 0s
+nodes: {node: {role: manager, count: 3}}
+services: {web: {ports: ["80:80"], work: {cpu: 100us}}}
+load: {users: {from: outside, to: "web:80", rate: 3500/s, connection: new}}
+"""
+
+    users = netsim.run(loads(text), runs=3).workload_metrics["users"]
+
+    assert users.latency_s["max"].value < 0.5  # A dropped SYN is repeated after a second.

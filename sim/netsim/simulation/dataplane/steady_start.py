@@ -26,13 +26,14 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand import pools
-from netsim.network.flows import list_weights
+from netsim.network.flows import list_weights, share_by_node
 from netsim.network.limits.alignment import (
     ROUND_ROBINS,
     find_target_that_stays_aligned,
     reuses_tracked_ports,
 )
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
+from netsim.network.limits.connections import SNAT_PORT_COUNT
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.blockages import list_permanent_drop_rules
@@ -52,6 +53,8 @@ from netsim.simulation.dataplane.tables import ClientRow
 UPTIME_S = 86_400
 #: The most closed connections that a run starts with. Each takes about 250 bytes.
 MAX_CLOSED_CONNECTIONS = 2_000_000
+#: More closed connections than this vary too little to fill a table by chance.
+MAX_PRECAUTIONARY_RECORDS = 100_000
 #: A sample of a flow's closed connections has this many records, and this many for each host.
 MIN_RECORDS, MIN_RECORDS_PER_HOST = 2048, 32
 #: Closed connections are replayed in batches of about this size, which fit in the CPU's cache.
@@ -272,6 +275,12 @@ class _Past:
         hosts = np.repeat([*map(self._count_hosts, groups)], lengths)
         entry_counts = np.repeat([*map(self._choose_entry_count, groups, closed)], lengths)
         expected = np.concatenate(closed) / entry_counts
+        # A sample cannot show how a reused port replaces an entry, and would overfill the tables.
+        wraps = np.repeat([*map(self._reuses_snat_ports, groups, closed)], lengths)
+        expected *= ~wraps | (entry_counts == 1)
+        kept = round(float(expected @ entry_counts / np.concatenate(closed).sum()), 6)
+        if not expected.any():
+            return 0.0
         share = min(1.0, MAX_CLOSED_CONNECTIONS / float(expected.sum()))
         steps = math.ceil(share * expected.sum() / BATCH_SIZE)
         step_ps, due = self.hold_ps // steps, self.rng.random(len(expected))
@@ -286,7 +295,13 @@ class _Past:
             order = self.rng.permutation(len(rows))
             rows["at_ps"][order] = self.start_ps - (steps - step) * step_ps + offsets_ps
             self._replay(rows, order)
-        return share
+        return share * kept
+
+    def _reuses_snat_ports(self, group: _PoolGroup, closed: Float64Array) -> bool:
+        """Return whether the closed connections outnumber the ports of their load balancers."""
+        flow = group.load.flow
+        pairs = len(share_by_node(self.topology.model, flow.stops[-2])) * len(flow.stops[-1])
+        return bool(flow.reachability.balancer and closed.sum() > SNAT_PORT_COUNT * pairs)
 
     def _count_hosts(self, group: _PoolGroup) -> int:
         """Return how many addresses take turns to open the connections of one of these pools."""
@@ -304,8 +319,9 @@ class _Past:
         row = self.memory.run.clients[self.memory.builder.client_ids[first]]
         service = self.topology.scenario.services.get(first.target.host)
         per_s = group.connects_per_s.max() / self._count_hosts(group)
+        is_large = closed.sum() > MAX_PRECAUTIONARY_RECORDS
         if (
-            group.load.peak_table_usage > NEAR_LIMIT_USAGE_FRACTION
+            group.load.peak_table_usage > (1 if is_large else NEAR_LIMIT_USAGE_FRACTION)
             or reuses_tracked_ports(per_s, row.socket.ephemeral_port_count)
             or (
                 service and (service.ipvs.scheduler not in ROUND_ROBINS or service.ipvs.persistence)
