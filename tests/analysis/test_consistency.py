@@ -71,7 +71,7 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
         (DEFAULT_CLAIMS, [10, 12, 18, 19]),
         (["queues"], [18]),
         (["failure-matrix"], [10]),
-        (["load-interval", "answers"], [1]),
+        (["load-interval", "answers"], [6]),
     ],
     ids=["default", "queues", "failure-matrix", "sizing"],
 )

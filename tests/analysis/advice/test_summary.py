@@ -218,7 +218,7 @@ class TestLoadGeneratorPool:
 
         summary = run(SMALL, overrides).summary
 
-        assert [cause.code for cause in summary.causes] == ["client_pool", "cpu", "cpu"]
+        assert [cause.code for cause in summary.causes] == ["client_pool", "cpu"]
         assert summary.capacity.cause.code == "cpu"
         assert [list(each.set) for each in summary.recommendations] == [["nodes.worker.cores"]]
 

@@ -89,7 +89,9 @@ def list_overrides(experiment: Experiment, run: CaseRun | None = None) -> dict[s
             points = tuple((time_ps, rps / factor) for time_ps, rps in load.rate.points)
             loads[name] = load.model_copy(update={"rate": replace(load.rate, points=points)})
     values |= iter_overrides(before.workloads, loads, ("load",))
-    values |= iter_overrides(before, built.model_copy(update={"load": before.load}))
+    for path, text in iter_overrides(before, built.model_copy(update={"load": before.load})):
+        # A change inside a section must not outlive the section, as with a settled autoscaler.
+        values = {k: v for k, v in values.items() if not k.startswith(f"{path}.")} | {path: text}
     if "duration" in values:  # The default warm-up depends on it.
         values["warmup"] = format_exact_seconds(built.warmup_ps)
     if "thresholds" in values or experiment.event != "as written":
