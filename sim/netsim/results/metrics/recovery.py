@@ -199,7 +199,9 @@ def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     )
     recovered_ps = swarm_ps
     for begin_ps, end_ps in sorted(outage for each in outages for outage in each):
-        if begin_ps < recovered_ps + RECOVERY_CHECK_WINDOW_PS:
+        # The next event also hits the requests that started shortly before it.
+        is_of_next = end_ps == next_ps and end_ps - begin_ps <= max(x.lead_ps for x in clients)
+        if begin_ps < recovered_ps + RECOVERY_CHECK_WINDOW_PS and not is_of_next:
             recovered_ps = max(recovered_ps, end_ps)
     recovered_s = None if swarm_s is None else float(swarm_s) + (recovered_ps - swarm_ps) / PS_PER_S
     is_blocked = outcome.cause is not None and outcome.cause.code == "blocked"

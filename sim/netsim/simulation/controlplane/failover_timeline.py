@@ -40,6 +40,7 @@ class FailoverRecord:
         is_operation_refused: Whether the operation was refused.
         is_rolled_back: Whether the update failed and was rolled back.
         is_fault_active: Whether the fault has not ended yet.
+        waits_for_fault_end: Whether the fault is known to end, and nothing else repairs it.
         fault_ended_at_ps: When the fault ended.
         cause: Why the operation was refused or rolled back, or what lasting damage it did.
         blocked_traffic_cause: What a firewall rule or a VPN restart drops, if the swarm needs it.
@@ -66,6 +67,7 @@ class FailoverRecord:
     is_operation_refused: bool = False
     is_rolled_back: bool = False
     is_fault_active: bool = False
+    waits_for_fault_end: bool = False
     fault_ended_at_ps: int | None = None
     cause: Cause | None = None
     blocked_traffic_cause: Cause | None = None
@@ -287,6 +289,7 @@ class FailoverTimeline(SwarmComponent):
             if (
                 record.is_awaiting_recovery
                 and not record.is_waiting_for_kv_store
+                and not (record.waits_for_fault_end and record.is_fault_active)
                 and not awaits_gossip
                 and (not record.affected_services or "replaced_s" in reached)
                 and (not record.took_down_leader or "leader_elected_s" in reached)

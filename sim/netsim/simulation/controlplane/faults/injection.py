@@ -222,7 +222,9 @@ class FaultInjector(SwarmComponent):
                 return
             name = self.channel.task_names[task]
         effect = Effect("degrade_task", fault, tasks=hosts or [name])
-        yield from self._hold(effect, self._start_failover_record(fault))
+        record = self._start_failover_record(fault)
+        record.waits_for_fault_end = bool(fault.for_)
+        yield from self._hold(effect, record)
 
     def random(self, fault: FaultSpec) -> SimpyProcessGenerator:
         """Inject repeated failures at random times into the fault's target.
