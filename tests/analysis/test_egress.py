@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from tests.simulation.dataplane.test_connection_lab import DATA, LATE
 from tests.simulation.dataplane.test_external import CALL, load
 
@@ -61,3 +62,54 @@ def test_recommended_max_load_stays_within_the_ports() -> None:
     summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
 
     assert summary.recommendations[0].after.rps.value == pytest.approx(28232 / 63.03, rel=0.005)
+
+
+PAYMENTS = """netsim: 1
+duration: 40s
+runs: 1
+nodes: {m: {role: manager}, w: {count: 2}}
+outside: {load_balancer: {nodes: [m-1]}}
+external: {pay: {rtt: 30ms, response_time: 100ms}}
+services:
+  web:
+    replicas: 2
+    ports: ["80:80"]
+    placement: {constraints: [node.role == worker]}
+    calls: [{to: pay, connection: new, timeout: 900ms}]
+load: {users: {from: outside, to: "web:80", rate: 50/s, timeout: 2s}}
+"""
+
+
+def test_task_on_only_the_ingress_network_resolves_names_through_dockerd() -> None:
+    """Half of the 50 req/s fail until gossip removes the node, after about five seconds."""
+    faults = "[{at: 5s, kill_daemon: w-1, for: 10s}]"
+
+    (event,) = netsim.run(loads(PAYMENTS, overrides={"faults": faults})).failovers
+
+    assert 75 < event.failed_requests < 300
+
+
+def test_first_errors_of_the_next_fault_do_not_prolong_a_recovery() -> None:
+    faults = [
+        {"at": at, "degrade_task": "pay", "errors": "50%", "for": "10s"} for at in ("5s", "23s")
+    ]
+
+    first, _ = netsim.run(loads(PAYMENTS, overrides={"faults": faults})).failovers
+
+    assert first.recovered_s.value == pytest.approx(10, abs=1)
+
+
+def test_keep_alive_is_recommended_for_a_table_that_bursts_fill(tmp_path: Path) -> None:
+    """Two tables of 4,096 entries take 68 connections per second on average."""
+    (profile := tmp_path / "host.yaml").write_text(
+        "name: host\nbase: stock\nkernel: {nf_conntrack_max: 4096}\n"
+    )
+    (file := tmp_path / "shop.yaml").write_text(PAYMENTS)
+    scenario = netsim.load(
+        file, {"nodes.w.profile": profile.name, "load.users.connection": "{pool: 50}"}
+    )
+
+    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+
+    assert summary.capacity.cause.code == "conntrack"
+    assert [*summary.recommendations[0].set] == ["services.web.calls[0].connection"]

@@ -41,6 +41,7 @@ MAX_SIMULTANEOUS_BOTTLENECKS = 4
 BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
     "blocked",
     "engine_defect",
+    "conntrack",
     "rate_limit",
     "cpu",
     "cpu_credits",

@@ -241,6 +241,10 @@ class Model:
 
         Any NAT rule turns tracking on, such as those of the embedded DNS server or the mesh.
         """
+        return self.has_embedded_dns(task)
+
+    def has_embedded_dns(self, task: Task) -> bool:
+        """Return whether dockerd answers a task's lookups. The ingress network is enough."""
         return any(self.networks[name].driver.has_dns for name in task.networks) or any(
             port.mode == "ingress" for port in task.spec.ports if task.service
         )

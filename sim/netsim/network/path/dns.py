@@ -125,8 +125,8 @@ def plan_dns_lookup(
     source, max_records = model.tasks.get(src), load_dns_constants().max_udp_records(name)
     count = len(reachability.candidates)
     if model.scenario.is_external(name):
-        node, networks = (source.node, source.networks) if source else (model.nodes[src], ())
-        has_dns = any(model.networks[network].driver.has_dns for network in networks)
+        node = source.node if source else model.nodes[src]
+        has_dns = source is not None and model.has_embedded_dns(source)
         upstream_ps = _get_resolver_latency_ps(model, node, name)
         return DnsLookup(node.name, has_dns, upstream_ps, max_records, count)
     if source is None or reachability.kind in ("nat", "routed"):

@@ -161,7 +161,7 @@ def explain_point(point: SweepPoint) -> str:
         return render(point.reason)
     sentences = [
         f"{format_threshold(each)} {'fails' if each.status == 'fail' else 'is undecided'}: "
-        f"{format_measured_threshold_value(each)}."
+        f"{format_measured_threshold_value(each).removesuffix('.')}."
         for each in point.unmet
         if each.status == point.result
     ]

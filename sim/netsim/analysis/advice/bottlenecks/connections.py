@@ -261,9 +261,10 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 is_utilization_analytical_estimate=True,
             )
             yield candidate
-            # Bursts exceed a resolver's limit before the mean rate does, and a run shows that.
-            if code == "dns" and any(
-                x.cause.message.code == "impact.resolver_limit"
+            # Bursts exceed a limit before the mean rate does, and a run shows that.
+            if any(
+                (code == "dns" and x.cause.message.code == "impact.resolver_limit")
+                or code == "conntrack" == x.cause.code
                 for run in trial.records
                 for x in run.failures
             ):
