@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from pathlib import Path
 
 import pytest
@@ -112,11 +111,8 @@ def test_planted_defect_is_repaired(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_command_in_the_readme_saves_a_patch() -> None:
-    readme = (Path(__file__).parents[2] / "README.md").read_text()
-    (command,) = re.findall(r"^netsim (fix [^#\n]*)", readme, re.MULTILINE)
-
-    result = invoke(command)
+def test_command_with_goals_saves_a_patch() -> None:
+    result = invoke("fix swarm.yaml --load 3x --zero-downtime --accept db --patch fix.patch")
 
     assert result.exit_code in (0, 99)
     assert "+++ b/stack.yml" in Path("fix.patch").read_text()

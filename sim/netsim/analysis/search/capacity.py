@@ -295,7 +295,9 @@ class LoadSearch:
         """Return a wide bracket with a better crossing than a straight line between its ends."""
         if not (crossing := bracket.crossing):
             return bracket
-        if bracket.limiting_check == "capacity":  # A utilization levels off at 100%.
+        failed = self._evidence.get(bracket.failing_bound or 0)
+        if failed and to_point_verdict(failed).margins.get("capacity", 0.0) < 0:
+            # A utilization levels off at 100%.
             nearest = max(x for x in self._evidence if x <= crossing)
             spare = to_point_verdict(self._evidence[nearest]).margins.get("capacity", 0.0)
             crossing = min(crossing, nearest / (1 - spare)) if 0 < spare < 1 else crossing

@@ -406,8 +406,8 @@ def _describe_row(
     outcome, tone = describe_outcome(row)
     if row.outcome == "unaffected" and {*row.services} & {*result.summary.unreached_services}:
         outcome, tone = "partly simulated", "neutral"
-    is_crowded = row.imbalance and row.imbalance.utilization_after >= 1 and not row.thresholds
-    if row.outcome == "recovered" and (row.may_be_overloaded or is_crowded):
+    is_crowded = row.imbalance and row.imbalance.utilization_after >= 1
+    if row.outcome == "recovered" and not row.thresholds and (row.may_be_overloaded or is_crowded):
         outcome, tone = "may stay overloaded", "warning"
     if row.method == "screened" and row.outcome != "not_simulated":
         outcome += " (screened)"
