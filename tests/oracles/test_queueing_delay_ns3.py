@@ -28,6 +28,7 @@ CASES = {f"{r['control']}-{r['flows']}-{r['rtt_s']}s-{r['buffer_bytes']}B": r fo
 SCENARIO_TEMPLATE = """netsim: 1
 duration: {seconds}s
 warmup: 0s
+start: cold
 nodes:
   a: {{role: manager, cores: 8, profile: zero.yaml, nic: {{rate: {fast}bit, ring: 65536}}}}
   b: {{cores: 8, profile: zero.yaml, nic: {{rate: {rate}bit, ring: 65536}}, labels: {{end: right}}}}

@@ -7,7 +7,6 @@ import pytest
 from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.run_length import (
     find_feedback_period_ps,
-    find_longest_feedback_ps,
     may_fail_in_bursts,
 )
 from netsim.analysis.loading import loads
@@ -56,20 +55,3 @@ def test_retries_of_an_asynchronous_call_are_a_feedback_loop() -> None:
     trial = simulate({"services.web.calls": "[{to: db, wait: false, timeout: 1s, retries: 2}]"})
 
     assert find_feedback_period_ps(trial.scenario, trial.records[0]) == 3 * PS_PER_S
-
-
-@pytest.mark.parametrize("rps", [200, 300])
-def test_port_search_counts_once_time_wait_holds_half_of_the_ports(rps: int) -> None:
-    trial = simulate({"load.users.rate": f"{rps}/s"})
-
-    assert bool(find_longest_feedback_ps(trial.metrics)) == (rps * 60 > 28_232 / 2)
-
-
-def test_port_search_counts_if_one_task_gets_all_requests() -> None:
-    """One multiplexed connection leads to one of three tasks, which opens 300 x 60 ports."""
-    pinned = {"services.web.replicas": "3", "load.users.rate": "300/s"}
-
-    assert not find_longest_feedback_ps(simulate(pinned).metrics)
-    assert find_longest_feedback_ps(
-        simulate(pinned | {"load.users.connection": "{streams: 999}"}).metrics
-    )

@@ -17,7 +17,16 @@ if TYPE_CHECKING:
 #: After this many limits, only the first of each further kind is shown.
 _FIRST_LIMITS_SHOWN = 5
 _LABEL_WIDTH = 22
-_TICKS = (0.01, 0.1, 0.3, 1, 3, 10, 30, 100, 1000)
+#: More ticks than this overlap on a phone.
+_MAX_TICKS = 5
+
+
+def _choose_ticks(low: float, high: float) -> list[float]:
+    """Return round load factors for a logarithmic axis, always including 1."""
+    powers = range(math.floor(math.log10(low)), math.floor(math.log10(high)) + 1)
+    ticks = [x for n in powers for x in (10.0**n, 3 * 10.0**n) if low <= x <= high]
+    step = math.ceil(len(powers) / _MAX_TICKS)
+    return ticks if len(ticks) <= _MAX_TICKS else [10.0**n for n in powers if n % step == 0]
 
 
 def build_limits_chart(limits: Sequence[ResourceLimit]) -> Figure:
@@ -34,13 +43,14 @@ def build_limits_chart(limits: Sequence[ResourceLimit]) -> Figure:
             for x in shown
         ],
     )
+    ticks = _choose_ticks(low, max(factors))
     figure = charts.create_figure(
         100 + 36 * max(3, len(shown)),
         xaxis={
             "type": "log",
             "range": [math.log10(low), math.log10(max(factors))],
-            "tickvals": _TICKS,
-            "ticktext": [f"{x:g}x" for x in _TICKS],
+            "tickvals": ticks,
+            "ticktext": [f"{x:g}x" for x in ticks],
         },
         yaxis={"type": "category", "autorange": "reversed", "showgrid": False},
         margin={"r": 44},

@@ -284,17 +284,20 @@ class _Past:
         share = min(1.0, MAX_CLOSED_CONNECTIONS / float(expected.sum()))
         steps = math.ceil(share * expected.sum() / BATCH_SIZE)
         step_ps, due = self.hold_ps // steps, self.rng.random(len(expected))
+        per_step = share * expected / steps
+        is_regular = np.repeat([x.load.is_regular for x in groups], lengths)
         for step in range(steps):
-            done, due = due.astype(np.int64), due + share * expected / steps
+            done, phase, due = due.astype(np.int64), due % 1, due + per_step
             owners, index = _enumerate_items(due.astype(np.int64) - done)
             rows = np.zeros(len(owners), PastConnection.DTYPE)
             rows["client_id"], rows["request_count"] = client_ids[owners], 1
             rows["entry_count"] = entry_counts[owners]
             rows["number"] = 1 + (done[owners] + index) % hosts[owners]
-            offsets_ps = np.sort(self.rng.integers(step_ps, size=len(rows)))
-            order = self.rng.permutation(len(rows))
-            rows["at_ps"][order] = self.start_ps - (steps - step) * step_ps + offsets_ps
-            self._replay(rows, order)
+            # Ports come free in the rhythm in which they were taken, which sets the search time.
+            even = (index + 1 - phase[owners]) / per_step[owners]
+            offsets = np.where(is_regular[owners], even, self.rng.random(len(rows)))
+            rows["at_ps"] = self.start_ps - (steps - step) * step_ps + offsets * (step_ps - 1)
+            self._replay(rows, offsets.argsort(kind="stable"))
         return share * kept
 
     def _reuses_snat_ports(self, group: _PoolGroup, closed: Float64Array) -> bool:

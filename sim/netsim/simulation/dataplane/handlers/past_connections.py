@@ -50,6 +50,9 @@ from netsim.simulation.dataplane.tables.ids import (
     SlotId,
 )
 
+#: No handshake lasts this long. The bound keeps sums of round trips from overflowing.
+MAX_ROUTE_DELAY_PS = Ps(3600 * PS_PER_S)
+
 
 class PastConnection(Row, line=False):
     """A connection that was opened before the run."""
@@ -194,7 +197,7 @@ def measure_idle_route(run: RunState, route_id: RouteId) -> tuple[Ps, Ps]:
                 packet_ps = max(packet_ps, own_ps)
         else:
             delay_ps += compute_hop_processing_time_ps(run, hop, 0, 1) + hop.interrupt_ps
-    return delay_ps, packet_ps
+    return min(delay_ps, MAX_ROUTE_DELAY_PS), packet_ps
 
 
 def age_socket(socket: TcpSocket, used_ps: Ps, message_packets: int, packet_ps: Ps) -> None:
