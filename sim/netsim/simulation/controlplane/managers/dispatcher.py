@@ -12,8 +12,10 @@ from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.environment import SimpyProcessGenerator
 
-#: The weight of one good or bad experience with a manager (SwarmKit remotes/remotes.go).
-MANAGER_SELECTION_WEIGHT_STEP = 10
+#: The weight of a manager, which one failed session takes away (SwarmKit remotes/remotes.go).
+MANAGER_WEIGHT = 10
+#: Added to each weight, so that the choice is even once all managers have failed (same source).
+MANAGER_SELECTION_BIAS = 0.001
 
 
 @dataclass(eq=False, slots=True)
@@ -28,7 +30,7 @@ class AgentSession:
         connection_generation: Incremented to make the processes of an earlier connection exit.
         is_heartbeat_deadline_watched: Whether a process is waiting for the deadline.
         registration_times_ps: The recent registrations, for rate limiting.
-        manager_preference_weights: The agent's preference for each manager.
+        failed_managers: The managers with which a session has failed since the last registration.
     """
 
     node: int
@@ -38,7 +40,7 @@ class AgentSession:
     connection_generation: int = 0
     is_heartbeat_deadline_watched: bool = False
     registration_times_ps: list[int] = field(default_factory=list)
-    manager_preference_weights: dict[int, float] = field(default_factory=dict)
+    failed_managers: set[int] = field(default_factory=set)
 
 
 class SessionTracker(Protocol):
@@ -146,31 +148,22 @@ class Dispatcher(SwarmComponent):
     def _choose_manager(self, session: AgentSession) -> int:
         """Return the node index of the manager that an agent connects to next.
 
-        A manager node chooses itself. A worker chooses at random, and prefers the managers with
-        which its recent exchanges succeeded (SwarmKit remotes/remotes.go).
+        A manager node chooses itself. A worker chooses at random, among the managers that have not
+        failed it since it last registered, or else among all (SwarmKit remotes/remotes.go).
         """
         if session.node in self.raft.peers:
             return session.node
         managers = list(self.raft.peers)
-        weights = [session.manager_preference_weights.get(manager, 0.0) for manager in managers]
-        lowest = min(weights)
-        weights = [weight - lowest + 1.0 for weight in weights]
+        weights = [
+            MANAGER_SELECTION_BIAS + MANAGER_WEIGHT * (each not in session.failed_managers)
+            for each in managers
+        ]
         draw = self.rng.uniform(self.underlay.names[session.node], "manager", 0, sum(weights))
         for manager, weight in zip(managers, weights, strict=True):
             draw -= weight
             if draw <= 0:
                 return manager
         return managers[-1]
-
-    def _update_manager_selection_weight(self, session: AgentSession, observation: int) -> None:
-        """Adjust how likely an agent is to choose its current manager when it next connects.
-
-        `observation` is positive after a successful exchange and negative after a failed one. The
-        manager's weight moves halfway toward that value.
-        """
-        if session.manager is not None:
-            weight = session.manager_preference_weights.get(session.manager, 0.0)
-            session.manager_preference_weights[session.manager] = 0.5 * weight + 0.5 * observation
 
     def _draw_heartbeat_period_ps(self, node: int) -> int:
         jitter_ps = self.constants.heartbeat_epsilon_ps
@@ -208,7 +201,6 @@ class Dispatcher(SwarmComponent):
                 unreachable_since_ps, wait_ps = self.env.now_ps, self.constants.redial_ps
             elif self.env.now_ps - unreachable_since_ps >= self.constants.rpc_timeout_ps:
                 break
-        self._update_manager_selection_weight(session, -MANAGER_SELECTION_WEIGHT_STEP)
         self._reconnect(session, session.reconnect_backoff_ps)
 
     def _send_heartbeat(self, session: AgentSession) -> Generator[simpy.Event, object, int | None]:
@@ -241,6 +233,8 @@ class Dispatcher(SwarmComponent):
         return period_ps
 
     def _reconnect(self, session: AgentSession, backoff_ps: int) -> None:
+        if session.manager is not None:
+            session.failed_managers.add(session.manager)
         session.manager, session.reconnect_backoff_ps = None, backoff_ps
         session.connection_generation += 1
         self.env.process(
@@ -297,10 +291,10 @@ class Dispatcher(SwarmComponent):
                 or not self.is_connected(node)
                 or self._is_registration_rate_limited(session)
             ):
-                self._update_manager_selection_weight(session, -MANAGER_SELECTION_WEIGHT_STEP)
+                session.failed_managers.add(manager)
                 session.manager = None
                 continue
-            self._update_manager_selection_weight(session, MANAGER_SELECTION_WEIGHT_STEP)
+            session.failed_managers.clear()
             yield self.env.timeout_ps(handshake_ps)
             self.raft.charge("register")
             yield from self.raft.commit()
