@@ -2,8 +2,8 @@
 
 The method is retrospective approximation (Chen and Schmeiser, IIE Transactions 33, 2001). One
 run with a rising load locates the boundary, or else single runs with common random numbers do.
-Plain experiments start there. Only their verdicts, and
- the bound of the demand model, set the confidence interval.
+Plain experiments start there. Only their verdicts, and the bound of the demand model, set the
+confidence interval.
 """
 
 from __future__ import annotations
@@ -449,7 +449,13 @@ class LoadSearch:
             passing = bracket.passing_bound or low
             # A current load that passed must not be called too high.
             return Estimate(max(math.sqrt(low * passing), float(passing >= 1)), low, high)
-        return Estimate(bracket.crossing or min(max(guess, low), high), low, high)
+        value = bracket.crossing or min(max(guess, low), high)
+        return Estimate(value, self._keep_distance(low, value), high)
+
+    def _keep_distance(self, low: float, value: float) -> float:
+        """Return a lower end that other runs can confirm: a pass next to the limit took luck."""
+        is_current_sure = low >= 1 and self._evidence[1.0].status == "pass"
+        return min(low, max(value / math.sqrt(1 + self.tolerance), float(is_current_sure)))
 
 
 def _is_fixed(limit: BottleneckCandidate, peak: Experiment, trial: Trial) -> bool:
