@@ -280,3 +280,13 @@ def test_member_with_slow_link_raises_its_awareness_score_and_recovers() -> None
 )
 def test_push_pull_interval_grows_with_cluster_size(members: int, interval_s: int) -> None:
     assert push_pull_interval_ps(30 * PS_PER_S, members) == interval_s * PS_PER_S
+
+
+def test_few_workers_keep_choosing_a_dead_leader_until_they_are_down() -> None:
+    """The 30 s of grace allow three attempts or more, of which each picks it with at most 1/3."""
+    scenario = scenario_yaml("faults: [{at: 1s, crash: leader}]", workers=50, duration="70s")
+
+    events = [each for run in simulate_runs(scenario, 4) for each in run.timeline]
+
+    down = [each["who"] for each in events if each["what"] == "node down"]
+    assert 4 <= len(down) <= 4 + 2 * 200 / 3**3

@@ -296,13 +296,16 @@ class LoadSearch:
         if not (crossing := bracket.crossing):
             return bracket
         failed = self._evidence.get(bracket.failing_bound or 0)
-        if failed and to_point_verdict(failed).margins.get("capacity", 0.0) < 0:
+        margins = to_point_verdict(failed).margins if failed else {}
+        missed = {name for name, margin in margins.items() if margin < 0}
+        if "capacity" in missed:
             # A utilization levels off at 100%.
             nearest = max(x for x in self._evidence if x <= crossing)
             spare = to_point_verdict(self._evidence[nearest]).margins.get("capacity", 0.0)
             crossing = min(crossing, nearest / (1 - spare)) if 0 < spare < 1 else crossing
-        # The ramp is only one run, so it may lower the estimate but not raise it.
-        is_inside = (bracket.passing_bound or 0) < guess < crossing
+        # The ramp is only one run, so it may lower the estimate but not raise it. Its steps are too
+        # short to say more about a utilization.
+        is_inside = (bracket.passing_bound or 0) < guess < crossing and missed != {"capacity"}
         return bracket._replace(crossing=math.sqrt(crossing * guess) if is_inside else crossing)
 
     def _discount_chance(self, guess: float) -> float:
