@@ -105,3 +105,13 @@ def test_fix_names_what_its_patch_leaves_nearly_full(file: Path) -> None:
     assert {"nodes.box.machine": "hetzner/ccx23"} in [each.set for each in fix.changes]
     (note,) = (each for each in fix.notes if each.code == "fix.next_limit")
     assert note.params["utilization"] == pytest.approx(4.25 * 0.8 / 4, abs=0.01)
+
+
+@pytest.mark.slow
+def test_limit_that_runs_only_warn_of_is_a_risk(file: Path) -> None:
+    overrides = {"load.reads.connection": "{pool: 1500}"}
+
+    plan = netsim.plan(file, growth=(0.08, "month"), overrides=overrides)
+
+    (note,) = (each for each in plan.notes if each.code == "analysis.exceeded_in_month")
+    assert note.params["problem"].code == "limit.open_files"

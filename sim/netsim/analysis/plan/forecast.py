@@ -6,10 +6,12 @@ import json
 import math
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.change import ScenarioChange, can_scale, change_replicas, join_changes
 from netsim.analysis.advice.explain import explain_failure
+from netsim.analysis.advice.slowdowns import explain_bursts
+from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.cases import explain_unsupported
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
@@ -31,10 +33,11 @@ from netsim.analysis.search.root_cause import (
 )
 from netsim.analysis.search.shortfall import Shortfall
 from netsim.core.errors import EngineError
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.core.stats.intervals import Estimate
 from netsim.network.model.entities import Model
+from netsim.results.findings import collect_findings
 
 DEFAULT_MONTHS, MAX_MONTHS = 12, 120
 
@@ -85,6 +88,7 @@ class Forecaster:
     planner: CapacityPlanner
     growth: Growth
     forecast: Forecast | None = None
+    _noted: set[tuple[str, ...]] = field(default_factory=set)
 
     def run(self, base: Experiment, months: int | None) -> None:
         """Plan for some months. The default is a year, and at least up to the first limit."""
@@ -231,6 +235,7 @@ class Forecaster:
             base, first, int(self.growth.count_months(found.sustained) or 0), end
         )
         last = max((month for month, x in runs.items() if x.status == "pass"), default=None)
+        self._note_risks(runs[last or first], last or first)
         factor, price = self._narrow(found.factor, runs), base.system.price
         if (factor.high or math.inf) < (found.factor.low or 0):
             root, limit = None, explain_failure(find_worst(runs.values()))
@@ -255,6 +260,21 @@ class Forecaster:
                 base.at_load(self.growth.compute_factor(last or first)), values
             ),
         )
+
+    def _note_risks(self, evidence: Evidence, month: int) -> None:
+        """Note once what a month's plain run warns of, although it may pass."""
+        if not (trial := get_trial(evidence)):
+            return
+        notes: dict[tuple[str, ...], Message] = {
+            (x.code, *x.subjects): message(
+                "analysis.exceeded_in_month", month=month, problem=x.detail, fix=x.remedy
+            )
+            for x in collect_findings(trial.metrics.measured_model)
+            if x.is_exceeded_limit and evidence.status == "pass"
+        }
+        notes |= {(x.code, str(x.params["service"])): x for x in explain_bursts(trial)}
+        self.planner.notes.extend(note for key, note in notes.items() if key not in self._noted)
+        self._noted.update(notes)
 
     def _convert_to_months(self, factor: Estimate, node: str | None = None) -> Runway:
         value, low, high = map(self.growth.count_months, (factor.value, factor.low, factor.high))

@@ -92,6 +92,7 @@ grown: The answer is for month {{ month }}, when all workloads have grown to {{ 
 all_grow: With --growth, all workloads grow, so --max-load has no effect.
 assumed_forecast: The months depend on values that netsim has assumed. `netsim run` lists them with their effect.
 rebalance: Swarm moves no running task to a new node, so run `docker service update --force` after adding nodes.
+exceeded_in_month: "A calculated limit is exceeded by month {{ month }}. {{ problem }}{% if fix %} {{ fix }}{% endif %}"
 one_group: >-
   Only the {{ group }} nodes were changed. If another group is the limit, use --growth alone or netsim fix, which can
   change several groups.
