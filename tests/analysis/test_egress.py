@@ -8,6 +8,8 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.report.html.network_map import NetworkMap
+from netsim.report.presentation import build_run_view
 from tests.simulation.dataplane.test_connection_lab import DATA, LATE
 from tests.simulation.dataplane.test_external import CALL, load
 
@@ -113,3 +115,16 @@ def test_keep_alive_is_recommended_for_a_table_that_bursts_fill(tmp_path: Path) 
 
     assert summary.capacity.cause.code == "conntrack"
     assert [*summary.recommendations[0].set] == ["services.web.calls[0].connection"]
+
+
+def test_table_that_overflows_below_its_calculated_limit_is_shown_as_full(tmp_path: Path) -> None:
+    """One of the two tasks gets five of the nine connections, and DNS queries need entries too."""
+    (tmp_path / "host.yaml").write_text("name: host\nbase: stock\nkernel: {nf_conntrack_max: 4096}")
+    (file := tmp_path / "shop.yaml").write_text(PAYMENTS.replace("100ms", "1ms"))
+    values = {"nodes.w.profile": "host.yaml", "load.users.connection": "{pool: 9}"}
+
+    result = netsim.run(netsim.load(file, values | {"load.users.rate": "60/s"}), advice="none")
+
+    assert result.bottleneck.utilization.value == pytest.approx(30 * 120 / 4096, abs=0.01)
+    assert "overflowed" in build_run_view(result).bottleneck.detail
+    assert max(node.fullest.utilization for node in NetworkMap(result).nodes.values()) == 1

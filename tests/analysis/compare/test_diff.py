@@ -202,3 +202,11 @@ def test_metric_with_separate_intervals_is_worse_without_being_significant(
 
     assert change.p_adjusted > 0.01
     assert change.verdict == verdict
+
+
+def test_cpu_change_below_one_percentage_point_is_no_regression(baseline: ResultData) -> None:
+    idle = scale_samples(baseline, {"nodes.worker-1.cpu": 0.01})
+
+    comparison = compare_results(idle, scale_samples(idle, {"nodes.worker-1.cpu": 1.2}))
+
+    assert index_changes(comparison)["nodes.worker-*.cpu"].verdict == "same"

@@ -15,6 +15,7 @@ from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.summary import Capacity, Summary
+from tests.analysis.sample_results import scale_samples
 from tests.results.fake_results import make_result
 from tools.consistency.gate import DEPLOYMENTS, try_mutations
 
@@ -175,3 +176,11 @@ def test_gate_tells_harmful_changes_from_harmless_ones() -> None:
     outcomes = try_mutations(DEPLOYMENTS["three-managers"], [*harmful, *harmless])
 
     assert [each.category for each in outcomes] == ["caught"] * 4 + ["passed"] * 2
+
+
+def test_lower_max_load_leads_the_regressions() -> None:
+    after = scale_samples(with_capacity(600, 580, 620), {"workloads.users.latency_s.p99": 3})
+
+    first, second, *_ = compare_results(with_capacity(1000, 950, 1050), after).differences
+
+    assert (first.b, second.metric) == (600, "users.latency.p99")

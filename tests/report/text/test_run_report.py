@@ -13,6 +13,7 @@ from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import build_run_view
 from netsim.report.text.layout import format_table
 from netsim.report.text.markdown import render_run_markdown
+from netsim.report.text.sections import Length, TextSection, TextTable
 from netsim.report.text.terminal import render_run
 from tests.report.text import sample_results as samples
 from tests.report.text.sample_results import make_result, make_threshold
@@ -224,3 +225,10 @@ def test_no_resource_is_named_if_even_the_lowest_load_fails() -> None:
 
 def test_table_narrows_its_gaps_if_that_makes_it_fit() -> None:
     assert len(format_table([("a" * 40, "b" * 40, "c" * 14)])) == 100
+
+
+def test_shown_and_hidden_rows_add_up_to_the_table() -> None:
+    section = TextSection("Matrix", "", [TextTable((), [("row",)] * 10), "one", "two", "three"])
+
+    assert section.shorten(Length(rows=3, paragraphs=1)).scope == "7 more with -v"
+    assert section.shorten(Length(rows=10, paragraphs=1)).scope == "more with -v"

@@ -332,12 +332,14 @@ def _get_change_sort_key(metric: MetricChange) -> tuple[bool, int, int, float, s
     """Return the key that orders the metrics in a comparison report.
 
     Workload metrics come first, then failover times, then utilization. Minor changes come last.
+    The max load leads the metrics with its verdict.
     """
     section = {"failure_matrix": 1, "failover": 1, "nodes": 2, "resources": 2}.get(
         metric.metric.partition(".")[0], 0
     )
     severity = get_args(ChangeVerdict).index(metric.verdict)
-    return is_minor_change(metric), section, severity, -metric.effect_size, metric.metric
+    size = math.inf if metric.metric == MAX_LOAD_METRIC_NAME else metric.effect_size
+    return is_minor_change(metric), section, severity, -size, metric.metric
 
 
 def _list_comparison_caveats(a: ResultData, b: ResultData) -> Iterator[Message]:

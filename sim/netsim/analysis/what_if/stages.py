@@ -14,6 +14,7 @@ from netsim.analysis.run import run
 from netsim.analysis.what_if.controls import InvalidChangeError
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
+from netsim.network.demand import compute_demand
 from netsim.results.result import ResultData
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
@@ -34,14 +35,25 @@ class Action(NamedTuple):
 
 
 def simulate_preview(scenario: Scenario) -> ResultData:
-    """Simulate one short run at the peak load, without faults, thresholds or a capacity search."""
+    """Simulate one short run at the peak load, without faults, thresholds or a capacity search.
+
+    The CPU utilization in `network.hosts` is calculated, as in the estimate of `netsim run`.
+    """
     (peak, *_) = select_held_peaks(Experiment(scenario, thresholds=()).list_peaks())
-    period = fit_period(build_model(peak.loaded), SIM_EVENTS_PER_PREVIEW, MIN_PREVIEW_DURATION_PS)
-    return run(
+    model = build_model(peak.loaded)
+    period = fit_period(model, SIM_EVENTS_PER_PREVIEW, MIN_PREVIEW_DURATION_PS)
+    result = run(
         replace(peak, period=period).build().model_copy(update={"thresholds": ()}),
         runs=1,
         advice="none",
     )
+    # In so short a run, the busiest of many nodes is far above its long-run utilization by chance.
+    demand = {each.name: min(1.0, each.utilization) for each in compute_demand(model).resources}
+    hosts = [
+        x.model_copy(update={"cpu": demand.get(model.nodes[x.node].cpu_resource_name) or x.cpu})
+        for x in result.network.hosts
+    ]
+    return result.model_copy(update={"network": result.network.model_copy(update={"hosts": hosts})})
 
 
 def add_what_if_fault_or_operation(

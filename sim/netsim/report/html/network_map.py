@@ -157,7 +157,9 @@ class NetworkMap:
             name = host.node
             gauges = [Gauge("CPU", host.cpu), Gauge("RX queue", host.rx_queue)]
             if table := nat.get(name):
-                gauges.append(Gauge("conntrack", table.conntrack_entries / table.conntrack_max))
+                # The entries leave out those of DNS queries, which also take up the table.
+                used = table.conntrack_max if table.conntrack_drops else table.conntrack_entries
+                gauges.append(Gauge("conntrack", used / table.conntrack_max))
             yield MapNode(
                 f"n{number}",
                 host,

@@ -134,12 +134,22 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
             service = result.services.get(str(name.params["service"]))
             if service and (throttled := service.throttled.value or 0) >= MIN_THROTTLED_FRACTION:
                 detail = f"throttled in {format_percent(throttled, 2)} of CFS periods at {load}"
-        return KeyFigure("Bottleneck", render(name), detail)
+        return KeyFigure("Bottleneck", render(name), _qualify_table_usage(summary, name, detail))
     always_fails = summary.capacity is not None and summary.capacity.factor.value == 0
     if busiest.resource is None or not result.workload_metrics or always_fails:
         return None
     detail = f"{format_percent(busiest.utilization.value, 2)} utilized"
-    return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
+    name = resource_label(busiest.resource)
+    return KeyFigure("Busiest resource", render(name), _qualify_table_usage(summary, name, detail))
+
+
+def _qualify_table_usage(summary: Summary, resource: Message, detail: str) -> str:
+    """Mark the usage of a conntrack table as a calculated mean, which a run can exceed."""
+    if resource.code != "bottleneck.conntrack" or not detail:
+        return detail
+    if any(each.code == "conntrack" and each.share for each in summary.causes):
+        return f"{detail} if evenly balanced (calculated); the fullest table overflowed"
+    return f"{detail} (calculated)"
 
 
 def list_slowdowns(summary: Summary) -> Iterator[str]:

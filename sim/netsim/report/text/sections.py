@@ -77,17 +77,22 @@ class TextSection(NamedTuple):
     def shorten(self, length: Length) -> TextSection:
         """Return the start of the section, without details. Its scope says what else is missing."""
         kept, hidden, paragraphs = list[SectionContentBlock](), 0, 0
+        hidden_rows = 0
         for block in (each for each in self.blocks if not isinstance(each, Detail)):
             if isinstance(block, TextTable):
                 rows = block.rows[: max(length.rows, block.min_rows)]
-                hidden += len(block.rows) - len(rows)
+                hidden_rows += len(block.rows) - len(rows)
                 kept.append(block._replace(rows=rows))
             elif paragraphs < length.paragraphs or not kept:
                 paragraphs += 1
                 kept.append(block if length.has_diffs else _replace_diffs(block))
             else:
                 hidden += 1
-        scope = "; ".join(filter(None, [self.scope, f"{hidden:,} more with -v" * bool(hidden)]))
+        # Readers add the number to the rows that they see, so it must not include paragraphs.
+        has_table = any(isinstance(each, TextTable) for each in kept)
+        count = hidden_rows if has_table else hidden
+        more = f"{count:,} more with -v" if count else "more with -v" * bool(hidden)
+        scope = "; ".join(filter(None, [self.scope, more]))
         return TextSection(self.title, scope, kept)
 
 

@@ -32,8 +32,13 @@ MAX_POINTS_OVER_TIME = 30
 
 
 def compute_network_metrics(metrics: RunMetrics) -> NetworkMetrics:
-    """Return the load on each device in the run that is most typical for the bottleneck."""
-    index, utilization = 0, None
+    """Return the load on each device in the run that is most typical for the bottleneck.
+
+    For a calculated bottleneck, it is the run with the most drops at full tables.
+    """
+    tables = (run.network.tables.values() if run.network else () for run in metrics.records)
+    drops = [sum(x.table_full_count + x.no_nat_port_count for x in each) for each in tables]
+    index, utilization = drops.index(max(drops)), None
     if (name := metrics.bottleneck.resource) and name in metrics.resources:
         samples = metrics.resources.measure_busiest([name]).samples
         busiest = measure_bottleneck(metrics.resources)

@@ -155,7 +155,10 @@ class NetworkMetrics(ResultModel):
     """The counters of one run. A mean would hide a hot spot that is elsewhere in each run."""
 
     run: int = 1
-    """The run, from 1, in which the bottleneck is closest to its reported utilization."""
+    """The run, from 1, in which the bottleneck is closest to its reported utilization.
+
+    For a calculated limit, the run with the most drops at full tables.
+    """
     bottleneck_utilization: RoundedFloat | None = None
     """The bottleneck's utilization in that run. Null if it is a calculated limit."""
     links: list[LinkMetrics] = []
