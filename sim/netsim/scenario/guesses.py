@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 
 from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.assumptions import Guess
@@ -20,6 +21,8 @@ STOP_VALUES = {
     "drain": ("drain", "never", "0s"),
     "0s": ("0s", "drain"),
 }
+#: Other values for some guesses, each with the index of its guess.
+Choice = tuple[tuple[int, str], ...]
 
 
 def list_guesses(scenario: Scenario, imported: Sequence[Guess]) -> tuple[Guess, ...]:
@@ -39,6 +42,21 @@ def list_guesses(scenario: Scenario, imported: Sequence[Guess]) -> tuple[Guess, 
         for each in {each.paths: each for each in guesses}.values()
         if each.kind not in ("stop", "startup") or each.subject not in unreached
     )
+
+
+def list_choices(guesses: Mapping[int, Guess]) -> list[Choice]:
+    """Return each alternative of some guesses alone, and then choices in which all are wrong.
+
+    As in pairwise testing, any two values of guesses of different kinds then occur together.
+    Guesses of one kind change in step, so that more services need no more combinations.
+    """
+    others = {index: each.values[1:] for index, each in guesses.items() if each.values[1:]}
+    choices: list[Choice] = [((i, value),) for i, values in others.items() for value in values]
+    counts = dict(sorted((guesses[i].kind, len(values)) for i, values in others.items()))
+    for ranks in product(*map(range, counts.values())) if len(others) > 1 else ():
+        rank = dict(zip(counts, ranks, strict=True))
+        choices.append(tuple((i, x[rank[guesses[i].kind] % len(x)]) for i, x in others.items()))
+    return choices
 
 
 def _guess_role(scenario: Scenario, name: str) -> Iterator[Guess]:

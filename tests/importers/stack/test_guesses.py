@@ -144,12 +144,13 @@ def test_goal_that_rests_on_a_guess_passes_only_once_that_is_confirmed(tmp_path:
 
     fix = netsim.fix(stack, zero_downtime=True, overrides=given)
     (deciding,) = fix.goals[1].deciding
-    fact = fix.guesses[deciding.guess]
+    ((index, value),) = deciding.values.items()
+    fact = fix.guesses[index]
     confirmed = netsim.fix(
         stack, zero_downtime=True, overrides=given.with_values(fact.values[0].set)
     )
 
-    assert (fix.status, deciding.value, confirmed.status) == ("inconclusive", "0s", "pass")
+    assert (fix.status, value, confirmed.status) == ("inconclusive", "0s", "pass")
 
 
 @pytest.mark.slow
@@ -172,4 +173,4 @@ def test_missed_goal_gets_the_patch_and_the_fact_that_would_meet_it(tmp_path: Pa
     fix = netsim.fix(stack, zero_downtime=True, overrides=given)
 
     assert fix.status == "fail"
-    assert "drain" in [each.value for each in fix.goals[1].deciding]
+    assert ["drain"] in [[*each.values.values()] for each in fix.goals[1].deciding]

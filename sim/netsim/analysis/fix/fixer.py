@@ -28,6 +28,7 @@ from netsim.analysis.search.harm import Harm
 from netsim.analysis.search.shortfall import Shortfall
 from netsim.core.messages import Message, message
 from netsim.network.model.deployments import LIKELY_SHARE
+from netsim.scenario.guesses import Choice
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.thresholds import parse_thresholds
 
@@ -47,7 +48,7 @@ class Aim:
     `goal` is None if it cannot be simulated, because the swarm fails even without the event.
     `is_out_of_reach` says that it is missed, and that no edit of the files addresses its causes, as
     with the update of a single database task. It is then not simulated again for each change.
-    `alternative` is the index of a guess and the other value that it has in this goal, if any.
+    `alternative` has the guesses that have another value in this goal.
     """
 
     name: GoalName
@@ -56,7 +57,7 @@ class Aim:
     before: GoalFigures
     was_met: bool = False  # When the search last worked on it.
     is_out_of_reach: bool = False
-    alternative: tuple[int, str] | None = None
+    alternative: Choice = ()
 
 
 @dataclass
@@ -69,7 +70,7 @@ class Fixer:
         runner: Decides the experiments.
         on_step: Receives what is being simulated.
         aims: The goals so far, the thresholds first.
-        alternatives: The required goals again, each with another value for one guessed fact.
+        alternatives: The required goals again, each with other values for some guessed facts.
         changes: The changes in the patch.
         seed_offset: That of the latest verification.
     """
@@ -240,13 +241,16 @@ class Fixer:
     def _pursue_alternatives(self) -> None:
         """Add changes with which the required goals hold whichever way the guesses turn out."""
         original = self.patcher.apply(())
+        if original.guesses:
+            self.on_step(message("fix.alternatives"))
         for aim in (each for each in self.aims if each.is_required):
-            for index, value, goal in iter_alternatives(aim.goal, original) if aim.goal else ():
-                self.on_step(message("fix.other_value", subject=original.guesses[index].subject))
-                self.alternatives.append(
-                    replace(aim, goal=goal, is_out_of_reach=False, alternative=(index, value))
-                )
-                self._pursue(self.alternatives[-1])
+            holds = aim.was_met
+            for choice, goal in iter_alternatives(aim.goal, original) if aim.goal else ():
+                # A combination says nothing new about a goal that is already missed.
+                is_moot = len(choice) > 1 and not holds
+                other = replace(aim, goal=goal, is_out_of_reach=is_moot, alternative=choice)
+                self.alternatives.append(other)
+                holds &= not is_moot and self._pursue(other)
 
     def _list_reachable_aims(self) -> list[Aim]:
         aims = (*self.aims, *self.alternatives)

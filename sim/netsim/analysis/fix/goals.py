@@ -32,7 +32,9 @@ from netsim.network.limits.restart_policies import (
     can_drains_use_up_restarts,
     check_restart_attempts,
 )
+from netsim.scenario.assumptions import Guess
 from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.guesses import Choice, list_choices
 from netsim.scenario.schema.root import Scenario
 
 
@@ -80,9 +82,9 @@ def iter_event_goals(
                 yield GoalName(kind="node", target=case.subject), lossless, False
 
 
-def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[int, str, Goal[Any]]]:
-    """Yield the index of each guess that can matter, another value, and the goal with it."""
-    unreached = list_unreached_services(scenario)
+def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[Choice, Goal[Any]]]:
+    """Yield other values for the guesses that can matter, and the goal with them."""
+    unreached, guesses = list_unreached_services(scenario), dict[int, Guess]()
     for index, guess in enumerate(scenario.guesses):
         is_replaced = goal.stopped is None or guess.subject in goal.stopped
         matters = {
@@ -90,10 +92,12 @@ def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[int
             "startup": is_replaced,
             "role": guess.subject not in unreached,
         }
-        for value in guess.values[1:] if matters.get(guess.kind, True) else ():
-            step = message("change.assume", subject=guess.subject)
-            premise = ScenarioChange({}, guess.to_overrides(value), (step,))
-            yield index, value, replace(goal, premises=(premise,))
+        if matters.get(guess.kind, True):
+            guesses[index] = guess
+    for choice in list_choices(guesses):
+        values = {k: v for i, value in choice for k, v in guesses[i].to_overrides(value).items()}
+        premise = ScenarioChange({}, values, (message("change.assume"),))
+        yield choice, replace(goal, premises=(premise,))
 
 
 def _check_restarts(runner: Runner, name: str, base: Experiment, _: StoppingRule) -> list[Evidence]:

@@ -60,16 +60,14 @@ class GoalFigures(AnalysisModel):
 
 
 class Alternative(AnalysisModel):
-    """A goal of the patched files, simulated with another value for one guessed fact.
+    """A goal of the patched files, simulated with other values for some guessed facts.
 
     Attributes:
-        guess: The index of the fact in `FixData.guesses`.
-        value: The other value.
-        after: The figures with it.
+        values: The other values, by the index of the fact in `FixData.guesses`.
+        after: The figures with them.
     """
 
-    guess: int
-    value: str
+    values: dict[int, str]
     after: GoalFigures
 
 
@@ -83,6 +81,7 @@ class GoalResult(GoalName):
         after: The figures of the patched files with new seeds, without the manual steps. Their
             status is "inconclusive" if the goal is met, but not with one of the `alternatives`.
         alternatives: The figures with the other values of the guessed facts that can matter.
+            Combinations follow for as long as the goal holds.
         remedy: What else could meet the goal. It was not simulated.
     """
 

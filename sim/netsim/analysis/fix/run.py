@@ -135,12 +135,13 @@ def _add_checks(goal: GoalResult, evidence: Evidence) -> GoalResult:
 def _describe_goal(fixer: Fixer, aim: Aim) -> GoalResult:
     before, after = fixer.describe_original(aim), fixer.verify(aim)
     patched = fixer.patcher.apply(fixer.changes)
-    alternatives = tuple(
-        Alternative(guess=each.alternative[0], value=each.alternative[1], after=fixer.verify(each))
-        for each in fixer.alternatives
-        if each.alternative and each.name == aim.name
-    )
-    if after.status == "pass" and any(each.after.status != "pass" for each in alternatives):
+    alternatives, holds = list[Alternative](), after.status == "pass"
+    for each in fixer.alternatives:
+        if each.name == aim.name and (holds or len(each.alternative) == 1):
+            figures = fixer.verify(each)
+            alternatives.append(Alternative(values=dict(each.alternative), after=figures))
+            holds &= figures.status == "pass"
+    if after.status == "pass" and not holds:
         after = after.model_copy(
             update={"status": "inconclusive", "reason": message("fix.guessed")}
         )
@@ -149,7 +150,7 @@ def _describe_goal(fixer: Fixer, aim: Aim) -> GoalResult:
         is_required=aim.is_required,
         before=before,
         after=after,
-        alternatives=alternatives,
+        alternatives=tuple(alternatives),
         remedy=_suggest_remedy(aim.name, after, patched) if after.status == "fail" else None,
     )
 

@@ -85,7 +85,7 @@ resolve_again: >-
   resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
   and a variable in proxy_pass)
 proxy_vip: let {{ proxy }} call the VIP of {{ service }} ({{ label }}=true)
-assume: assume another value for {{ subject }}
+assume: assume that a guess is wrong
 start_interval: check the health of {{ service }} every second while it starts
 check_interval: check the health of {{ service }} every {{ period_s | duration }}
 restart_delay: set the restart delay of {{ service }} to {{ period_s | duration }}

@@ -3,7 +3,7 @@ simulating: >-
   Simulating {{ {"thresholds": "the load", "update": "an update of " ~ target, "node": "a crash of " ~ target,
   "n_plus": "node failures", "restarts": "the load"}[kind] }}
 trying: "Trying to {{ change }}"
-other_value: Simulating another value for a guess about {{ subject }}
+alternatives: Simulating the alternatives of the guesses
 verifying: Verifying the patched files with new seeds
 
 # Why a goal has no figures.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from netsim.analysis.fix.result import (
     FixChange,
@@ -154,12 +154,16 @@ def _list_unsolved(fix: FixData) -> Iterator[str]:
 
 
 def _list_deciding_facts(fix: FixData, goal: GoalResult) -> Iterator[str]:
-    for index, deciding in group_by_key((each.guess, each) for each in goal.deciding).items():
-        fact = fix.guesses[index]
-        effects = (f"If {state_fact(fact, x.value)}: {_format_figure(x.after)}." for x in deciding)
-        value = deciding[0].value if goal.after.status == "fail" else fact.values[0].value
-        yield wrap(f"{' '.join(effects)} To confirm that {state_fact(fact, value)}:", "    ")
-        yield _DETAIL_INDENT + format_confirmation(fact, value)
+    def state(values: Mapping[int, str]) -> str:
+        return join_with_conjunction([state_fact(fix.guesses[i], x) for i, x in values.items()])
+
+    for indexes, deciding in group_by_key((tuple(x.values), x) for x in goal.deciding).items():
+        effects = (f"If {state(x.values)}: {_format_figure(x.after)}." for x in deciding)
+        guessed = {index: fix.guesses[index].values[0].value for index in indexes}
+        needed = deciding[0].values if goal.after.status == "fail" else guessed
+        yield wrap(f"{' '.join(effects)} To confirm that {state(needed)}:", "    ")
+        for index, value in needed.items():
+            yield _DETAIL_INDENT + format_confirmation(fix.guesses[index], value)
 
 
 def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
