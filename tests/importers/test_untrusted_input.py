@@ -58,6 +58,24 @@ def test_sweep_cannot_either(keys: str) -> None:
     assert "outside the repository" in " ".join((result.stdout + result.stderr).split())
 
 
+def test_name_is_checked_in_the_form_in_which_it_is_opened() -> None:
+    """Validation turns a line break in a name into a space."""
+    Path("a b.yaml").symlink_to("../secret.csv")
+    Path("s.yaml").write_text('{netsim: 1, nodes: {n: {role: manager, profile: "a\\nb.yaml"}}}')
+
+    result = invoke("check s.yaml")
+
+    assert "outside the repository" in " ".join((result.stdout + result.stderr).split())
+    assert "hunter2" not in result.stdout + result.stderr
+
+
+def test_profile_on_the_command_line_can_be_anywhere() -> None:
+    Path("../p.yaml").write_text("base: stock")
+    Path("s.yaml").write_text(f"{{netsim: 1, {NODES}}}")
+
+    assert invoke("check s.yaml --set nodes.n.profile=../p.yaml").exit_code == 0
+
+
 def test_command_line_can_allow_more() -> None:
     Path("s.yaml").write_text(f"{{netsim: 1, {NODES}, stack: stack.yml, env_file: link.csv}}")
 

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.scenario.loader import IncludedStack, parse_scenario
+from netsim.scenario.named_files import FileScope
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -132,7 +133,7 @@ def loads(
 
 
 def _merge_stack_files(
-    tree: YamlNode, text: str, source: str, problems: list[Problem]
+    tree: YamlNode, text: str, source: str, scope: FileScope, problems: list[Problem]
 ) -> IncludedStack | None:
     """Merge the Docker stack files that a scenario includes into the scenario's YAML tree.
 
@@ -142,4 +143,4 @@ def _merge_stack_files(
         return None
     from netsim.importers.stack.include import merge_stack_into_scenario
 
-    return merge_stack_into_scenario(tree, text, source, problems)
+    return merge_stack_into_scenario(tree, text, source, scope, problems)

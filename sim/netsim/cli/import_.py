@@ -164,9 +164,10 @@ def import_scenario(
 
 def _write_scenario(imported: ImportedStack, file: Path) -> list[str]:
     """Write the scenario and return the parts of the previous file that the user had edited."""
+    from netsim.scenario.named_files import COMMAND_LINE
     from netsim.scenario.yaml_tree import read_text
 
-    previous = read_text(os.fspath(file)) if file.exists() else None
+    previous = read_text(os.fspath(file), COMMAND_LINE) if file.exists() else None
     if previous is not None and "# import: " not in previous:
         raise UsageError(f"{file} exists and was not written by netsim import; choose another name")
     text, edited = imported.to_yaml(os.path.dirname(os.path.abspath(file)), previous)

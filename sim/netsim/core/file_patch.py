@@ -66,7 +66,7 @@ class FilePatch:
             OSError: A file cannot be written.
         """
         for path, text in self.old.items():
-            if not os.path.isfile(path) or read_exact_text(path) != text:
+            if not os.path.isfile(path) or _read_exact_text(path) != text:
                 raise InputFileError(
                     f"{path} has changed since it was read, so no file was written; "
                     "run the command again"
@@ -81,7 +81,7 @@ class FilePatch:
             yield line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
 
 
-def read_exact_text(path: str) -> str:
+def _read_exact_text(path: str) -> str:
     """Read a UTF-8 file with its own line endings and any byte order mark."""
     with open(path, encoding="utf-8", errors="replace", newline="") as file:
         return file.read()

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
+from netsim.scenario.named_files import COMMAND_LINE
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.yaml_tree import read_text
 
@@ -50,7 +51,9 @@ def read_measurements(files_by_network: Mapping[str, Sequence[str]]) -> list[Mea
             try:
                 measurements.append(
                     replace(
-                        _parse(read_text(file, has_colors=True), file), file=file, network=network
+                        _parse(read_text(file, COMMAND_LINE, has_colors=True), file),
+                        file=file,
+                        network=network,
                     )
                 )
             except ScenarioError as error:

@@ -20,6 +20,7 @@ from typing import Any
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_events_per_second
+from netsim.scenario.named_files import FileScope
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
@@ -34,11 +35,14 @@ MAX_CSV_LINES = 100_000
 _TIME_OF_DAY_PATTERN = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
 
 
-def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> tuple[str, dict[PathTuple, float]]:
+def inline_csv_rates(
+    tree: YamlNode, scope: FileScope, problems: list[Problem]
+) -> tuple[str, dict[PathTuple, float]]:
     """Replace each reference to a CSV file in the tree with the file's `[time, rate]` points.
 
     Args:
         tree: The root node, which is modified in place.
+        scope: The files that it may name.
         problems: Receives a problem for each file that is missing or invalid.
 
     Returns:
@@ -54,7 +58,7 @@ def inline_csv_rates(tree: YamlNode, problems: list[Problem]) -> tuple[str, dict
             if node is None or not _is_csv_reference(node):
                 continue
             try:
-                content, speeds[*path, "speed"] = _inline_csv_file(node)
+                content, speeds[*path, "speed"] = _inline_csv_file(node, scope)
                 texts.append(content)
                 continue
             except UnitError as error:
@@ -73,7 +77,7 @@ def _is_csv_reference(node: YamlNode) -> bool:
     return is_file_name or node.get_child("series") is not None
 
 
-def _inline_csv_file(node: YamlNode) -> tuple[str, float]:
+def _inline_csv_file(node: YamlNode, scope: FileScope) -> tuple[str, float]:
     """Replace a YAML node that names a CSV file with the file's `[time, rate]` points.
 
     Returns the text of the file, and the speed of its replay.
@@ -92,7 +96,7 @@ def _inline_csv_file(node: YamlNode) -> tuple[str, float]:
         raise UnitError("BAD_VALUE", expected, found=format_yaml_value(speed))
     if not isinstance(name, str):
         raise UnitError("WRONG_TYPE", "a file name such as day.csv", found=format_yaml_value(name))
-    text = read_text(os.path.join(os.path.dirname(node.file), name))
+    text = read_text(os.path.join(os.path.dirname(node.file), name), scope)
     points = [
         (f"{round(time_ps / speed)}ps", f"{rate}/s") for time_ps, rate in _parse_csv(text, name)
     ]

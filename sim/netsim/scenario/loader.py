@@ -7,7 +7,6 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import chain
 from typing import Any, Literal, Protocol
 
 from pydantic import ValidationError
@@ -28,7 +27,7 @@ from netsim.scenario.load_factor import (
     scale_scenario_load,
 )
 from netsim.scenario.load_series import inline_csv_rates
-from netsim.scenario.named_files import check_named_files
+from netsim.scenario.named_files import FileScope, check_named_files, iter_named_files
 from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
@@ -95,8 +94,10 @@ class IncludedStack(Protocol):
         """
 
 
-#: Merges stack files into a tree, given the tree, the scenario's text, its path and the problems.
-IncludeStackCallback = Callable[[YamlNode, str, str, list[Problem]], IncludedStack | None]
+#: Merges stack files into a tree, given the scenario's text, path, file scope and problems.
+IncludeStackCallback = Callable[
+    [YamlNode, str, str, FileScope, list[Problem]], IncludedStack | None
+]
 
 
 def parse_scenario(
@@ -131,15 +132,16 @@ def parse_scenario(
     tree = parse_yaml(text, file, problems)
     overrides = Overrides.coerce(overrides).convert_to_yaml(problems)
     apply_overrides(tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES), problems)
-    confine = partial(_confine_named_files, tree, source, overrides, given_files, problems)
-    confine([(key,) for key in KEYS_NAMING_INCLUDED_FILES])
-    stack = include(tree, text, source or file, problems) if include else None
+    scope = FileScope(None if source is None else os.path.dirname(source), tuple(given_files))
+    confine = partial(_confine_named_files, tree, overrides, problems)
+    scope = confine(scope, *((key,) for key in KEYS_NAMING_INCLUDED_FILES))
+    stack = include(tree, text, source or file, scope, problems) if include else None
     apply_overrides(
         tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), problems
     )
     stack = stack and stack.update_assumptions(tree, is_load_given=overrides.load_rps is not None)
-    confine([("nodes", "*", "profile"), ("load", "*", "rate")])
-    csv_text, speeds = inline_csv_rates(tree, problems)
+    scope = confine(scope, ("nodes", "*", "profile"), ("load", "*", "rate"))
+    csv_text, speeds = inline_csv_rates(tree, scope, problems)
     replace_hostnames_with_node_names(tree)
     _restore_version_strings(tree)
 
@@ -147,7 +149,7 @@ def parse_scenario(
     if scenario is None or problems:
         problems = list(map(stack.variables.hide_in_problem, problems)) if stack else problems
         raise ScenarioError(_sort_problems(problems, file))
-    scenario._tree, scenario._source = tree, source
+    scenario._tree, scenario._source, scenario._file_scope = tree, source, scope
     scenario = apply_presets(resolve_node_port_targets(scenario))
     scenario = inherit_proxy_sizes(replace_values(scenario, speeds))
     scenario = scenario.with_workloads({k: x.fit_pool_to_rate() for k, x in scenario.load.items()})
@@ -180,26 +182,20 @@ def parse_scenario(
 
 def _confine_named_files(
     tree: YamlNode,
-    source: str | None,
     overrides: Overrides,
-    given_files: Sequence[str],
     problems: list[Problem],
-    patterns: Sequence[tuple[str, ...]],
-) -> None:
-    """Raise `ScenarioError` if a file, and not the command line, names a file that it may not."""
-    if source is None:
-        return
-    folder = os.path.dirname(source)
+    scope: FileScope,
+    *patterns: tuple[str, ...],
+) -> FileScope:
+    """Add the files that options name to `scope`. Raise `ScenarioError` for others outside it."""
     options = {f"--add {path}" for path in overrides.add if path not in overrides.from_file}
     options |= {f"--set {path}" for path in overrides.set if path not in overrides.from_file}
-
-    def is_trusted(node: YamlNode) -> bool:
-        path = os.path.abspath(os.path.join(folder, str(node.value)))
-        return node.file in options or path in map(os.path.abspath, given_files)
-
-    found = [check_named_files(tree, folder, *each, is_trusted=is_trusted) for each in patterns]
-    if refused := list(chain(*found)):
+    named = iter_named_files(tree, scope.folder or "", *patterns)
+    given = (path for _, node, path in named if node.file in options and not scope.contains(path))
+    scope = scope._replace(given=(*scope.given, *given))
+    if refused := list(check_named_files(tree, scope, *patterns)):
         raise ScenarioError([*problems, *refused])
+    return scope
 
 
 def add_event(

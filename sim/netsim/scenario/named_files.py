@@ -1,33 +1,71 @@
-"""Decides which files an input may name, so that a pull request cannot read those of its runner."""
+"""Opens the files that an input names, so that a pull request cannot read those of its runner."""
 
 from __future__ import annotations
 
+import errno
 import os
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
 
 from netsim.core.data_files import load_data_table
-from netsim.scenario.problems import Problem, format_yaml_value
-from netsim.scenario.yaml_tree import YamlNode
+from netsim.scenario.problems import PathTuple, Problem, format_yaml_value
+
+if TYPE_CHECKING:
+    from netsim.scenario.yaml_tree import YamlNode
 
 #: Lists further directories, like `PATH`. `--allow-read` sets it, so that workers inherit it.
 ALLOWED_FOLDERS_VARIABLE = "NETSIM_ALLOW_READ"
+OUTSIDE_REPOSITORY_HELP = "move the file, or run: netsim --allow-read DIRECTORY COMMAND ..."
 
 
-def may_read(path: str, folder: str) -> bool:
-    """Return whether an input in `folder` may name a path, once all links are resolved.
+class OutsideRepositoryError(PermissionError):
+    """An input names a file that is not in its `FileScope`."""
 
-    The path must be in the input's checkout, or in `folder` if there is none. The checkout in which
-    netsim runs and the directories of `--allow-read` are allowed too. `.git` never is.
+
+class FileScope(NamedTuple):
+    """The files that an input may name.
+
+    These are the files in its checkout, or in its directory if there is none. The checkout in which
+    netsim runs and the directories of `--allow-read` count too. `.git` never does.
+
+    Attributes:
+        folder: The directory of the input. None stands for the command line, which has no limits.
+        given: Further paths, which the command line names.
     """
-    with suppress(ValueError, OSError):
-        real = Path(os.path.realpath(path))
-        for root in map(os.path.realpath, filter(None, _iter_roots(folder or "."))):
-            if real.is_relative_to(root):
-                return ".git" not in real.parts
-    return False
+
+    folder: str | None
+    given: tuple[str, ...] = ()
+
+    def contains(self, path: str) -> bool:
+        """Return whether the input may name a path, once all links are resolved."""
+        if self.folder is None:
+            return True
+        with suppress(ValueError, OSError):
+            real = Path(os.path.realpath(path))
+            if str(real) in map(os.path.realpath, self.given):
+                return True
+            for root in map(os.path.realpath, filter(None, _iter_roots(self.folder or "."))):
+                if real.is_relative_to(root):
+                    return ".git" not in real.parts
+        return False
+
+    def read(self, path: str, max_bytes: int = -1) -> bytes:
+        """Return the contents of a file. Every file that an input names is opened here.
+
+        Raises:
+            OutsideRepositoryError: The input may not name the file.
+            OSError: The file cannot be read.
+        """
+        if not self.contains(path):
+            raise OutsideRepositoryError(errno.EACCES, "the file is outside the repository", path)
+        with open(path, "rb") as stream:
+            return stream.read(max_bytes)
+
+
+COMMAND_LINE = FileScope(None)
 
 
 def _iter_roots(folder: str) -> Iterator[str | None]:
@@ -36,24 +74,27 @@ def _iter_roots(folder: str) -> Iterator[str | None]:
     yield from os.environ.get(ALLOWED_FOLDERS_VARIABLE, "").split(os.pathsep)
 
 
-def check_named_files(
-    tree: YamlNode, folder: str, *pattern: str, is_trusted: Callable[[YamlNode], bool] | None = None
-) -> Iterator[Problem]:
-    """Yield a problem for each string at or below a key path that names a forbidden file.
-
-    `is_trusted` recognizes the values that come from the command line.
-    """
-    for start, parent in tree.find_all(*pattern):
+def iter_named_files(
+    tree: YamlNode, folder: str, *patterns: tuple[str, ...]
+) -> Iterator[tuple[PathTuple, YamlNode, str]]:
+    """Yield the key path, the node and the file's path for each string at or below some keys."""
+    for start, parent in (each for pattern in patterns for each in tree.find_all(*pattern)):
         for path, node in parent.iter_leaves():
-            if not isinstance(node.value, str) or (is_trusted and is_trusted(node)):
-                continue
-            # A series in an override is relative to the working directory.
-            is_series = start[-1] == "rate" and node.value.lower().endswith(".csv")
-            base = os.path.dirname(node.file) if is_series or "series" in path else folder
-            if not may_read(os.path.join(base, node.value), folder):
-                text = f"{format_yaml_value(node.value)} is outside the repository"
-                help = "move the file, or run: netsim --allow-read DIRECTORY COMMAND ..."
-                yield tree.create_problem((*start, *path), "OUTSIDE_REPOSITORY", text, help)
+            if isinstance(node.value, str):
+                # A series in an override is relative to the working directory.
+                is_series = start[-1] == "rate" and node.value.lower().endswith(".csv")
+                base = os.path.dirname(node.file) if is_series or "series" in path else folder
+                yield (*start, *path), node, os.path.join(base, node.value)
+
+
+def check_named_files(
+    tree: YamlNode, scope: FileScope, *patterns: tuple[str, ...]
+) -> Iterator[Problem]:
+    """Yield a problem at each name that `scope` would refuse, so that all are reported at once."""
+    for keys, node, path in iter_named_files(tree, scope.folder or "", *patterns):
+        if not scope.contains(path):
+            text = f"{format_yaml_value(node.value)} is outside the repository"
+            yield tree.create_problem(keys, "OUTSIDE_REPOSITORY", text, OUTSIDE_REPOSITORY_HELP)
 
 
 def is_shared_folder(folder: str) -> bool:

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, NoReturn, TypeAlias
 
 import yaml
 
+from netsim.scenario.named_files import OUTSIDE_REPOSITORY_HELP, FileScope, OutsideRepositoryError
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
@@ -230,12 +231,17 @@ def substitute_files(texts: Mapping[str, str]) -> Iterator[None]:
 
 
 def read_text(
-    path: str, on_too_large: Callable[[str, str], None] | None = None, *, has_colors: bool = False
+    path: str,
+    scope: FileScope,
+    on_too_large: Callable[[str, str], None] | None = None,
+    *,
+    has_colors: bool = False,
 ) -> str:
     """Read a UTF-8 text file of at most `MAX_FILE_BYTES`.
 
     Args:
         path: The file to read.
+        scope: That of the input which names it, or `COMMAND_LINE`.
         on_too_large: Receives the start and the path of a larger file, so that it can raise a more
             helpful error than the one about the size.
         has_colors: Whether to remove the color codes of a terminal.
@@ -246,8 +252,11 @@ def read_text(
     if (texts := _SUBSTITUTED_TEXTS.get()) and (real := os.path.realpath(path)) in texts:
         return decode_text(texts[real].encode(), path)
     try:
-        with open(path, "rb") as stream:
-            raw = stream.read(MAX_FILE_BYTES + 1)
+        raw = scope.read(path, MAX_FILE_BYTES + 1)
+    except OutsideRepositoryError as error:
+        _raise_scenario_error(
+            path, "OUTSIDE_REPOSITORY", str(error.strerror), help=OUTSIDE_REPOSITORY_HELP
+        )
     except FileNotFoundError:
         _raise_scenario_error(path, "NO_FILE", "no such file")
     except IsADirectoryError:

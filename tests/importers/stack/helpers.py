@@ -10,6 +10,7 @@ from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.importers.stack.service import StackService
 from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
+from netsim.scenario.named_files import COMMAND_LINE
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.yaml_tree import YamlNode, read_text
@@ -17,7 +18,7 @@ from netsim.scenario.yaml_tree import YamlNode, read_text
 
 def read_stack(paths: list[str], variables: dict[str, str]) -> Stack:
     """Read and merge stack files, with only the given variables set."""
-    return parse_stack([(path, read_text(path)) for path in paths], variables)
+    return parse_stack([(path, read_text(path, COMMAND_LINE)) for path in paths], variables)
 
 
 def list_refusals(stack: Stack) -> list[Finding]:

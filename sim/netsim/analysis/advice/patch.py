@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.loading import loads
-from netsim.core.file_patch import FilePatch, read_exact_text
+from netsim.core.file_patch import FilePatch
 from netsim.core.yaml_edit import YamlEditError, parse_spans, set_value
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER
 from netsim.scenario.overrides import Overrides
@@ -59,7 +59,8 @@ class Patcher:
         own = os.path.realpath(self._source)
         #: The scenario file. None if the scenario was generated for a stack file.
         self._scenario_file = None if own in stack_files else own
-        self.texts = {path: read_exact_text(path) for path in (own, *stack_files)}
+        read = scenario.file_scope.read
+        self.texts = {path: read(path).decode(errors="replace") for path in (own, *stack_files)}
         self._edited: dict[str, EditedFiles] = {repr([]): EditedFiles(self.texts, scenario)}
         self._scenarios: dict[str, Scenario] = {}
 

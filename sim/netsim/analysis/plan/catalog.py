@@ -11,6 +11,7 @@ from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.prices import Price
 from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.named_files import COMMAND_LINE
 from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
@@ -92,7 +93,7 @@ def load_machine_types(
 
 def _read_catalog_file(file: str) -> dict[str, NodeGroup]:
     problems: list[Problem] = []
-    tree, keys = parse_yaml(read_text(file), file, problems), (*MACHINE_KEYS, "nic")
+    tree, keys = parse_yaml(read_text(file, COMMAND_LINE), file, problems), (*MACHINE_KEYS, "nic")
     try:
         specs = TypeAdapter(dict[str, NodeGroup]).validate_python(tree.to_python())
     except ValidationError as error:

@@ -23,7 +23,7 @@ from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
 from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER
 from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.key_paths import select_override_path_problems
-from netsim.scenario.named_files import check_named_files
+from netsim.scenario.named_files import COMMAND_LINE, FileScope, check_named_files
 from netsim.scenario.overrides import Overrides, parse_load_option, to_yaml_text
 from netsim.scenario.problems import (
     PathTuple,
@@ -119,8 +119,9 @@ def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:
     """
     file = os.fspath(path)
     problems: list[Problem] = []
-    tree = parse_yaml(read_text(file), file, problems)
-    if refused := list(check_named_files(tree, os.path.dirname(file), "sweep", "scenario")):
+    tree = parse_yaml(read_text(file, COMMAND_LINE), file, problems)
+    scope = FileScope(os.path.dirname(file))
+    if refused := list(check_named_files(tree, scope, ("sweep", "scenario"))):
         raise ScenarioError([*problems, *refused])
     spec = _SweepReader(tree, problems).read(Path(file).parent)
     if spec is None or problems:

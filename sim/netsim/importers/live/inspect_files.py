@@ -20,6 +20,7 @@ from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.stack.importer import ImportedStack
 from netsim.importers.stack.nodes import parse_cluster_size
+from netsim.scenario.named_files import COMMAND_LINE
 from netsim.scenario.sanitize import sanitize_strings
 from netsim.scenario.yaml_tree import read_text
 
@@ -125,7 +126,7 @@ def _iter_inspect_json_objects(path: Path) -> Iterator[Any]:
 
     The file can hold several JSON lists, or single objects as `--format '{{json .}}'` prints.
     """
-    text = read_text(str(path)).strip()
+    text = read_text(str(path), COMMAND_LINE).strip()
     while text:
         value, end = json.JSONDecoder().raw_decode(text)
         yield from sanitize_strings(value if isinstance(value, list) else [value])

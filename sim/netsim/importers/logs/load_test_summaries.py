@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import io
 import json
 import re
 from collections.abc import Mapping, Sequence
@@ -14,6 +15,7 @@ import numpy as np
 from netsim.importers.logs.columns import RouteNumberByUrlPath
 from netsim.importers.logs.reader import open_log
 from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, redact_rare_url_segments
+from netsim.scenario.named_files import FileScope
 
 #: The names of each latency statistic (in ms) in the output formats of k6 and Locust.
 _K6_LATENCY_KEYS = {
@@ -201,8 +203,9 @@ def read_locust_tables(path: Path) -> Traffic:
     the same directory.
     """
     stem = path.name.removesuffix(".csv").removesuffix("_history")
+    scope = FileScope(str(path.parent), (str(path),))
     stats, history = (
-        _read_csv_rows(path.with_name(f"{stem}{end}")) for end in (".csv", "_history.csv")
+        _read_csv_rows(path.with_name(f"{stem}{end}"), scope) for end in (".csv", "_history.csv")
     )
     values = [item for item in history if item["Name"] == "Aggregated"]
     # With --reset-stats, the totals start again when all users have been spawned.
@@ -287,11 +290,11 @@ def _summarize_locust_routes(
     return dict(sorted(by_route.items(), key=lambda item: -item[1]["share"])[:MAX_REPORTED_ROUTES])
 
 
-def _read_csv_rows(path: Path) -> list[dict[str, str]]:
+def _read_csv_rows(path: Path, scope: FileScope) -> list[dict[str, str]]:
     if not path.exists():
         return []
-    with path.open(newline="", encoding="utf-8-sig") as file:
-        return list(csv.DictReader(file))
+    text = scope.read(str(path)).decode("utf-8-sig")
+    return list(csv.DictReader(io.StringIO(text, newline="")))
 
 
 def _count_arrivals_per_second(

@@ -14,7 +14,12 @@ from typing import Any, NamedTuple
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.scenario.findings import Finding, make_finding
-from netsim.scenario.named_files import find_checkout, is_shared_folder, may_read
+from netsim.scenario.named_files import (
+    FileScope,
+    OutsideRepositoryError,
+    find_checkout,
+    is_shared_folder,
+)
 
 MAX_FILE_BYTES = 500_000
 #: The size of all files that are read from one repository.
@@ -67,7 +72,7 @@ class Repository:
 
     def contains(self, path: str) -> bool:
         """Return whether a path is one that the stack may name."""
-        return self._has_files and may_read(path, self.root)
+        return self._has_files and FileScope(self.root).contains(path)
 
     def is_file(self, path: str) -> bool:
         """Return whether a path is a regular file of the repository."""
@@ -88,12 +93,11 @@ class Repository:
         if not self._has_files or not os.path.isfile(path):  # Opening a pipe would block.
             return None
         name, limit = os.path.basename(path), min(MAX_FILE_BYTES, self._bytes_left)
-        if not self.contains(path):
+        try:
+            raw = FileScope(self.root).read(path, limit + 1)
+        except OutsideRepositoryError:
             self.add_note((path, 0), message("repository.outside", name=name))
             return None
-        try:
-            with open(path, "rb") as stream:
-                raw = stream.read(limit + 1)
         except OSError:
             self.add_note((path, 0), message("repository.unreadable", name=name))
             return None

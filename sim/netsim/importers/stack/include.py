@@ -12,7 +12,7 @@ from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import infer_calls, list_proxies
 from netsim.importers.stack.container_facts import guess_stop_below_parent
 from netsim.importers.stack.finding_log import FindingLog
-from netsim.importers.stack.interpolation import read_env_file
+from netsim.importers.stack.interpolation import parse_env_file
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
@@ -23,6 +23,7 @@ from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.findings import Finding
 from netsim.scenario.guesses import STOP_VALUES
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
+from netsim.scenario.named_files import COMMAND_LINE, FileScope
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
@@ -96,7 +97,7 @@ def _is_overridden(tree: YamlNode, guess: Guess) -> bool:
 
 
 def merge_stack_into_scenario(
-    tree: YamlNode, written: str, source: str, problems: list[Problem]
+    tree: YamlNode, written: str, source: str, scope: FileScope, problems: list[Problem]
 ) -> IncludedStackMetadata:
     """Add the services and networks of a scenario's stack files to its tree.
 
@@ -104,6 +105,7 @@ def merge_stack_into_scenario(
         tree: The scenario. It is modified in place, and its own settings take precedence.
         written: The text of the scenario, whose comments mark the assumptions.
         source: The path of the scenario. Stack files are found relative to it.
+        scope: The files that it may name.
         problems: Receives the errors if a stack file cannot be read.
     """
     assumptions, guesses = parse_assumptions(written, tree), tuple(parse_guesses(written, tree))
@@ -111,7 +113,7 @@ def merge_stack_into_scenario(
         if isinstance(image.value, str):  # `--set` can then confirm a guess about the image.
             image.value = {"name": image.to_entry(image.value)}
     try:
-        stack = _read_included_stack(tree, source)
+        stack = _read_included_stack(tree, source, scope)
     except ScenarioError as error:
         problems += error.problems
         return IncludedStackMetadata()
@@ -142,7 +144,7 @@ def merge_stack_into_scenario(
         collect_findings(replace(stack, ignore_rules=all_rules), infer_calls(stack), findings)
     )
     return IncludedStackMetadata(
-        "".join([*map(read_text, stack.files), *settings]),
+        "".join([*(read_text(path, scope) for path in stack.files), *settings]),
         summary,
         assumptions,
         stack.files,
@@ -157,41 +159,43 @@ def read_scenario_stack(scenario: Scenario) -> Stack | None:
     """Read the stack that a scenario refers to. Return None if it refers to none."""
     if scenario._tree is None or scenario.source is None:
         return None
-    return _read_included_stack(scenario._tree, scenario.source)
+    return _read_included_stack(scenario._tree, scenario.source, scenario.file_scope)
 
 
-def _read_included_stack(tree: YamlNode, source: str) -> Stack | None:
+def _read_included_stack(tree: YamlNode, source: str, scope: FileScope) -> Stack | None:
     """Read the files that the `stack` key of the scenario at the path `source` names, if any."""
     folder, node = os.path.dirname(source), tree.get_child("stack")
     stacks = {name: node.get_child(name) for name in get_mapping_entries(node) if node}
     stacks = stacks or {"": node}
     files = {name: paths for name, each in stacks.items() if (paths := _list_paths(each, folder))}
-    return _read_stacks(files, _list_paths(tree.get_child("env_file"), folder)) if files else None
+    env_files = _list_paths(tree.get_child("env_file"), folder)
+    return _read_stacks(files, env_files, scope) if files else None
 
 
-def _read_stacks(files_by_stack: dict[str, list[str]], env_files: list[str]) -> Stack:
+def _read_stacks(
+    files_by_stack: dict[str, list[str]], env_files: list[str], scope: FileScope
+) -> Stack:
     """Read the files of one or more Docker stacks, and combine them into one `Stack`.
 
     `files_by_stack` maps each stack's name to its files. A single unnamed stack has the key "".
     """
     texts = {
-        name: [(p, read_scenario_or_stack_file(p)) for p in paths]
+        name: [(p, read_scenario_or_stack_file(p, scope)) for p in paths]
         for name, paths in files_by_stack.items()
     }
-    variables = read_environment_variables(env_files)
+    variables = read_environment_variables(env_files, scope)
     stacks = {name: parse_stack(each, variables) for name, each in texts.items()}
     return stacks[""] if "" in stacks else combine_stacks(stacks)
 
 
-def read_environment_variables(files: list[str]) -> dict[str, str]:
+def read_environment_variables(files: list[str], scope: FileScope) -> dict[str, str]:
     """Return the variables of the given env files, merged with the process environment.
 
     If a variable is set in both places, the process environment wins.
     """
     values: dict[str, str] = {}
     for path in files:
-        read_text(path)  # Raises if the file is missing, which `env_file` would ignore.
-        values |= read_env_file(path)
+        values |= parse_env_file(read_text(path, scope))
     return values | dict(os.environ)
 
 
@@ -212,7 +216,7 @@ def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:
         file = files_by_stack[""][0]
         text = f"other files have a stack name, so this one needs one too, as in NAME={file}"
         raise ScenarioError([Problem(file, 0, 0, "MISSING", "", text)])
-    return _read_stacks(files_by_stack, env_files)
+    return _read_stacks(files_by_stack, env_files, COMMAND_LINE)
 
 
 def _list_paths(node: YamlNode | None, folder: str) -> list[str]:

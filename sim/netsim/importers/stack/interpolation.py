@@ -16,7 +16,7 @@ from typing import Any
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
-from netsim.scenario.named_files import may_read
+from netsim.scenario.named_files import FileScope
 from netsim.scenario.problems import PathTuple, ScenarioError
 from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
@@ -197,22 +197,17 @@ def _insert_placeholder(text: str, path: PathTuple, variable: str) -> str | None
 
 
 def read_dotenv(folder: str) -> dict[str, str]:
-    """Read the `.env` file in a directory, unless it is a link that leaves the repository."""
-    return read_env_file(path) if may_read(path := os.path.join(folder, ".env"), folder) else {}
-
-
-def read_env_file(path: str) -> dict[str, str]:
-    """Read the `NAME=VALUE` lines of an env file into a dictionary.
-
-    A leading `export` and quotes around a value are removed. The result is empty if the file cannot
-    be read.
-    """
-    variables = dict[str, str]()
+    """Read the `.env` file in a directory. The result is empty if it cannot be read."""
     try:
-        lines = read_text(path).splitlines()
+        return parse_env_file(read_text(os.path.join(folder, ".env"), FileScope(folder)))
     except ScenarioError:
-        return variables
-    for line in lines:
+        return {}
+
+
+def parse_env_file(text: str) -> dict[str, str]:
+    """Parse `NAME=VALUE` lines. A leading `export` and quotes around a value are removed."""
+    variables = dict[str, str]()
+    for line in text.splitlines():
         name, equals, value = line.strip().removeprefix("export ").partition("=")
         if equals and not name.startswith("#"):
             quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "'\""

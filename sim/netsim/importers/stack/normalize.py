@@ -17,7 +17,7 @@ from netsim.core.messages import message
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import format_scalar, parse_memory_bytes
-from netsim.scenario.named_files import may_read
+from netsim.scenario.named_files import FileScope
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 
@@ -175,13 +175,13 @@ class ServiceSyntaxNormalizer:
 
     def _read_env_file(self, name: YamlNode) -> dict[str, YamlEntry]:
         path = os.path.join(self.folder, os.path.expanduser(str(name.value)))
-        if os.path.exists(path) and not may_read(path, self.folder):
-            detail = message("repository.outside", name=os.path.basename(path))
-            self.findings.add("unread-file", name, detail)
-            return {}
         try:
-            text = read_text(path)
-        except ScenarioError:
+            text = read_text(path, FileScope(self.folder))
+        except ScenarioError as error:
+            if error.problems[0].code == "OUTSIDE_REPOSITORY" and os.path.exists(path):
+                detail = message("repository.outside", name=os.path.basename(path))
+                self.findings.add("unread-file", name, detail)
+                return {}
             detail = message(
                 "stack.missing_file", path=str(name.value), kind="the key", name="env_file"
             )

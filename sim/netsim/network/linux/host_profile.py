@@ -23,6 +23,7 @@ from netsim.network.linux.sysctl import (
     load_default_kernel_settings,
     parse_kernel_version,
 )
+from netsim.scenario.named_files import COMMAND_LINE, FileScope
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
@@ -144,7 +145,10 @@ CpuScaling = Callable[[HostProfile], HostProfile]
 
 
 def load_profile(
-    name: str, base_dir: str | os.PathLike[str] = ".", scale: CpuScaling | None = None
+    name: str,
+    base_dir: str | os.PathLike[str] = ".",
+    scale: CpuScaling | None = None,
+    scope: FileScope = COMMAND_LINE,
 ) -> HostProfile:
     """Load a host profile (packet CPU costs and kernel settings) by built-in name or from a file.
 
@@ -153,6 +157,7 @@ def load_profile(
         base_dir: The directory that a relative path starts from.
         scale: Applies to "stock" and "tuned", also as the base of a file. The values in a file
             describe the real CPU, so they are not scaled.
+        scope: The files that `name` may refer to.
 
     Raises:
         ScenarioError: The profile does not exist or is invalid. The exception lists the problems.
@@ -165,7 +170,7 @@ def load_profile(
         help = suggest_valid_names(name, BUILT_IN_PROFILES, "profiles")
         problem = "it is not a built-in profile (stock, tuned or lab) or a YAML file"
         raise ScenarioError([Problem(path, 0, 0, "UNKNOWN_PROFILE", "", problem, help)])
-    return _parse_profile(read_text(path), path, scale)
+    return _parse_profile(read_text(path, scope), path, scale)
 
 
 @cache

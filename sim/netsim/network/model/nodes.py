@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import replace
 from functools import partial
 
@@ -27,6 +26,7 @@ from netsim.network.linux.sysctl import (
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_rack_and_site_labels
 from netsim.network.model.problems import ModelProblems
+from netsim.scenario.named_files import FileScope
 from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
@@ -35,7 +35,6 @@ from netsim.scenario.vpns import VpnImplementation, load_vpns
 
 def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmNode]:
     """Create all nodes, by name, in the order of the scenario."""
-    base_dir = os.path.dirname(scenario.source) if scenario.source else ""
     profiles: dict[tuple[str, str | None], HostProfile | None] = {}
     nodes: dict[str, SwarmNode] = {}
     hypervisor_by_node = scenario.map_nodes_to_hypervisors()
@@ -44,7 +43,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
     for group, spec in scenario.nodes.items():
         kind = spec.profile, spec.cpu_model
         if kind not in profiles:
-            profiles[kind] = _load_group_profile(*kind, base_dir or ".", group, problems)
+            profiles[kind] = _load_group_profile(*kind, scenario.file_scope, group, problems)
         profile = profiles[kind]
         if profile is None:
             continue
@@ -127,7 +126,7 @@ def _as_virtual_nic(nic: NicSpec) -> NicSpec:
 
 
 def _load_group_profile(
-    name: str, cpu_model: str | None, base_dir: str, group: str, problems: ModelProblems
+    name: str, cpu_model: str | None, scope: FileScope, group: str, problems: ModelProblems
 ) -> HostProfile | None:
     """Load the host profile (CPU costs and kernel settings) that a node group names.
 
@@ -135,7 +134,7 @@ def _load_group_profile(
     """
     scale = partial(scale_to_cpu_generation, generation=cpu_model) if cpu_model else None
     try:
-        return load_profile(name, base_dir, scale)
+        return load_profile(name, scope.folder or ".", scale, scope)
     except ScenarioError as error:
         for problem in error.problems:
             if problem.line:  # It has a position in the profile file.

@@ -14,6 +14,7 @@ from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.engine_versions import get_default_release, list_releases
 from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule
+from netsim.scenario.named_files import COMMAND_LINE, FileScope
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.events import OperationSpec
@@ -221,6 +222,7 @@ class Scenario(SchemaModel):
         description="Findings to silence.",
     )
 
+    _file_scope: FileScope = PrivateAttr(default=COMMAND_LINE)
     _source: str | None = PrivateAttr(default=None)
     _merged_files: tuple[str, ...] = PrivateAttr(default=())
     _sha256: str = PrivateAttr(default="")
@@ -248,6 +250,11 @@ class Scenario(SchemaModel):
     def source(self) -> str | None:
         """The path of the scenario file, or None if the scenario was not read from a file."""
         return self._source
+
+    @property
+    def file_scope(self) -> FileScope:
+        """The files that the scenario may name."""
+        return self._file_scope
 
     @property
     def merged_files(self) -> tuple[str, ...]:

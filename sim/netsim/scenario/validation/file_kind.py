@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from netsim.scenario.named_files import COMMAND_LINE, FileScope
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.yaml_tree import read_text
 
@@ -95,14 +96,14 @@ def reject_non_scenario_file(text: str, file: str) -> None:
             raise ScenarioError([Problem(file, 1, 1, "WRONG_FILE_TYPE", "", reason, help)])
 
 
-def read_scenario_or_stack_file(path: str) -> str:
+def read_scenario_or_stack_file(path: str, scope: FileScope = COMMAND_LINE) -> str:
     """Return the text of a file that should be a scenario or a stack file.
 
     Raises:
         ScenarioError: The file cannot be read. If it is too large and of a well-known other kind,
             such as an HTML report, the problem names the kind instead of the size.
     """
-    return read_text(path, on_too_large=_reject_large_file_of_other_kind)
+    return read_text(path, scope, on_too_large=_reject_large_file_of_other_kind)
 
 
 def _reject_large_file_of_other_kind(text: str, file: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from contextlib import suppress
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
@@ -25,6 +26,7 @@ def hash_profile_files(scenario: Scenario) -> str:
     digest = hashlib.blake2b(digest_size=16)
     directory = Path(scenario.source).parent if scenario.source else Path()
     for profile in sorted({group.profile for group in scenario.nodes.values()}):
-        if profile.endswith((".yaml", ".yml")) and (directory / profile).is_file():
-            digest.update(profile.encode() + b"\0" + (directory / profile).read_bytes())
+        if (path := directory / profile).is_file():
+            with suppress(OSError):  # Building the model reports it.
+                digest.update(profile.encode() + b"\0" + scenario.file_scope.read(str(path)))
     return digest.hexdigest()
