@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.scenario.schema.services import Healthcheck
+from netsim.scenario.health_commands import redact_health_command
+from netsim.scenario.schema.services import Healthcheck, ServiceSpec
 
 
 @pytest.mark.parametrize(
@@ -58,5 +59,23 @@ def test_a_stack_file_keeps_the_kind_of_command_but_not_its_text(tmp_path: Path)
     checks = {name: each.healthcheck for name, each in netsim.load(stack).services.items()}
     assert {name: check and (check.is_request, check.test) for name, check in checks.items()} == {
         "web": (True, None),
-        "jobs": (False, None),
+        "jobs": (False, "true"),
     }
+
+
+@pytest.mark.parametrize(
+    ("test", "waits"),
+    [
+        ("true", False),
+        (["CMD", "pidof", "nginx"], False),
+        ("ps aux | grep java || exit 1", False),
+        ("pgrep java && test -f /tmp/ready", True),
+        ("echo > /dev/tcp/localhost/80", True),
+        ("echo ruok | nc localhost 2181", True),
+        ("./check.sh", True),
+    ],
+)
+def test_only_some_commands_wait_for_the_startup(test: str | list[str], *, waits: bool) -> None:
+    for each in (test, redact_health_command((test,) if isinstance(test, str) else tuple(test))):
+        spec = ServiceSpec.model_validate({"healthcheck": {"test": each}})
+        assert bool(spec.readiness_check) == waits

@@ -84,7 +84,7 @@ def generate_problem(seed: int) -> Problem:
         name: {
             "image": f"example/{name}:1",
             "command": f"gunicorn app:app -b :8000 --workers 2 --threads {rng.choice([8, 16])}",
-            "healthcheck": {"test": "true", "interval": "2s", "start_period": "10s"},
+            "healthcheck": {"test": "test -f ready", "interval": "2s", "start_period": "10s"},
             "deploy": {"replicas": rng.randint(2, 3)},
         }
         for name in APPLICATIONS

@@ -123,7 +123,7 @@ class Deployment:
             "work": {"cpu": cpu, "io_wait": "30ms", "workers": self.threads},
         }
         if self.has_healthcheck:
-            app["healthcheck"] = {"test": "true", "interval": "2s", "start_period": "20s"}
+            app["healthcheck"] = {"test": "test -f ready", "interval": "2s", "start_period": "20s"}
         services = {self.service: app}
         if self.has_cache:
             app["calls"] = [{"to": "cache", "timeout": "500ms"}]

@@ -2,8 +2,9 @@
 # expression that must match whole words of the command.
 #
 # A command that matches `calls_service` sends a request. Otherwise, it does not if each of its parts
-# (separated by ;, &&, || or |) starts with an entry of `local`. Any other command, such as a script,
-# is assumed to send a request.
+# (separated by ;, &&, || or |) starts with an entry of `local` or `liveness`. Any other command, such
+# as a script, is assumed to send a request. If each of its pipelines starts with an entry of `liveness`,
+# it passes as soon as the process exists.
 calls_service:
   source: the manuals of the clients. Each waits for a reply from the server process
   confidence: high
@@ -19,7 +20,11 @@ local:
   source: the manuals of the commands. The kernel completes a TCP handshake without the server process
   confidence: high
   patterns:
-    - "true|false|exit|echo|:|NONE"
     - test|\[\[?|stat|ls|cat|find|touch|grep|egrep|wc|awk|head|tail|date
-    - pgrep|pidof|ps|kill -0|killall -0|pkill -0
     - netstat|ss|(?:nc|ncat) (?:\S+ )*-\w*z\w*|(?:exec )?\d*[<>]+ ?/dev/tcp/\S+
+liveness:
+  source: the manuals of the commands. They look at the process table, or at nothing
+  confidence: high
+  patterns:
+    - "true|false|exit|echo|:|NONE"
+    - pgrep|pidof|ps|kill -0|killall -0|pkill -0

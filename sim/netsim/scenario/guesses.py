@@ -79,8 +79,8 @@ def _guess_stop_and_startup(scenario: Scenario, name: str) -> Iterator[Guess]:
     if "shutdown_time" not in written and program.is_stop_guessed(spec.software_options):
         value = {None: "never", 0: "0s"}.get(spec.image.shutdown_time, "drain")
         yield Guess("stop", ((*path, "shutdown_time"),), STOP_VALUES[value])
-    # With a health check, a slower start only delays the task's first request.
-    is_known = spec.enabled_healthcheck or written.keys() & {"startup_time", "startup_cpu"}
+    # With a readiness check, a slower start only delays the task's first request.
+    is_known = spec.readiness_check or written.keys() & {"startup_time", "startup_cpu"}
     if not (is_known or program.is_stateful or spec.consume):
         slow_ps = estimate_startup_ps(spec) + parse_duration(program.facts["slow_startup"]["value"])
         values = map(format_exact_duration, (estimate_startup_ps(spec), slow_ps))

@@ -1,4 +1,4 @@
-"""Decides from the command of a health check whether it sends a request to the service."""
+"""Decides from the command of a health check what it needs from the service."""
 
 from __future__ import annotations
 
@@ -18,9 +18,31 @@ def health_command_sends_request(test: str | tuple[str, ...]) -> bool:
     `data/health_commands.yaml` has the rules. An unknown command is assumed to need one.
     """
     command = test if isinstance(test, str) else " ".join(test)
-    rules = load_data_table("health_commands.yaml")
-    clients, local = ("|".join(rules[kind]["patterns"]) for kind in ("calls_service", "local"))
-    if re.search(rf"(?<![\w-])(?:{clients})(?![\w.-])", command):
+    if re.search(rf"(?<![\w-])(?:{_join_patterns('calls_service')})(?![\w.-])", command):
         return True
-    parts = filter(str.strip, re.split(r";|&&|\|\|?", command))
-    return not all(re.match(rf"{_PREFIX}(?:{local})(?![\w./-])", part) for part in parts)
+    return not _all_start_with(re.split(r";|&&|\|\|?", command), "local", "liveness")
+
+
+@cache
+def health_command_awaits_startup(test: str | tuple[str, ...]) -> bool:
+    """Return whether a health check's `test` fails while the program starts. `pgrep` does not."""
+    command = test if isinstance(test, str) else " ".join(test)
+    is_liveness = _all_start_with(re.split(r";|&&|\|\|", command), "liveness")
+    return not is_liveness or "/dev/tcp/" in command or health_command_sends_request(test)
+
+
+def redact_health_command(test: tuple[str, ...]) -> str:
+    """Return a word that is modeled like a health check's `test`, which can contain a password."""
+    if health_command_sends_request(test):
+        return "check"
+    return "test" if health_command_awaits_startup(test) else "true"
+
+
+def _all_start_with(commands: list[str], *kinds: str) -> bool:
+    pattern = rf"{_PREFIX}(?:{_join_patterns(*kinds)})(?![\w./-])"
+    return all(re.match(pattern, each) for each in commands if each.strip())
+
+
+def _join_patterns(*kinds: str) -> str:
+    rules = load_data_table("health_commands.yaml")
+    return "|".join(pattern for kind in kinds for pattern in rules[kind]["patterns"])

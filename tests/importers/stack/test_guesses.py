@@ -6,6 +6,7 @@ import http.server
 import shutil
 import subprocess
 import threading
+from itertools import combinations, product
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ import pytest
 import netsim
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.health_probes import find_health_probe
+from netsim.scenario.guesses import list_choices
 from netsim.scenario.overrides import Overrides
 from tests.importers.repository.helpers import read_repository
 
@@ -174,3 +176,56 @@ def test_missed_goal_gets_the_patch_and_the_fact_that_would_meet_it(tmp_path: Pa
 
     assert fix.status == "fail"
     assert ["drain"] in [[*each.values.values()] for each in fix.goals[1].deciding]
+
+
+def test_any_two_values_of_different_kinds_are_tried_together(tmp_path: Path) -> None:
+    guesses = dict(enumerate(netsim.load(write(tmp_path, PINNED)).guesses))
+
+    choices = list_choices(guesses)
+
+    rows = [{i: x.values[0] for i, x in guesses.items()} | dict(each) for each in choices]
+    assert sum(len(each) > 1 for each in choices) <= 4
+    for (i, one), (j, other) in combinations(guesses.items(), 2):
+        if one.kind != other.kind:
+            assert {(x[i], x[j]) for x in rows} == set(product(one.values, other.values))
+
+
+@pytest.mark.slow
+def test_patch_also_holds_if_two_guesses_are_wrong(tmp_path: Path) -> None:
+    """The restarts fail 12% of the requests, and each slow start 10% more."""
+    service = "{image: acme/a, command: gunicorn a:app, ports: ['%d:8000']}"
+    write(tmp_path, f"services: {{a: {service % 80}, b: {service % 81}}}")
+    (path := tmp_path / "s.yaml").write_text("""
+netsim: 1
+stack: stack.yml
+duration: 100s
+nodes: {n: {role: manager}}
+services: {a: {calls: [{to: b}]}}
+load: {u: {from: outside, to: "a:80", rate: {constant: 5/s}, connection: new, timeout: 1s}}
+faults: [{at: 10s, kill_task: a}, {at: 50s, kill_task: b}]
+thresholds: [u.errors < 30%]
+""")
+
+    fix = netsim.fix(path, zero_downtime=True, accept=["a", "b"])
+
+    assert (fix.status, len(fix.changes)) == ("pass", 1)
+    assert [len(each.values) for each in fix.goals[0].alternatives] == [1, 1, 2]
+
+
+@pytest.mark.slow
+def test_check_that_only_finds_the_process_verifies_no_update(tmp_path: Path) -> None:
+    """It passes after 2 s, and nothing else serves for most of the other 10 s of the start."""
+    stack = read_repository(
+        tmp_path,
+        {},
+        command="gunicorn a:app",
+        healthcheck={"test": "pgrep gunicorn", "interval": "2s", "retries": 30},
+        deploy={"update_config": {"order": "start-first"}},
+    )
+    image = {"services.web.image.startup_time": "12s", "services.web.image.listens_after": 1}
+    given = Overrides(image | {"load.users.connection": "new"}, **SMALL)
+
+    fix = netsim.fix(stack.files[0], zero_downtime=True, overrides=given)
+
+    assert fix.goals[1].after.failed_requests == pytest.approx(100, rel=0.2)
+    assert [x.after.failed_requests for x in fix.manual_steps] == [0]

@@ -79,7 +79,7 @@ def may_differ_in_other_runs(evidence: Evidence) -> bool:
 def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
     """Yield a chance of failure for each request, job, poll or probe that can be ill-timed."""
     spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
-    is_listed_early = estimate_startup_ps(spec) > 0 and not spec.enabled_healthcheck
+    is_listed_early = estimate_startup_ps(spec) > 0 and not spec.readiness_check
     limit_ps = max(spec.image.shutdown_time or 0, spec.image.drain_timeout)
     needed_ps = estimate_handling_ps(scenario, service, TAIL_STANDARD_DEVIATIONS)
     cuts_work = not spec.image.shutdown_time or needed_ps > min(limit_ps, spec.stop_grace_period)

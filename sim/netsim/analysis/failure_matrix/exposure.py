@@ -91,7 +91,7 @@ class Traffic:
             return 0.0
         spec = self._model.scenario.services[name]
         # Without a health check, a task gets requests while it starts.
-        unready_s = 0 if spec.enabled_healthcheck else estimate_start_s(spec) - TASK_CREATION_S
+        unready_s = 0 if spec.readiness_check else estimate_start_s(spec) - TASK_CREATION_S
         in_progress_s = estimate_handling_ps(self._model.scenario, name) / PS_PER_S
         return self.rps[name] * (max(outage_s, unready_s) + in_progress_s)
 

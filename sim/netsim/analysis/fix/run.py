@@ -175,7 +175,7 @@ def warn_of_unchecked_starts(goals: Sequence[GoalResult], scenario: Scenario) ->
     names = [
         name
         for name, spec in scenario.services.items()
-        if name in passed and not (spec.enabled_healthcheck or spec.consume)
+        if name in passed and not (spec.readiness_check or spec.consume)
         if estimate_startup_ps(spec) and spec.image.listens_after
     ]
     return message("fix.unchecked_start", services=names) if names else None

@@ -23,7 +23,7 @@ from netsim.importers.live.redact import (
 )
 from netsim.importers.repository.container_files import ContainerFiles
 from netsim.importers.repository.processes import Process, find_main_process
-from netsim.scenario.health_commands import health_command_sends_request
+from netsim.scenario.health_commands import redact_health_command
 from netsim.scenario.programs import identify_program
 
 _STACK_NAMESPACE_LABEL = "com.docker.stack.namespace"
@@ -407,7 +407,7 @@ def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
     """Convert a health check from the Docker API's format to stack file settings.
 
     The command is replaced by a placeholder, because it can contain a password. The placeholder
-    shows only whether the command calls the service.
+    shows only what the command needs from the service.
     """
     test = values.get("Test") or []
     if not test:
@@ -416,7 +416,7 @@ def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
         return {"disable": True}
     times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
     durations = {word: _format_docker_duration(values.get(key)) for word, key in times.items()}
-    placeholder = "check" if health_command_sends_request(tuple(test)) else "true"
+    placeholder = redact_health_command(tuple(test))
     return _drop_empty_settings(
         {"test": ["CMD", placeholder], **durations, "retries": values.get("Retries")}
     )

@@ -41,7 +41,7 @@ from netsim.importers.stack.service import StackService
 from netsim.importers.stack.storage import (
     classify_storage,
 )
-from netsim.scenario.health_commands import health_command_sends_request
+from netsim.scenario.health_commands import health_command_sends_request, redact_health_command
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.schema.services import MAX_OPEN_FILES, MIN_OPEN_FILES, parse_constraint
 from netsim.scenario.schema.sysctls import Sysctls
@@ -268,7 +268,7 @@ class StackTranslator:
             if test[:1] == ["NONE"]:
                 settings = {"disable": check.to_entry(value=True)}
             elif test and not health_command_sends_request(tuple(test)):
-                settings["calls_service"] = check.to_entry(value=False)
+                settings["test"] = check.to_entry(redact_health_command(tuple(test)))
             if test or settings:
                 yield "healthcheck", check.to_entry(settings)
         grace = service.get_yaml_node_at_path("stop_grace_period")

@@ -18,7 +18,7 @@ from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 
 def get_startup_limit_ps(spec: ServiceSpec) -> float:
     """Return the latest time at which a health check gives up on a task that is still starting."""
-    if not (check := spec.enabled_healthcheck):
+    if not (check := spec.readiness_check):
         return math.inf
     # Engines before 25.0 ignore `start_interval`.
     steps_ps = (check.interval, check.start_interval)

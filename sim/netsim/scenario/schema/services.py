@@ -7,7 +7,10 @@ from pydantic import Field
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, format_exact_duration, parse_duration
-from netsim.scenario.health_commands import health_command_sends_request
+from netsim.scenario.health_commands import (
+    health_command_awaits_startup,
+    health_command_sends_request,
+)
 from netsim.scenario.schema.attachments import NetworkAttachmentList
 from netsim.scenario.schema.client import UrlRouteName
 from netsim.scenario.schema.distributions import RandomDuration
@@ -651,6 +654,14 @@ class ServiceSpec(SchemaModel):
     def enabled_healthcheck(self) -> Healthcheck | None:
         """The health check, or None if there is none or it is disabled."""
         return None if self.healthcheck is None or self.healthcheck.disable else self.healthcheck
+
+    @property
+    def readiness_check(self) -> Healthcheck | None:
+        """The health check, if it keeps requests away from a task that is still starting."""
+        check = self.enabled_healthcheck
+        if check and check.test and not check.is_request:
+            return check if health_command_awaits_startup(check.test) else None
+        return check
 
     @property
     def initial_task_count(self) -> int:

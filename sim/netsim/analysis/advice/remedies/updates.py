@@ -55,7 +55,7 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
 
     A single replica also needs `start-first`, so that the old task serves in the meantime.
     """
-    if where not in scenario.services or scenario.services[where].enabled_healthcheck:
+    if where not in scenario.services or scenario.services[where].readiness_check:
         return
     startup_s = math.ceil(_get_longest_startup_time_ps(scenario, where) / PS_PER_S)
     period_s = max(2 * startup_s, MIN_START_PERIOD_S)

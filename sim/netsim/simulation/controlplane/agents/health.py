@@ -53,7 +53,8 @@ class HealthMonitor(SwarmComponent):
     def wait_until_healthy(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Wait until a new container is healthy, is unhealthy, exits or is being shut down.
 
-        Checks fail until the process has started up. Failures in the start period do not count.
+        Checks fail until the process has started up, unless they only look for the process.
+        Failures in the start period do not count.
         """
         task, check = container.task, container.task.spec.enabled_healthcheck
         if check is None or (process := container.process) is None:
@@ -62,6 +63,7 @@ class HealthMonitor(SwarmComponent):
             container.node
         ].supports_healthcheck_start_interval
         start_ps, failures = self.env.now_ps, 0
+        passes_early = not task.spec.readiness_check and task.spec.image.fails_after is None
         while failures < check.retries:
             is_starting = has_start_interval and self.env.now_ps - start_ps < check.start_period
             due_ps = self.env.now_ps + (check.start_interval if is_starting else check.interval)
@@ -70,7 +72,7 @@ class HealthMonitor(SwarmComponent):
                     return
                 timer = self.env.timeout_ps(due_ps - self.env.now_ps)
                 yield self.env.any_of([timer, container.wait_for_change(self.env)])
-            if process.phase == Phase.READY:
+            if process.phase == Phase.READY or (passes_early and container.is_alive):
                 yield from self.cpus.run_dockerd_operation(
                     container.node, "check", self.constants.check_work_ps
                 )
