@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from netsim.core.data_files import load_data_table
+from netsim.core.errors import NetsimError
 from netsim.scenario.problems import PathTuple, Problem, format_yaml_value
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ ALLOWED_FOLDERS_VARIABLE = "NETSIM_ALLOW_READ"
 OUTSIDE_REPOSITORY_HELP = "move the file, or run: netsim --allow-read DIRECTORY COMMAND ..."
 
 
-class OutsideRepositoryError(PermissionError):
+class OutsideRepositoryError(PermissionError, NetsimError):
     """An input names a file that is not in its `FileScope`."""
 
 
