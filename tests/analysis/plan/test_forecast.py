@@ -58,10 +58,20 @@ def test_swarm_that_fails_today_gets_a_step_now(file: Path) -> None:
 
 
 @pytest.mark.slow
-def test_plan_that_runs_out_of_changes_does_not_pass(file: Path) -> None:
-    plan = netsim.plan(file, growth=(0.2, "month"))
+def test_store_that_outgrows_its_machine_family_gets_cpus_without_a_price(file: Path) -> None:
+    """Month 12 needs 0.8 * 1.13^12 / 70% = 5 CPUs, and the family's largest type has 4."""
+    plan = netsim.plan(file, growth=(0.13, "month"))
 
-    assert (plan.status, plan.forecast.steps[-1].last_month) == ("inconclusive", 6)
+    last = plan.forecast.steps[-1]
+    assert (plan.status, last.set["nodes.box.cores"], last.monthly_cost) == ("found", "6", None)
+
+
+@pytest.mark.slow
+def test_plan_that_runs_out_of_changes_does_not_pass(file: Path) -> None:
+    """No hardware lowers the throughput, which passes its limit in month 7."""
+    plan = netsim.plan(file, growth=(0.08, "month"), thresholds=["reads.throughput < 25/s"])
+
+    assert (plan.status, plan.forecast.stages[-1].last_month) == ("inconclusive", 6)
 
 
 @pytest.mark.slow

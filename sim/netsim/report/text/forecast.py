@@ -149,7 +149,11 @@ class ForecastText:
         if self._today.status == "fail" and self._today.limit:
             yield self._rename(f"Today, {render(self._today.limit).removesuffix('.')}.")
         if self.forecast.steps and self._final.monthly_cost is None:
-            yield 'The cost is unknown. It needs a "machine" or "price" for each node group.'
+            yield (
+                'The cost is unknown. It needs a "machine" or "price" for each node group.'
+                if self._today.monthly_cost is None
+                else "The final cost is unknown, because the new hardware has no price."
+            )
         notes = (note for step in self.forecast.steps for note in step.notes)
         yield from dict.fromkeys(map(render, (*notes, *self.plan.notes)))
 

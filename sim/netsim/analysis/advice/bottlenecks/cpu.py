@@ -17,6 +17,7 @@ from netsim.analysis.advice.bottlenecks.connections import propose_connection_re
 from netsim.analysis.advice.bottlenecks.workers import propose_more_replicas
 from netsim.analysis.advice.change import (
     ScenarioChange,
+    can_scale,
     change_node_count,
     change_replicas,
     keep_managers_odd,
@@ -201,12 +202,15 @@ def _propose_node_scaling(
     """
     spec = scenario.nodes[group]
     cores = _scale_core_count(spec.cores, scale)
-    if spec.machine is None and cores <= max(MAX_RECOMMENDED_CORES, 1.5 * spec.cores):
+    larger = list(propose_larger_machine(scenario, group, cores))
+    # A size that the catalog lacks has no price, so it is the last resort.
+    is_stuck = not larger and top_service and not can_scale(scenario, top_service)
+    if (spec.machine is None or is_stuck) and cores <= max(MAX_RECOMMENDED_CORES, 1.5 * spec.cores):
         step = message("change.cores", group=group, old=spec.cores, new=cores)
         yield ScenarioChange.from_keys_and_value([("nodes", group, "cores")], cores, step)
     if top_service:
         yield from _propose_scaling_out(scenario, group, top_service, scale)
-    yield from propose_larger_machine(scenario, group, cores)
+    yield from larger
 
 
 def _propose_scaling_out(
