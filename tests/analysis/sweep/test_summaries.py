@@ -135,3 +135,11 @@ def test_pareto_front_has_the_undominated_points(
 )
 def test_metric_unit_follows_from_its_path(metric: str, unit: str) -> None:
     assert get_metric_unit(metric) == unit
+
+
+def test_nothing_is_the_cheapest_if_only_the_load_varies() -> None:
+    sweep = make_sweep()
+
+    sweep = sweep.model_copy(update={"points": sweep.points[:3], "varied": ("load.users.rate",)})
+
+    assert find_cheapest_passing_point_per_load(sweep) == []

@@ -7,14 +7,18 @@ import shlex
 
 import pytest
 
+from netsim.core.cause import Cause
+from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.report.ci.annotations import format_github_command, render_sarif
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import build_run_view
+from netsim.report.presentation.limits import describe_next_limit
 from netsim.report.text.layout import format_table
 from netsim.report.text.markdown import render_run_markdown
 from netsim.report.text.sections import Length, TextSection, TextTable
 from netsim.report.text.terminal import render_run
+from netsim.results.schema.summary import Capacity, ResourceLimit
 from tests.report.text import sample_results as samples
 from tests.report.text.sample_results import make_result, make_threshold
 
@@ -232,3 +236,16 @@ def test_shown_and_hidden_rows_add_up_to_the_table() -> None:
 
     assert section.shorten(Length(rows=3, paragraphs=1)).scope == "7 more with -v"
     assert section.shorten(Length(rows=10, paragraphs=1)).scope == "more with -v"
+
+
+def test_part_of_a_joint_bottleneck_is_not_the_next_limit() -> None:
+    cpu, link = message("resource.cpu", node="a-1", core=""), message("resource.nic_tx", node="a-1")
+    limits = [ResourceLimit(resource="a-2/eth0.tx", kind="link", owner="a", factor=2.1)]
+
+    for name, is_named in (
+        (cpu, True),
+        (message("bottleneck.together", limits=[cpu, link]), False),
+    ):
+        cause = Cause(code="cpu", where="a", message=name)
+        capacity = Capacity(factor=Estimate(2), rps=Estimate(200), cause=cause, limits=limits)
+        assert bool(describe_next_limit(capacity)) is is_named

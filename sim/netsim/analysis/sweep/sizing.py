@@ -32,12 +32,15 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
 
     Returns:
         One entry per load in the order of the design, which is None if no point passes at that
-        load. The list is empty if the points have no cost, or prices that cannot be compared.
+        load. The list is empty if only the load varies, or if the points have no cost or prices
+        that cannot be compared.
     """
     demand_paths = [path for path in sweep.varied if _is_offered_load_setting(path)]
     if all(_is_offered_load_setting(path) for each in sweep.variants.values() for path in each):
         demand_paths.append(VARIANT_PARAMETER)
     choice_paths = [path for path in sweep.varied if path not in demand_paths]
+    if not choice_paths:
+        return []
     if not sweep.has_comparable_prices and any(PRICE_METRIC in p.metrics for p in sweep.points):
         return []
     costs, points_by_load = {}, defaultdict(list)

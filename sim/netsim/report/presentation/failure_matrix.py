@@ -11,6 +11,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.messages import Message, Param
+from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_causes
 from netsim.report.presentation.events import describe_job_and_session_effects
@@ -349,7 +350,8 @@ def _describe_screening(row: FailureImpact) -> str:
         names = join_with_conjunction(found.services_down, limit=MAX_NODES_NAMED)
         clauses.append(f"{names} will have no running task for a while")
     if "utilization" in found.doubts and not (row.cause and row.cause.code == "overload"):
-        clauses.append(f"{found.busiest_resource} will be about {found.utilization:.0%} utilized")
+        name = render(resource_label(found.busiest_resource or "busiest resource"))
+        clauses.append(f"the {name} will be about {found.utilization:.0%} utilized")
     return to_sentence(f"{format_failure_condition(row)}, {'; '.join(clauses)}") if clauses else ""
 
 

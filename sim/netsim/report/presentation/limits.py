@@ -35,6 +35,8 @@ def describe_next_limit(capacity: Capacity | None) -> str:
     if not (capacity and capacity.cause and capacity.factor.value):
         return ""
     cause = capacity.cause
+    if cause.message.code == "bottleneck.together":  # It already names what comes next.
+        return ""
     others = (
         each
         for each in capacity.limits

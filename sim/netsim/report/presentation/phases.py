@@ -25,7 +25,7 @@ MIN_NAMED_PHASE_S = 0.5
 
 
 def add_longest_phase(sentence: str, phase: LongestPhase | None) -> str:
-    """Extend the sentence on an event's cause by its longest phase, if that explains anything."""
+    """Follow the sentence on an event's cause with its longest phase, if that explains anything."""
     if not (sentence and phase and phase.duration_s >= MIN_NAMED_PHASE_S):
         return sentence
     if phase.kind in ("fault", "backlog", "unrecovered", "other"):  # The cause says more.
@@ -33,6 +33,6 @@ def add_longest_phase(sentence: str, phase: LongestPhase | None) -> str:
     setting = f" ({phase.setting})" if phase.setting else ""
     setting += "; pulling it in advance avoids that" * (phase.kind == "image_pull")
     return (
-        f"{sentence.removesuffix('.')}; {format_seconds(phase.duration_s)} of the error duration "
-        f"fell in the {PHASE_LABELS[phase.kind]}{setting}."
+        f"{sentence.removesuffix('.')}. The outage covered "
+        f"{format_seconds(phase.duration_s)} of the {PHASE_LABELS[phase.kind]}{setting}."
     )

@@ -221,6 +221,8 @@ def _summarize_points(sweep: SweepData) -> tuple[str, str]:
         sentence += f" {_name_best(sweep).capitalize()}: {labels.describe(cheapest[0].values)}."
     elif results["pass"] and cheapest:
         sentence += f" The {_name_best(sweep)} point for each load is marked."
+    elif sweep.has_comparable_prices:
+        return "DONE", sentence
     elif results["pass"] and any(PRICE_METRIC in point.metrics for point in sweep.points):
         sentence += " The cheapest is unknown: prices are missing or in different currencies."
     elif results["pass"] > 1 and any(path.startswith("nodes.") for path in sweep.varied):
