@@ -8,8 +8,10 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.fix.result import GoalFigures, GoalResult
+from netsim.analysis.fix.result import Alternative, FixData, GoalFigures, GoalResult
 from netsim.analysis.fix.run import warn_of_unchecked_starts
+from netsim.analysis.search.assumption_ranges import describe_guess
+from netsim.report.text.fix import render_fix_text
 from tests.cli.helpers import invoke, invoke_json
 from tools.consistency.campaign import check_seed, summarize
 from tools.consistency.fix import REPAIRED
@@ -243,3 +245,29 @@ def test_figures_before_the_patch_exclude_the_changes_for_the_thresholds() -> No
         lenient.goals[1].before.failed_requests,
         rel=0.2,  # The runs may differ in length.
     )
+
+
+def test_guesses_that_decide_together_each_get_their_option() -> None:
+    guesses = netsim.load("swarm.yaml").guesses
+    both = Alternative(
+        values={index: each.values[1] for index, each in enumerate(guesses)},
+        after=GoalFigures(status="fail", failed_requests=7, has_recovered=True),
+    )
+    figures = GoalFigures(status="inconclusive", failed_requests=0, has_recovered=True)
+    goal = GoalResult(
+        kind="update", is_required=True, before=figures, after=figures, alternatives=(both,)
+    )
+    fix = FixData.model_validate(
+        {
+            "scenario": {"name": "shop", "sha256": ""},
+            "status": "inconclusive",
+            "goals": [goal],
+            "guesses": list(map(describe_guess, guesses)),
+            "manifest": {"seed": 1, "verification_seed": 2, "runs": 1, "wall_s": 1},
+        }
+    )
+
+    text = render_fix_text(fix)
+
+    assert "--set services.web.image.shutdown_time=never" in text
+    assert "--set services.web.image.startup_time=4s" in text  # 2 s of work on half a CPU.

@@ -144,7 +144,9 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Recommendations",
             "simulated" if view.recommendations else "",
-            list(_list_recommendations(view, result.summary, verbose=verbose)),
+            list(_list_recommendations(view, result.summary, verbose=verbose))
+            if view.recommendations or not result.interrupted
+            else [],
         ),
         TextSection("Findings", "", list(_list_findings(view.findings, verbose=verbose))),
         TextSection("Not modeled", "", _list_not_modeled(result, verbose=verbose)),
