@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+import netsim
 from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.run_length import (
     find_feedback_period_ps,
@@ -55,3 +56,22 @@ def test_retries_of_an_asynchronous_call_are_a_feedback_loop() -> None:
     trial = simulate({"services.web.calls": "[{to: db, wait: false, timeout: 1s, retries: 2}]"})
 
     assert find_feedback_period_ps(trial.scenario, trial.records[0]) == 3 * PS_PER_S
+
+
+@pytest.mark.parametrize(("scaled", "passes"), [("db", False), ("web", True)])
+def test_collapse_is_looked_for_with_the_replicas_after_scaling(scaled, passes) -> None:
+    """One worker is 94% busy, so a burst exceeds the timeout, and retries then double the load."""
+    overrides = {
+        "duration": "10s",
+        "services.web.calls": "[]",
+        "services.web.work": "{io_wait: {exponential: {mean: 47ms}}, workers: 1}",
+        "load.users.connection": "new",
+        "load.users.timeout": "2s",
+        "load.users.retries": "{max: 1, retry_on: no-response}",
+        "operations": f"[{{at: 1s, scale: {{{scaled}: 3}}}}]",
+    }
+    stopping = netsim.Stopping(until_decided=True)
+
+    result = netsim.run(loads(SCENARIO, overrides=overrides), advice="none", stopping=stopping)
+
+    assert [x.text for x in result.thresholds if x.status != "pass"] == ["peak"] * (not passes)

@@ -135,6 +135,12 @@ class Experiment:
         old = self.system
         return self.with_values({(k,): v for k, v in variant if v is not getattr(old, k)})
 
+    def after_scaling(self) -> Experiment:
+        """Return a copy that starts with the replicas that the scenario's operations leave."""
+        steps = (x.scale or {} for x in sorted(self.system.operations, key=lambda each: each.at))
+        counts = {("services", name, "replicas"): x[name] for x in steps for name in x}
+        return self.with_values(dict(counts.items()))
+
     def on(self, other: Experiment) -> Experiment:
         """Return the same experiment on the scenario, changes and seed of another."""
         return replace(

@@ -245,11 +245,14 @@ class Runner:
             and written.status != "fail"
             and (written.status == "inconclusive" or find_longest_feedback_ps(metrics))
         )
+        if base.is_constant and not is_doubtful:
+            return
         # A peak without events says nothing about a swarm that operations prepare for it.
         is_prepared = any(each.scale or each.update for each in system.operations)
-        is_prepared &= all(each.at_ps < system.duration for each in list_peaks(system))
-        if is_prepared or (base.is_constant and not is_doubtful):
-            return
+        if is_prepared and all(each.at_ps < system.duration for each in list_peaks(system)):
+            if not base.is_constant or any(each.update for each in system.operations):
+                return
+            base = base.after_scaling()
         for peak in (each for each in self.list_peaks(base, written) if each.peak):
             evidence = self.decide(peak, self.effort.peak)
             if evidence.status == "fail" or not base.is_constant:

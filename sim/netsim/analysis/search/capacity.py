@@ -200,6 +200,7 @@ class LoadSearch:
     def _measure_current_load(self, peak: Experiment, known: Sequence[Evidence]) -> Evidence:
         for each in reversed(known):
             is_same = each.experiment.peak == peak.peak and each.experiment.event == "none"
+            is_same &= each.experiment.changes == peak.changes
             if each.metrics and (peak.is_steady or (is_same and not peak.left_out)):
                 return judge_as(peak, each)
         return self.runner.decide(peak, self.rule.at_most(1))
