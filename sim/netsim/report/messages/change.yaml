@@ -92,7 +92,7 @@ restart_delay: set the restart delay of {{ service }} to {{ period_s | duration 
 earlier_kill: lower the stop_grace_period of {{ service }} to {{ period_s | duration }}
 heartbeat: run `docker swarm update --dispatcher-heartbeat {{ period_s }}s`
 keep_window: set the sysctl net.ipv4.tcp_slow_start_after_idle=0 in {{ services | listed }}
-one_at_a_time: update one task of {{ service }} at a time
+one_at_a_time: update {{ "one task" if count == 1 else count ~ " tasks" }} of {{ service }} at a time
 host_mode: publish the ports of {{ service }} in host mode
 restart_policy: let Swarm replace the tasks of {{ service }} any number of times
 replicas_per_node: allow {{ new }} replicas of {{ service }} per node instead of {{ old }}

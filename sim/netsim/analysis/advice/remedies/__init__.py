@@ -54,8 +54,8 @@ from netsim.analysis.advice.remedies.updates import (
     propose_healthcheck,
     propose_longer_healthcheck_start_period,
     propose_longer_stop_grace_period,
-    propose_one_task_at_a_time,
     propose_serving_after_sigterm,
+    propose_smaller_batches,
     propose_start_first,
     propose_stop_first,
 )
@@ -78,7 +78,7 @@ PROPOSERS: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "change.proxy_vip": propose_proxy_vip,
     "change.start_first": propose_start_first,
     "change.stop_first": propose_stop_first,
-    "change.one_at_a_time": propose_one_task_at_a_time,
+    "change.one_at_a_time": propose_smaller_batches,
     "change.healthcheck": propose_healthcheck,
     "change.start_period": propose_longer_healthcheck_start_period,
     "change.tolerant_check": propose_fixes_for_check_timeouts,

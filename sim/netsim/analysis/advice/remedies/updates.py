@@ -25,6 +25,8 @@ PROPOSED_DRAIN_TIME_S = 10
 # The time until a proxy uses a new task list, in addition to its polling interval. Traefik delays
 # a changed list by up to 2 s (providersThrottleDuration).
 PROXY_TASK_LIST_UPDATE_DELAY_S = 5
+#: With this many batches, 95% of the tasks keep serving. More would only make an update slow.
+MAX_UPDATE_BATCHES = 20
 
 
 def propose_stop_first(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -89,14 +91,16 @@ def propose_start_first(scenario: Scenario, where: str) -> Iterator[ScenarioChan
             yield ScenarioChange.from_keys_and_value([path], "start-first", step)
 
 
-def propose_one_task_at_a_time(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose updating one task at a time, so that the others keep serving."""
+def propose_smaller_batches(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose updating few tasks at a time, so that the others keep serving."""
     for name in _list_updated_services(scenario, where):
         spec = scenario.services[name]
-        if spec.update_config.parallelism != 1 and (spec.is_global or spec.replicas > 1):
+        count = max(1, math.ceil(spec.replicas / MAX_UPDATE_BATCHES))
+        is_fewer = count < (spec.update_config.parallelism or math.inf)
+        if is_fewer and (spec.is_global or spec.replicas > 1):
             path = ("services", name, "update_config", "parallelism")
-            step = message("change.one_at_a_time", service=name)
-            yield ScenarioChange.from_keys_and_value([path], 1, step)
+            step = message("change.one_at_a_time", service=name, count=count)
+            yield ScenarioChange.from_keys_and_value([path], count, step)
 
 
 def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
