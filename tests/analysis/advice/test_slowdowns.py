@@ -196,14 +196,12 @@ def test_intended_weights_are_no_imbalance() -> None:
 
 
 def test_bursts_are_explained_and_fewer_tasks_remove_them() -> None:
-    values = {"nodes.box.count": 5, "nodes.box.cores": 2, "load.users.rate": "250/s"}
-    many, few = (loads(WEB, overrides=values | {"services.web.replicas": n}) for n in (60, 5))
+    values = {"nodes.box.count": 5, "nodes.box.cores": 1, "load.users.rate": "125/s"}
+    many, few = (loads(WEB, overrides=values | {"services.web.replicas": n}) for n in (30, 5))
 
     slow, fast = (netsim.run(each, runs=1, advice="none") for each in (many, few))
 
-    assert [x.params["tasks"] for x in slow.summary.slowdowns if x.code == "slowdown.bursts"] == [
-        12
-    ]
+    assert [x.params["tasks"] for x in slow.summary.slowdowns if x.code == "slowdown.bursts"] == [6]
     assert not fast.summary.slowdowns
     slow_s, fast_s = (x.workload_metrics["users"].latency_s["p99"].value for x in (slow, fast))
     assert slow_s > 2 * fast_s

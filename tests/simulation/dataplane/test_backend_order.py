@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 from pathlib import Path
 
 import numpy as np
@@ -81,3 +82,19 @@ def test_small_pool_piles_up_on_other_tasks_in_each_run(scheduler: str, tmp_path
 def test_new_connections_reach_all_tasks_equally(tmp_path: Path) -> None:
     counts = count_requests_by_task(tmp_path, 0, scheduler="rr", connection="new")
     assert counts == [4] * 24
+
+
+def compute_mean_run_length(lists: ArrayLike) -> float:
+    """Return how many tasks of the same node follow each other, on average."""
+    return float(np.mean([len(each) / len([*itertools.groupby(each)]) for each in lists]))
+
+
+def test_twelve_tasks_of_a_node_mix_with_others_as_in_real_lists() -> None:
+    lines = (Path(__file__).parents[2] / "data/lab/backend-order.jsonl").read_text().splitlines()
+    trials = [each["lists"] for each in map(json.loads, lines) if each["replicas"] == 48]
+    nodes, real = np.arange(48) % 4, [*map(compute_mean_run_length, trials)]
+
+    lists = (nodes[sample_backend_orders(nodes, 4, key)] for key in range(200))
+
+    low, high = np.percentile([*map(compute_mean_run_length, lists)], [5, 95])
+    assert low < min(real) < high < 12 / 2

@@ -14,6 +14,7 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.flows import list_weights
 from netsim.network.limits.alignment import ROUND_ROBINS
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.metrics.node_groups import explain_busiest_nodes
 
 # A delay of this fraction of the requests shows in the p99 latency.
@@ -53,8 +54,8 @@ def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Message]:
 def explain_bursts(trial: TrialMeasurements) -> Iterator[Message]:
     """Yield a message for each workload whose new connections reach one node after another.
 
-    The tasks of a node are adjacent in IPVS's list (docs/validation/orchestration.md), so round
-    robin gives it one connection for each of them in a row. They queue if it has fewer CPUs.
+    Tasks that a node started together are adjacent in IPVS's list, so round robin gives it one
+    connection for each of them in a row. They queue if it has fewer CPUs.
     """
     for place, usage in trial.records[0].connections.items():
         is_balanced = usage.balancer in ("vip", "ingress") and usage.requests < 2 * usage.opened
@@ -69,6 +70,7 @@ def explain_bursts(trial: TrialMeasurements) -> Iterator[Message]:
             [each.cpu_resource_name for each in trial.model.nodes.values()]
         )
         is_in_turn = trial.scenario.services[usage.callee].ipvs.scheduler in ROUND_ROBINS
+        is_in_turn &= count <= load_swarm_constants().tasks_started_together
         if is_in_turn and count > MAX_TASKS_PER_CPU * cpus and busiest.mean < TARGET_UTILIZATION:
             parts = split_latency_s(trial, place.name, "p99")
             if (share := parts["queue:cpu"] / (parts.total() or 1)) >= MIN_CPU_WAIT_SHARE:

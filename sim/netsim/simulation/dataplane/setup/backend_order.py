@@ -3,8 +3,8 @@
 IPVS puts each backend at the head of its list when dockerd learns of it, and round robin starts at
 the head. A node knows its own tasks at once. It announces them together at its next gossip tick, to
 a few nodes, which relay them. The lists of a small swarm therefore differ mainly in where a node's
-own tasks are, and those of a large swarm are only correlated. See "Backend order" in
-docs/validation.md.
+own tasks are, and those of a large swarm are only correlated. A node with many tasks needs several
+ticks to start them, so they mix with those of others. See docs/validation/orchestration.md.
 """
 
 from __future__ import annotations
@@ -39,6 +39,11 @@ class BackendOrders:
         spread = constants.deployment_start_spread_ps / constants.gossip_interval_ps
         self._started = rng.normal(0, spread, len(hosts))[self._host_of_task]
         self._first_tick = rng.random(len(hosts))
+        further = (np.bincount(self._host_of_task) - constants.tasks_started_together).clip(0)
+        if further.any():
+            spreads = further * constants.start_spread_per_task_ps / constants.gossip_interval_ps
+            self._started += rng.normal(0, spreads)[self._host_of_task]  # Nodes differ as much.
+            self._started += rng.normal(0, spreads[self._host_of_task]).round()
         self._delays: list[np.ndarray] = []
 
     def sample(self, node: int) -> Int64Array:
