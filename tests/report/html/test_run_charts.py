@@ -199,3 +199,15 @@ def test_nodes_are_listed_busiest_first_with_their_group_and_tasks() -> None:
 @pytest.mark.parametrize(("fraction", "text"), [(0, "0%"), (0.000865, "<1%"), (0.706, "71%")])
 def test_utilization_is_a_whole_percentage(fraction: float, text: str) -> None:
     assert format_utilization(fraction) == text
+
+
+def test_curve_shows_the_percentile_that_has_a_threshold() -> None:
+    result = simulate("steady")
+    checks = [
+        x.model_copy(update={"metric": x.metric.replace("p99", "p95")}) for x in result.thresholds
+    ]
+
+    tail = build_figure(result.model_copy(update={"thresholds": checks}), "curve").data[0]
+
+    assert tail.name == "p95"
+    assert all(x.p50_s < y < x.p99_s for x, y in zip(result.summary.curve, tail.y, strict=True))

@@ -344,6 +344,7 @@ def _draw_curve(found: MaxLoad, workload: str | None) -> tuple[CurvePoint, ...]:
                     offered_per_s=step.offered_per_s,
                     throughput_per_s=step.throughput_per_s,
                     p50_s=step.latency_s.get("p50"),
+                    p95_s=step.latency_s.get("p95"),
                     p99_s=step.latency_s.get("p99"),
                     error_rate=step.error_rate,
                 )
@@ -360,6 +361,7 @@ def _iter_curve(found: MaxLoad, workload: str | None) -> Iterator[CurvePoint]:
                 offered_per_s=metrics.offered_per_s.value,
                 throughput_per_s=metrics.throughput_per_s.value,
                 p50_s=metrics.latency_s["p50"].value,
+                p95_s=metrics.latency_s["p95"].value,
                 p99_s=metrics.latency_s["p99"].value,
                 error_rate=metrics.error_rate.value,
             )

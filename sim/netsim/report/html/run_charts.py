@@ -76,29 +76,34 @@ def select_workloads_to_chart(result: ResultData) -> dict[str, WorkloadMetrics]:
 
 
 def build_latency_vs_load_chart(result: ResultData) -> Figure:
-    """Plot the p50 and p99 latency against the request rate.
+    """Plot the p50 and p99 latency against the request rate, or the p95 if only it has a limit.
 
-    Lines mark the p99 threshold, the current load and the highest load that the cluster sustains.
+    Lines mark the threshold, the current load and the highest load that the cluster sustains.
     """
     summary = result.summary
     points = [point for point in summary.curve if point.p50_s]
     if len(points) < 2:
         return charts.create_figure()
     loads_rps = [point.load_rps for point in points]
-    p50_s, p99_s = [point.p50_s for point in points], [point.p99_s for point in points]
+    p99, p95 = (
+        find_absolute_threshold_for_metric(result, f"{summary.workload}.latency.{name}")
+        for name in ("p99", "p95")
+    )
+    tail = "p95" if p95 and not p99 else "p99"
+    p50_s, tail_s = [x.p50_s for x in points], [getattr(x, f"{tail}_s") for x in points]
     figure = charts.create_figure(
         260,
         xaxis=charts.build_axis("/s", "Load (req/s)"),
-        yaxis=charts.build_axis("s", values=[*p50_s, *p99_s]),
+        yaxis=charts.build_axis("s", values=[*p50_s, *tail_s]),
         showlegend=False,
         hovermode="x unified",
         margin_r=36,
     )
     # If the two lines end close together, the p50 label moves down by one line.
-    highest_s = max(value_s or 0.0 for value_s in (*p50_s, *p99_s))
-    is_close = (p99_s[-1] or 0.0) - (p50_s[-1] or 0.0) < 0.1 * highest_s
-    labels = {"p99": " p99", "p50": "<br><br> p50" if is_close else " p50"}
-    for name, values_s, color in (("p99", p99_s, charts.BLUE), ("p50", p50_s, charts.TEAL)):
+    highest_s = max(value_s or 0.0 for value_s in (*p50_s, *tail_s))
+    is_close = (tail_s[-1] or 0.0) - (p50_s[-1] or 0.0) < 0.1 * highest_s
+    labels = {tail: f" {tail}", "p50": "<br><br> p50" if is_close else " p50"}
+    for name, values_s, color in ((tail, tail_s, charts.BLUE), ("p50", p50_s, charts.TEAL)):
         figure.add_scatter(
             name=name,
             x=loads_rps,
@@ -111,8 +116,8 @@ def build_latency_vs_load_chart(result: ResultData) -> Figure:
             cliponaxis=False,
             hovertemplate="%{y}",
         )
-    if threshold := find_absolute_threshold_for_metric(result, f"{summary.workload}.latency.p99"):
-        label = f"p99 threshold: {format_duration(threshold.limit)}"
+    if threshold := p99 or p95:
+        label = f"{tail} threshold: {format_duration(threshold.limit)}"
         charts.add_threshold_line(figure, threshold.limit, label)
     _mark_current_and_max_load(figure, summary, max(loads_rps))
     return figure

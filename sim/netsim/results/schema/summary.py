@@ -87,6 +87,8 @@ class CurvePoint(ResultModel):
     """Requests completed per second."""
     p50_s: RoundedFloat | None
     """Median latency."""
+    p95_s: RoundedFloat | None = None
+    """95th percentile of the latency."""
     p99_s: RoundedFloat | None
     """99th percentile of the latency."""
     error_rate: RoundedFloat | None
