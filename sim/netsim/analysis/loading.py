@@ -11,8 +11,8 @@ import re
 from collections.abc import Mapping, Sequence
 
 from netsim.network.drivers.validation import NetworkDriverValidator
+from netsim.scenario.file_scope import FileScope
 from netsim.scenario.loader import IncludedStack, parse_scenario
-from netsim.scenario.named_files import FileScope
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario

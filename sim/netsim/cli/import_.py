@@ -164,7 +164,7 @@ def import_scenario(
 
 def _write_scenario(imported: ImportedStack, file: Path) -> list[str]:
     """Write the scenario and return the parts of the previous file that the user had edited."""
-    from netsim.scenario.named_files import COMMAND_LINE
+    from netsim.scenario.file_scope import COMMAND_LINE
     from netsim.scenario.yaml_tree import read_text
 
     previous = read_text(os.fspath(file), COMMAND_LINE) if file.exists() else None

@@ -108,7 +108,7 @@ def declare_global_options(
 ) -> None:
     """Simulate a Docker Swarm cluster to predict its capacity, bottlenecks and failover."""
     if allow_read:
-        from netsim.scenario.named_files import ALLOWED_FOLDERS_VARIABLE
+        from netsim.scenario.file_scope import ALLOWED_FOLDERS_VARIABLE
 
         old = os.environ.get(ALLOWED_FOLDERS_VARIABLE, "")
         os.environ[ALLOWED_FOLDERS_VARIABLE] = os.pathsep.join([old, *allow_read])

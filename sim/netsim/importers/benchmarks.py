@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
-from netsim.scenario.named_files import COMMAND_LINE
+from netsim.scenario.file_scope import COMMAND_LINE
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.yaml_tree import read_text
 

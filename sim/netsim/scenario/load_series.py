@@ -20,7 +20,7 @@ from typing import Any
 
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_events_per_second
-from netsim.scenario.named_files import FileScope
+from netsim.scenario.file_scope import FileScope
 from netsim.scenario.problems import (
     PathTuple,
     Problem,

@@ -17,6 +17,7 @@ from netsim.scenario.call_graph import resolve_node_port_targets
 from netsim.scenario.clients import find_ineffective_schedulers, find_misleading_client_defaults
 from netsim.scenario.default_network import attach_default_network
 from netsim.scenario.engine_versions import convert_float_to_release_string
+from netsim.scenario.file_scope import FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.guesses import list_guesses
 from netsim.scenario.hostnames import replace_hostnames_with_node_names
@@ -27,7 +28,7 @@ from netsim.scenario.load_factor import (
     scale_scenario_load,
 )
 from netsim.scenario.load_series import inline_csv_rates
-from netsim.scenario.named_files import FileScope, check_named_files, iter_named_files
+from netsim.scenario.named_files import check_named_files, iter_named_files
 from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, NoReturn, TypeAlias
 
 import yaml
 
-from netsim.scenario.named_files import OUTSIDE_REPOSITORY_HELP, FileScope, OutsideRepositoryError
+from netsim.scenario.file_scope import OUTSIDE_REPOSITORY_HELP, FileScope, OutsideRepositoryError
 from netsim.scenario.problems import (
     PathTuple,
     Problem,

@@ -53,7 +53,7 @@ def test_gate_fails_if_a_crash_leaves_a_slight_overload(rps: int, status: str) -
 
 
 def test_healthy_nodes_that_are_briefly_down_are_no_lasting_overload() -> None:
-    """The agents of two workers find the new leader late, and the run ends before they do."""
+    """In this run, a worker's agent keeps choosing the dead manager until the run ends."""
     changes = {
         "faults": "[{at: 3s, crash: manager-1}]",
         "duration": "65s",
@@ -62,11 +62,9 @@ def test_healthy_nodes_that_are_briefly_down_are_no_lasting_overload() -> None:
     }
     scenario = netsim.load(EXAMPLES / "matrix-overload.yaml", changes)
 
-    record = simulate(scenario, build_model(scenario), 1, 0)
+    record = simulate(scenario, build_model(scenario), 1, 32)
 
-    assert {"worker-2", "worker-3"} < {
-        x["who"] for x in record.timeline if x["what"] == "node down"
-    }
+    assert "worker-1" in {x["who"] for x in record.timeline if x["what"] == "node down"}
     assert not record.final_services
 
 

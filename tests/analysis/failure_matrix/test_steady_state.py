@@ -94,7 +94,7 @@ def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> Non
 
     (client,) = (each for each in result.setup.assumptions if each.code == "modeling.client")
     assert client.params["pool"] == scenario.load["users"].connection.max_kept_connections == 40
-    assert len(build_run_view(result).assumption_notes) == 2
+    assert len(build_run_view(result).assumption_notes) == 2 + len(result.summary.guesses)
     assert result.summary.failure_matrix
     assert result.manifest.command.format_for_shell().endswith("--advice none --failure-matrix")
 

@@ -46,7 +46,9 @@ def test_threshold_that_fails_at_any_load_gives_zero() -> None:
 @pytest.mark.parametrize(("metric", "allowance"), [("latency", 1), ("errors", 0.9)])
 def test_interval_allows_for_a_rare_collapse(metric: str, allowance: float) -> None:
     found = find_max_load(FakeRunner(lambda each: each.load_factor / 5, metric=metric))
-    assert found.factor.low == pytest.approx(allowance * found.bracket.passing_bound)
+    half_tolerance_below = found.factor.value / 1.1**0.5
+    low = min(allowance * found.bracket.passing_bound, half_tolerance_below)
+    assert found.factor.low == pytest.approx(low)
 
 
 @pytest.mark.parametrize("needed", [1, 3, 11])

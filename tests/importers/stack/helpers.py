@@ -9,8 +9,8 @@ from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.importers.stack.service import StackService
 from netsim.scenario.call_graph import iter_endpoint_calls
+from netsim.scenario.file_scope import COMMAND_LINE
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
-from netsim.scenario.named_files import COMMAND_LINE
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.yaml_tree import YamlNode, read_text

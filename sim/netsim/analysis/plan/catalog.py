@@ -10,8 +10,8 @@ from pydantic import TypeAdapter, ValidationError
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.prices import Price
+from netsim.scenario.file_scope import COMMAND_LINE
 from netsim.scenario.instance_types import load_machine_catalog
-from netsim.scenario.named_files import COMMAND_LINE
 from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario

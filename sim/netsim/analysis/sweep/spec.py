@@ -22,8 +22,9 @@ from netsim.analysis.sweep.axes import (
 from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
 from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER
 from netsim.scenario.engine_versions import convert_float_releases_at_path
+from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.key_paths import select_override_path_problems
-from netsim.scenario.named_files import COMMAND_LINE, FileScope, check_named_files
+from netsim.scenario.named_files import check_named_files
 from netsim.scenario.overrides import Overrides, parse_load_option, to_yaml_text
 from netsim.scenario.problems import (
     PathTuple,

@@ -20,7 +20,7 @@ from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.stack.importer import ImportedStack
 from netsim.importers.stack.nodes import parse_cluster_size
-from netsim.scenario.named_files import COMMAND_LINE
+from netsim.scenario.file_scope import COMMAND_LINE
 from netsim.scenario.sanitize import sanitize_strings
 from netsim.scenario.yaml_tree import read_text
 

@@ -15,7 +15,7 @@ import numpy as np
 from netsim.importers.logs.columns import RouteNumberByUrlPath
 from netsim.importers.logs.reader import open_log
 from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, redact_rare_url_segments
-from netsim.scenario.named_files import FileScope
+from netsim.scenario.file_scope import FileScope
 
 #: The names of each latency statistic (in ms) in the output formats of k6 and Locust.
 _K6_LATENCY_KEYS = {

@@ -13,13 +13,13 @@ from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
-from netsim.scenario.findings import Finding, make_finding
-from netsim.scenario.named_files import (
+from netsim.scenario.file_scope import (
     FileScope,
     OutsideRepositoryError,
     find_checkout,
     is_shared_folder,
 )
+from netsim.scenario.findings import Finding, make_finding
 
 MAX_FILE_BYTES = 500_000
 #: The size of all files that are read from one repository.

@@ -20,10 +20,10 @@ from netsim.importers.stack.proxy_calls import apply_proxy_settings
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import Assumption, Guess
+from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.guesses import STOP_VALUES
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
-from netsim.scenario.named_files import COMMAND_LINE, FileScope
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,

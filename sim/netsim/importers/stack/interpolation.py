@@ -16,7 +16,7 @@ from typing import Any
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
-from netsim.scenario.named_files import FileScope
+from netsim.scenario.file_scope import FileScope
 from netsim.scenario.problems import PathTuple, ScenarioError
 from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text

@@ -17,7 +17,7 @@ from netsim.core.messages import message
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import format_scalar, parse_memory_bytes
-from netsim.scenario.named_files import FileScope
+from netsim.scenario.file_scope import FileScope
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode, read_text
 

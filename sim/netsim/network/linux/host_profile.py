@@ -23,7 +23,7 @@ from netsim.network.linux.sysctl import (
     load_default_kernel_settings,
     parse_kernel_version,
 )
-from netsim.scenario.named_files import COMMAND_LINE, FileScope
+from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,

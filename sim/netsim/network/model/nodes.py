@@ -26,7 +26,7 @@ from netsim.network.linux.sysctl import (
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_rack_and_site_labels
 from netsim.network.model.problems import ModelProblems
-from netsim.scenario.named_files import FileScope
+from netsim.scenario.file_scope import FileScope
 from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario

@@ -12,9 +12,9 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.engine_versions import get_default_release, list_releases
+from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule
-from netsim.scenario.named_files import COMMAND_LINE, FileScope
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.events import OperationSpec

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from netsim.scenario.named_files import COMMAND_LINE, FileScope
+from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.yaml_tree import read_text
 
