@@ -193,15 +193,3 @@ def test_intended_weights_are_no_imbalance() -> None:
     }
 
     assert "imbalance" not in list_slowdowns(loads(WEB, overrides=overrides))
-
-
-def test_bursts_are_explained_and_fewer_tasks_remove_them() -> None:
-    values = {"nodes.box.count": 5, "nodes.box.cores": 1, "load.users.rate": "125/s"}
-    many, few = (loads(WEB, overrides=values | {"services.web.replicas": n}) for n in (30, 5))
-
-    slow, fast = (netsim.run(each, runs=1, advice="none") for each in (many, few))
-
-    assert [x.params["tasks"] for x in slow.summary.slowdowns if x.code == "slowdown.bursts"] == [6]
-    assert not fast.summary.slowdowns
-    slow_s, fast_s = (x.workload_metrics["users"].latency_s["p99"].value for x in (slow, fast))
-    assert slow_s > 2 * fast_s

@@ -7,14 +7,12 @@ from collections import Counter
 from collections.abc import Iterator
 from statistics import fmean
 
-from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION, TrialMeasurements
-from netsim.analysis.advice.bottlenecks.delays import list_largest_delays, split_latency_s
+from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
+from netsim.analysis.advice.bottlenecks.delays import list_largest_delays
 from netsim.core.criteria import MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.flows import list_weights
-from netsim.network.limits.alignment import ROUND_ROBINS
-from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.metrics.node_groups import explain_busiest_nodes
 
 # A delay of this fraction of the requests shows in the p99 latency.
@@ -22,16 +20,12 @@ MIN_DELAYED_FRACTION = 0.01
 HEAVY_THROTTLING_FRACTION = 0.05
 # The routing mesh matters if it adds this share to a link that is busy or the busiest resource.
 MIN_MESH_SHARE, MIN_BUSY_LINK_UTILIZATION = 0.1, 0.3
-# Bursts matter if waiting for a CPU is this share of the p99 latency, and they are much larger than
-# those of random arrivals.
-MIN_CPU_WAIT_SHARE, MAX_TASKS_PER_CPU = 0.5, 2
 
 
 def explain_slowdowns(trial: TrialMeasurements) -> tuple[Message, ...]:
     """Return what delayed requests or wasted capacity in the runs, as `slowdown.*` messages."""
     return (
         *_explain_missed_latency(trial),
-        *explain_bursts(trial),
         *explain_busiest_nodes(trial.model, trial.metrics.nodes),
         *_explain_syn_retransmissions(trial),
         *_explain_imbalance(trial),
@@ -49,34 +43,6 @@ def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Message]:
             component=each.component,
             share=each.time_s / each.total_s,
         )
-
-
-def explain_bursts(trial: TrialMeasurements) -> Iterator[Message]:
-    """Yield a message for each workload whose new connections reach one node after another.
-
-    Tasks that a node started together are adjacent in IPVS's list, so round robin gives it one
-    connection for each of them in a row. They queue if it has fewer CPUs.
-    """
-    for place, usage in trial.records[0].connections.items():
-        is_balanced = usage.balancer in ("vip", "ingress") and usage.requests < 2 * usage.opened
-        tasks = trial.model.services.get(usage.callee, ())
-        counts = Counter(task.node.name for task in tasks)
-        if place.caller or not is_balanced or len(counts) < 2:
-            continue
-        ((name, count),) = counts.most_common(1)
-        node = trial.model.nodes[name]
-        cpus = trial.scenario.nodes[node.group].cores
-        busiest = trial.metrics.resources.measure_busiest(
-            [each.cpu_resource_name for each in trial.model.nodes.values()]
-        )
-        is_in_turn = trial.scenario.services[usage.callee].ipvs.scheduler in ROUND_ROBINS
-        is_in_turn &= count <= load_swarm_constants().tasks_started_together
-        if is_in_turn and count > MAX_TASKS_PER_CPU * cpus and busiest.mean < TARGET_UTILIZATION:
-            parts = split_latency_s(trial, place.name, "p99")
-            if (share := parts["queue:cpu"] / (parts.total() or 1)) >= MIN_CPU_WAIT_SHARE:
-                yield message(
-                    "slowdown.bursts", service=usage.callee, tasks=count, cpus=cpus, share=share
-                )
 
 
 def _explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Message]:

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.change import ScenarioChange, can_scale, change_replicas, join_changes
 from netsim.analysis.advice.explain import explain_failure
-from netsim.analysis.advice.slowdowns import explain_bursts
 from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.cases import explain_unsupported
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
@@ -272,7 +271,6 @@ class Forecaster:
             for x in collect_findings(trial.metrics.measured_model)
             if x.is_exceeded_limit and evidence.status == "pass"
         }
-        notes |= {(x.code, str(x.params["service"])): x for x in explain_bursts(trial)}
         self.planner.notes.extend(note for key, note in notes.items() if key not in self._noted)
         self._noted.update(notes)
 

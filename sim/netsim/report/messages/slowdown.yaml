@@ -42,6 +42,3 @@ largest_delay: >-
   "queue:workers": "waiting for a worker", "queue:threads": "waiting for a thread",
   "queue:connection": "waiting for a connection", "retry": "retries", "syn.retry": "SYN retransmissions",
   "dns.retry": "DNS retries"}.get(component, "the network stage " ~ component) }}.
-bursts: >-
-  Requests to {{ service }} wait for a CPU in bursts: round robin takes a node's {{ tasks }} tasks in a row, and
-  it has {{ cpus | plural("CPU") }}. Try fewer tasks with more workers before you add nodes.

@@ -35,13 +35,13 @@ def list_largest_delays(trial: TrialMeasurements) -> list[Delay]:
     limits = (x for x in parse_thresholds(trial.scenario) if x.metric == "latency" and "<" in x.op)
     for limit in (each for each in limits if not each.relative):
         for name in limit.filter_matching_names(trial.scenario.load):
-            parts = split_latency_s(trial, name, limit.detail)
+            parts = _split_latency_s(trial, name, limit.detail)
             if (total_s := sum(parts.values())) > limit.limit:
                 delays[name] = Delay(name, limit.detail, *parts.most_common(1)[0], total_s)
     return [each for each in delays.values() if each.component != "other"]
 
 
-def split_latency_s(trial: TrialMeasurements, workload: str, statistic: str) -> Counter[str]:
+def _split_latency_s(trial: TrialMeasurements, workload: str, statistic: str) -> Counter[str]:
     """Return the seconds by component, as a mean over the runs. Deciles stand for a mean."""
     deciles = [0.05 + index / 10 for index in range(10)]
     quantiles = {"max": [1.0], "min": [0.0]}.get(statistic, deciles)
