@@ -11,8 +11,9 @@ import pytest
 from netsim.analysis.advice.catalog import load_change_catalog
 from netsim.analysis.advice.client_settings import change_connection
 from netsim.analysis.advice.remedies import PROPOSERS
+from netsim.analysis.advice.remedies.updates import propose_smaller_batches
 from netsim.analysis.advice.trial import Trial
-from netsim.analysis.loading import load
+from netsim.analysis.loading import load, loads
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -120,3 +121,16 @@ def test_larger_pool_meets_the_connection_limit_of_its_database() -> None:
 
     assert scenario.services["db"].work.connections is None
     assert change.apply_to(scenario).services["db"].work.connections == 100  # PostgreSQL's default
+
+
+@pytest.mark.parametrize(("replicas", "batch"), [(4, "1"), (500, "25")])
+def test_update_batches_grow_with_the_service(replicas: int, batch: str) -> None:
+    text = f"""netsim: 1
+nodes: {{n: {{role: manager}}}}
+services: {{web: {{replicas: {replicas}, update_config: {{parallelism: 0}}}}}}
+operations: [{{at: 1s, update: {{web: {{force: true}}}}}}]
+"""
+
+    (change,) = propose_smaller_batches(loads(text), "web")
+
+    assert change.cli_overrides == {"services.web.update_config.parallelism": batch}
