@@ -58,8 +58,15 @@ def test_retries_of_an_asynchronous_call_are_a_feedback_loop() -> None:
     assert find_feedback_period_ps(trial.scenario, trial.records[0]) == 3 * PS_PER_S
 
 
-@pytest.mark.parametrize(("scaled", "passes"), [("db", False), ("web", True)])
-def test_collapse_is_looked_for_with_the_replicas_after_scaling(scaled, passes) -> None:
+@pytest.mark.parametrize(
+    ("operation", "passes"),
+    [
+        ("scale: {db: 3}", False),
+        ("scale: {web: 3}", True),
+        ("update: {db: {force: true, stop_grace_period: 1s}}", False),
+    ],
+)
+def test_collapse_is_looked_for_in_the_swarm_that_operations_leave(operation, passes) -> None:
     """One worker is 94% busy, so a burst exceeds the timeout, and retries then double the load."""
     overrides = {
         "duration": "10s",
@@ -68,10 +75,31 @@ def test_collapse_is_looked_for_with_the_replicas_after_scaling(scaled, passes) 
         "load.users.connection": "new",
         "load.users.timeout": "2s",
         "load.users.retries": "{max: 1, retry_on: no-response}",
-        "operations": f"[{{at: 1s, scale: {{{scaled}: 3}}}}]",
+        "operations": f"[{{at: 1s, {operation}}}]",
     }
     stopping = netsim.Stopping(until_decided=True)
 
     result = netsim.run(loads(SCENARIO, overrides=overrides), advice="none", stopping=stopping)
 
     assert [x.text for x in result.thresholds if x.status != "pass"] == ["peak"] * (not passes)
+
+
+@pytest.mark.parametrize(
+    "operations",
+    [
+        "[{at: 1s, scale: {web: 0}}, {at: 2s, rollback: web}]",
+        "[{at: 1s, update: {web: {image: {name: bad, fails_after: 1s}, work: {cpu: 1s}}}}]",
+    ],
+)
+def test_state_that_is_rolled_back_is_not_judged_as_a_peak(operations: str) -> None:
+    overrides = {
+        "duration": "60s",
+        "services.web.healthcheck": "{interval: 2s, timeout: 1s}",
+        "services.web.update_config": "{order: start-first, failure_action: rollback}",
+        "operations": operations,
+    }
+    stopping = netsim.Stopping(until_decided=True)
+
+    result = netsim.run(loads(SCENARIO, overrides=overrides), advice="none", stopping=stopping)
+
+    assert {x.text for x in result.thresholds if x.status != "pass"} <= {"services.web.updated"}

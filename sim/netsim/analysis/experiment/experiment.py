@@ -25,6 +25,7 @@ from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.peaks import Peak, has_constant_load, hold_peak, list_peaks
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.events import apply_service_update
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import Threshold, parse_thresholds
 
@@ -135,11 +136,15 @@ class Experiment:
         old = self.system
         return self.with_values({(k,): v for k, v in variant if v is not getattr(old, k)})
 
-    def after_scaling(self) -> Experiment:
-        """Return a copy that starts with the replicas that the scenario's operations leave."""
-        steps = (x.scale or {} for x in sorted(self.system.operations, key=lambda each: each.at))
-        counts = {("services", name, "replicas"): x[name] for x in steps for name in x}
-        return self.with_values(dict(counts.items()))
+    def after_operations(self) -> Experiment:
+        """Return a copy that starts with the services as the scenario's operations leave them."""
+        specs = dict(self.system.services)
+        for step in sorted(self.system.operations, key=lambda each: each.at):
+            for name, update in (step.update or {}).items():
+                specs[name] = apply_service_update(specs[name], update)
+            for name, count in (step.scale or {}).items():
+                specs[name] = specs[name].model_copy(update={"replicas": count})
+        return self.with_values({("services",): specs})
 
     def on(self, other: Experiment) -> Experiment:
         """Return the same experiment on the scenario, changes and seed of another."""

@@ -250,9 +250,9 @@ class Runner:
         # A peak without events says nothing about a swarm that operations prepare for it.
         is_prepared = any(each.scale or each.update for each in system.operations)
         if is_prepared and all(each.at_ps < system.duration for each in list_peaks(system)):
-            if not base.is_constant or any(each.update for each in system.operations):
+            if not base.is_constant or any(each.rollback for each in system.operations):
                 return
-            base = base.after_scaling()
+            base = base.after_operations()
         for peak in (each for each in self.list_peaks(base, written) if each.peak):
             evidence = self.decide(peak, self.effort.peak)
             if evidence.status == "fail" or not base.is_constant:
