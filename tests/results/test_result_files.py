@@ -188,6 +188,9 @@ def test_other_schema_version_is_refused_with_both_versions(tmp_path: Path) -> N
         (("workloads", "users", "latency_histogram"), {"counts": [1]}),
         (("paths", 0, "request", 0), ["tcp.send", 1.5, "-", 3]),
         (("setup", "docker", "releases"), {"worker": "=1+1"}),
+        (("network", "links"), []),
+        (("network", "hosts", 0, "group"), "gone"),
+        (("network", "hosts", 0, "zone"), "gone"),
     ],
 )
 def test_damaged_result_is_refused_with_the_path_of_the_damage(

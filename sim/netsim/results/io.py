@@ -8,7 +8,7 @@ import json
 import math
 import os
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain
 from pathlib import Path
@@ -26,6 +26,7 @@ from netsim.results.metrics.resource_columns import (
 )
 from netsim.results.metrics.timeseries import WorkloadTimeSeriesRow
 from netsim.results.result import SCHEMA_VERSION, ResultData
+from netsim.results.schema.network import LinkKind
 from netsim.scenario.sanitize import sanitize_strings
 
 RESULT_FILE = "result.json"
@@ -118,10 +119,14 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     try:
         result = ResultData.model_validate(document)
     except ValidationError as error:
+        problems = [f"{'.'.join(map(str, x['loc']))}: {x['msg']}" for x in error.errors()]
+    else:
+        problems = list(_find_broken_references(result))
+    if problems:
         raise ResultError(
             f"{file} is damaged. Run the scenario again to create a new result.\n"
-            f"{_list_validation_problems(error)}"
-        ) from None
+            f"{_list_problems(problems)}"
+        )
     resource_parsers = (
         dict.fromkeys(RESOURCE_COLUMNS, sanitize_strings)
         | dict.fromkeys(ESTIMATE_COLUMNS, _parse_optional_number)
@@ -140,10 +145,28 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     )
 
 
-def _list_validation_problems(error: ValidationError) -> str:
-    lines = [
-        f"  {'.'.join(map(str, problem['loc']))}: {problem['msg']}" for problem in error.errors()
-    ]
+def _find_broken_references(result: ResultData) -> Iterator[str]:
+    """Yield the parts of the network that refer to something that the result does not have."""
+    network, groups = result.network, {each.group for each in result.setup.nodes}
+    cables = {(each.kind, each.owner) for each in network.links}
+    zone_kind: LinkKind = "rack" if any(kind == "rack" for kind, _ in cables) else "site"
+    has_zones = any(each.zone for each in network.hosts)
+    if network.hosts and ("outside", "") not in cables:
+        yield "network.links: the link to the outside is missing"
+    for index, host in enumerate(network.hosts):
+        known = {
+            "node": ("node", host.node) in cables,
+            "group": host.group in groups,
+            "zone": not has_zones or (zone_kind, host.zone) in cables,
+        }
+        yield from (f"network.hosts.{index}.{x}: unknown name" for x in known if not known[x])
+    for name, each in network.backends.items():
+        if not len(each.tasks) == len(each.nodes) == len(each.rps) > 0:
+            yield f"network.backends.{name}: each task needs a node and a rate"
+
+
+def _list_problems(problems: Sequence[str]) -> str:
+    lines = [f"  {each}" for each in problems]
     if len(lines) > MAX_LISTED_VALIDATION_PROBLEMS:
         lines[MAX_LISTED_VALIDATION_PROBLEMS:] = [
             f"  and {len(lines) - MAX_LISTED_VALIDATION_PROBLEMS} more"
