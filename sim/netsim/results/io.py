@@ -18,6 +18,7 @@ from pydantic import ValidationError
 
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.errors import ResultError
+from netsim.network.model.links import LinkKind
 from netsim.results.metrics.resource_columns import (
     ESTIMATE_COLUMNS,
     RESOURCE_COLUMNS,
@@ -26,7 +27,6 @@ from netsim.results.metrics.resource_columns import (
 )
 from netsim.results.metrics.timeseries import WorkloadTimeSeriesRow
 from netsim.results.result import SCHEMA_VERSION, ResultData
-from netsim.results.schema.network import LinkKind
 from netsim.scenario.sanitize import sanitize_strings
 
 RESULT_FILE = "result.json"
