@@ -36,7 +36,7 @@ class Effort:
     min_runs_to_average: int = 3
     #: The short runs of a large scenario, and a load in the search for its max load.
     short: StoppingRule = StoppingRule(1, 5, 16, batch_runs=2)
-    coarse_load: StoppingRule = StoppingRule(2, 3, 5, may_extend=True)
+    coarse_load: StoppingRule = StoppingRule(2, 3, 5, may_extend=True, trusts_mean_saturation=True)
     #: The most runs for a load whose runs take a second.
     expensive_runs: int = 3
 

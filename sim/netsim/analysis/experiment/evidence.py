@@ -91,11 +91,15 @@ class Evidence:
         return (self.worst_check.margin if self.worst_check else None) or 0.0
 
     @property
+    def capacity_margin(self) -> float | None:
+        """The margin of the busiest resource to saturation, if that is checked."""
+        return min((x.margin or 0.0 for x in self.checks if x.metric == "capacity"), default=None)
+
+    @property
     def is_saturated(self) -> bool:
         """Whether a resource is so clearly saturated that no number of runs could pass."""
-        margins = (each.margin or 0.0 for each in self.checks if each.metric == "capacity")
         # The allowance for noise starts as the gap to 100%, and shrinks as runs are added.
-        return min(margins, default=0.0) * math.sqrt(self.runs) < SATURATED_UTILIZATION - 1
+        return (self.capacity_margin or 0) * math.sqrt(self.runs) < SATURATED_UTILIZATION - 1
 
     @property
     def severity(self) -> tuple[int, float]:

@@ -82,7 +82,7 @@ def is_too_short(evidence: Evidence) -> bool:
         return True
     if may_warm_longer and filling_ps > scenario.warmup_ps:
         return True
-    may_drift = evidence.runs > 1 and evidence.status != "fail"
+    may_drift = evidence.runs > 1 and evidence.status != "fail" and not _is_failing(evidence)
     return may_drift and any(find_warmup_warnings(scenario, evidence.records))
 
 
@@ -101,11 +101,18 @@ def choose_longer_period(evidence: Evidence) -> RunPeriod | None:
     return _fit(evidence.experiment.system, warmup_ps, max(warmup_ps, factor * old.duration))
 
 
+def _is_failing(evidence: Evidence) -> bool:
+    """Return whether runs fail, or are so far beyond a limit that a few more should prove it."""
+    is_proven = evidence.leaning == "fail" and not is_in_doubt(evidence)
+    margins = (each.margin or 0 for each in evidence.checks if not each.implicit)
+    return is_proven or min(margins, default=0) < -MAX_UTILIZATION_BIAS
+
+
 def _estimate_warmup_ps(evidence: Evidence, utilization: float | None = None) -> float:
     assert evidence.metrics is not None
     needed_ps = estimate_relaxation_ps(evidence.metrics, utilization)
     # Queues that are still filling only make a failure worse.
-    if evidence.leaning == "fail" and not is_in_doubt(evidence):
+    if _is_failing(evidence):
         return min(needed_ps, estimate_settling_ps(evidence.scenario))
     return needed_ps
 

@@ -76,6 +76,8 @@ class StoppingRule(NamedTuple):
         may_shorten: Whether shorter runs may decide a large scenario.
         may_extend: Whether longer runs follow if these were too short to decide.
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
+        trusts_mean_saturation: Whether a resource that is saturated on average over `runs` rules
+            out a pass. As few other runs would hardly get their whole interval below that.
         rules_out_luck: Whether an event that must lose nothing gets as many runs as that needs.
         max_events: The work that one run of a crash or update may be expected to take.
     """
@@ -90,6 +92,7 @@ class StoppingRule(NamedTuple):
     may_shorten: bool = False
     may_extend: bool = False
     trusts_one_pass: bool = False
+    trusts_mean_saturation: bool = False
     rules_out_luck: bool = False
     max_events: float = math.inf
 
@@ -104,6 +107,11 @@ class StoppingRule(NamedTuple):
             min_runs=min(self.min_runs, runs), runs=min(self.runs, runs), max_runs=0
         )
 
+    def rules_out_pass(self, evidence: Evidence) -> bool:
+        """Return whether a resource is too busy for other runs to pass, even if none fails."""
+        is_trusted = self.trusts_mean_saturation and evidence.runs >= self.runs
+        return (evidence.capacity_margin or 0) < 0 if is_trusted else evidence.is_saturated
+
     def count_runs(self, evidence: Evidence) -> int:
         """Return the total to simulate next. The experiment ends if it has that many already."""
         done = evidence.runs
@@ -116,7 +124,8 @@ class StoppingRule(NamedTuple):
             step = self.batch_runs or max(2 * done, MIN_RUNS_FOR_VERDICT - done)
             return done if self._is_clear(evidence) else min(self.runs, done + step)
         usual = max(self.runs, INITIAL_REPLICATIONS)
-        if evidence.status != "inconclusive" or done > usual:
+        is_futile = self.trusts_mean_saturation and self.rules_out_pass(evidence)
+        if evidence.status != "inconclusive" or done > usual or is_futile:
             return done
         if done < usual:  # Fewer runs predict too poorly how many are needed.
             return min(self.max_runs, usual)

@@ -14,6 +14,7 @@ from contextlib import suppress
 from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
+from statistics import fmean
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.bottlenecks.connections import find_port_and_conntrack_limits
@@ -44,7 +45,7 @@ from netsim.analysis.search.bisection import (
     find_pass_fail_boundary,
     to_point_verdict,
 )
-from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL, SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model
@@ -70,8 +71,10 @@ COLLAPSE_SAFETY_FACTOR = 0.9
 # Chance explains this part of the gap between the busiest resource of a short run and an even load,
 # up to this ratio. The rest lasts, because connections are spread unevenly.
 CHANCE_SHARE, MAX_CHANCE_FACTOR = 0.25, 1.1
-# Users plan with the lower end, so a coarse search tests one more load if that is further away.
-MAX_TOLERANCES_BELOW = 1.25
+# A coarse search tests one more load if an end of its interval is further away than this.
+MAX_TOLERANCES_AWAY = 1.2
+# Further from saturation, the busiest resource may be another one, or grow more slowly.
+MAX_PROJECTED_MARGIN = 0.2
 # Fewer sessions that keep being closed can all be connected by chance when a run ends.
 MIN_SESSIONS = 20
 ERROR_CHECKS = (".errors", ".failed", "healthy")
@@ -270,8 +273,11 @@ class LoadSearch:
         self, space: SearchSpace, guess: float, steps: Sequence[Step]
     ) -> tuple[SearchResult, float]:
         """Return a bracket of twice the width from fewer runs, and the best guess before them."""
-        below, above = 1 - self.tolerance, 1 + self.tolerance
-        space, rule = space._replace(tolerance=above / below - 1), self.runner.effort.coarse_load
+        away = MAX_TOLERANCES_AWAY * self.tolerance
+        space, rule = (
+            space._replace(tolerance=2 * away / (1 - away)),
+            self.runner.effort.coarse_load,
+        )
         rule = rule._replace(max_runs=min(rule.max_runs, self.rule.runs))
         if crossing := find_crossing(steps):
             unserved = (x.factor for x in steps if x.factor > crossing and not x.is_served)
@@ -281,29 +287,60 @@ class LoadSearch:
             guess = steps[-1].factor / (1 - steps[-1].margin)
         else:
             guess = self._locate(space, guess, steps)[0]
-        guess, known = space.clamp(guess), [1.0] if self._is_reliable(1.0, rule) else []
-        bracket = self._place(
-            self._bisect(space, [*known, below * guess, above * guess], rule), guess
-        )
-        low, value = bracket.passing_bound, bracket.crossing
-        if low and value and 1 - low / value > MAX_TOLERANCES_BELOW * self.tolerance:
-            nearer = space.clamp(below * value)
-            if self._test(rule, nearer).status == "pass":
-                bracket = bracket._replace(passing_bound=nearer)
-        return bracket, guess
+        guess = space.clamp(guess)
+        rough = self._bisect(space, self._iter_ends(guess, rule), rule)
+        return self._narrow(rough, guess, space, rule), guess
+
+    def _iter_ends(self, guess: float, rule: StoppingRule) -> Iterator[float]:
+        """Yield the loads that should bound a coarse interval. Each result corrects the next."""
+        tested = [1.0] if self._is_reliable(1.0, rule) else []
+        yield from tested
+        for sign in (-1, -1, 1):
+            factor = min(guess, self._project_saturation()) * (1 + sign * self.tolerance)
+            if all(abs(factor / x - 1) > self.tolerance / 4 for x in tested):
+                tested.append(factor)
+                yield factor
+
+    def _narrow(
+        self, rough: SearchResult, guess: float, space: SearchSpace, rule: StoppingRule
+    ) -> SearchResult:
+        """Return a bracket after one more load at each end that is far from its estimate."""
+        for end, status, sign in (("passing_bound", "pass", -1), ("failing_bound", "fail", 1)):
+            bound, value = getattr(rough, end), self._place(rough, guess).crossing
+            if bound and value and abs(bound / value - 1) > MAX_TOLERANCES_AWAY * self.tolerance:
+                nearer = space.clamp(value * (1 + sign * self.tolerance))
+                # A load that is further out, and undecided, leaves little hope for this one.
+                is_open = any((x - bound) * (x - nearer) < 0 for x in self._list_repeated())
+                if not is_open and self._test(rule, nearer).status == status:
+                    rough = rough._replace(**{end: nearer})  # type: ignore[arg-type]
+        return self._place(rough, guess)
+
+    def _list_repeated(self) -> list[float]:
+        return [x for x, each in self._evidence.items() if each.runs >= MIN_RUNS_FOR_T_INTERVAL]
+
+    def _project_saturation(self) -> float:
+        """Return where the utilization law puts saturation, from the loads close to it, or inf."""
+        spare = {x: self._evidence[x].capacity_margin or 0.0 for x in self._list_repeated()}
+        found = [x / (1 - each) for x, each in spare.items() if 0 < each < MAX_PROJECTED_MARGIN]
+        return fmean(found) if found else math.inf
 
     def _place(self, bracket: SearchResult, guess: float) -> SearchResult:
         """Return a wide bracket with a better crossing than a straight line between its ends."""
         if not (crossing := bracket.crossing):
             return bracket
+        crossing = min(crossing, bracket.failing_bound or crossing)
         failed = self._evidence.get(bracket.failing_bound or 0)
         margins = to_point_verdict(failed).margins if failed else {}
         missed = {name for name, margin in margins.items() if margin < 0}
         if "capacity" in missed:
             # A utilization levels off at 100%.
             nearest = max(x for x in self._evidence if x <= crossing)
-            spare = to_point_verdict(self._evidence[nearest]).margins.get("capacity", 0.0)
-            crossing = min(crossing, nearest / (1 - spare)) if 0 < spare < 1 else crossing
+            spare, full = self._evidence[nearest].capacity_margin or 0.0, self._project_saturation()
+            full = nearest / (1 - spare) if full == math.inf and 0 < spare < 1 else full
+            crossing = max(min(crossing, full), bracket.passing_bound or 0)
+        if bracket.end_reason == "wide" and bracket.passing_bound and bracket.failing_bound:
+            # Runs differ so much that loads stop passing long before their mean reaches a limit.
+            crossing = min(crossing, math.sqrt(bracket.passing_bound * bracket.failing_bound))
         # The ramp is only one run, so it may lower the estimate but not raise it. Its steps are too
         # short to say more about a utilization.
         is_inside = (bracket.passing_bound or 0) < guess < crossing and missed != {"capacity"}
@@ -374,7 +411,9 @@ class LoadSearch:
             refines_passing_end=first.workload is not None,
         )
 
-    def _bisect(self, space: SearchSpace, start: list[float], rule: StoppingRule) -> SearchResult:
+    def _bisect(
+        self, space: SearchSpace, start: Iterable[float], rule: StoppingRule
+    ) -> SearchResult:
         return find_pass_fail_boundary(partial(self._test, rule), space, start)
 
     def _is_reliable(self, factor: float, rule: StoppingRule) -> bool:
@@ -395,7 +434,7 @@ class LoadSearch:
         if factor not in self._evidence or (rule.runs > 1 and not self._is_reliable(factor, rule)):
             self._record(factor, (self.runner.decide(each, rule) for each in peaks), rule)
         verdict = to_point_verdict(found := self._evidence[factor])
-        return verdict._replace(status="fail") if found.is_saturated else verdict
+        return verdict._replace(status="fail") if rule.rules_out_pass(found) else verdict
 
     def _record(self, factor: float, calm: Iterable[Evidence], rule: StoppingRule) -> None:
         found = take_until_failure(calm)
