@@ -53,3 +53,20 @@ def test_smallest_node_is_named_and_limits_the_load(tmp_path: Path) -> None:
 
     assert capacity.rps.low < capacity.rps.value <= 200 <= capacity.rps.high
     assert (capacity.cause.code, capacity.cause.where) == ("cpu", "small")
+
+
+def test_interval_of_a_saturating_cpu_is_within_15_percent(tmp_path: Path) -> None:
+    """Eight CPUs are 98% busy at 0.98 x 8 / 4 ms."""
+    document = {
+        "netsim": 1,
+        "nodes": {"node": {"role": "manager", "cores": 8, "profile": "zero.yaml"}},
+        "services": {"web": {"ports": ["80:80"], "work": {"cpu": "4ms", "workers": 500}}},
+        "load": {
+            "users": {"from": "outside", "to": "web:80", "rate": "900/s", "connection": "new"}
+        },
+    }
+
+    rps = search(document, tmp_path).rps
+
+    assert rps.value == pytest.approx(1960, rel=0.05)
+    assert 0.85 * rps.value <= rps.low < rps.high <= 1.15 * rps.value
