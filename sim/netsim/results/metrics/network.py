@@ -161,7 +161,7 @@ class _RunCounters:
                 node=node,
                 snat_packets_per_s=snat[index],
                 dnat_packets_per_s=dnat[index],
-                conntrack_entries=counters.assured_peak,
+                conntrack_entries=counters.namespace_peak,
                 conntrack_max=int(self.model.get_kernel_settings(node)["nf_conntrack_max"]),
                 conntrack_drops=counters.table_full_count,
                 port_drops=counters.no_nat_port_count,

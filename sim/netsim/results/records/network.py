@@ -19,7 +19,7 @@ class DeviceTotals(NamedTuple):
 class TableCounters(NamedTuple):
     """The counters of a node's conntrack and IPVS tables, named as in `ConntrackNode`."""
 
-    assured_peak: int
+    namespace_peak: int
     table_full_count: int
     no_nat_port_count: int
     scheduled_connection_count: int

@@ -88,7 +88,7 @@ class NatMetrics(ResultModel):
     dnat_packets_per_s: RoundedFloat
     """The packets of connections to published ports."""
     conntrack_entries: int
-    """The most entries of established and closed connections in one network namespace."""
+    """The peak of nf_conntrack_count in one network namespace, including DNS and VXLAN flows."""
     conntrack_max: int
     """nf_conntrack_max, which applies to each namespace."""
     conntrack_drops: int

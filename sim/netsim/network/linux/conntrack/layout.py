@@ -154,7 +154,7 @@ class ConntrackNode(Row, line=False):
     previously_added_node_id: int  # The node that was added before this one, or 0.
     next_gc_scan_ps: int  # The next garbage collector scan, or NEVER_PS if no table is full.
     scheduled_connection_count: int  # By its IPVS services, in the measured period.
-    assured_peak: int  # The most assured entries that one of its namespaces has had.
+    namespace_peak: int  # The most entries that one of its namespaces has had.
     # The packets that it has dropped since the warm-up.
     table_full_count: int
     no_nat_port_count: int

@@ -127,6 +127,7 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
             node = conntrack_node_at(tables, namespace.node_id)
             node.count += flow.entry_count
             node.peak = max(node.peak, node.count)
+            node.namespace_peak = max(node.namespace_peak, namespace.count)
 
 
 def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
@@ -135,9 +136,6 @@ def mark_entries_assured(tables: ConntrackState, flow: TrackedFlow) -> None:
         if flow.namespaces_with_entry_bitmask >> i & 1:
             namespace = get_flow_namespace(tables, flow, i)
             namespace.unassured_entry_count -= flow.entry_count
-            node = conntrack_node_at(tables, namespace.node_id)
-            assured = namespace.count - namespace.unassured_entry_count
-            node.assured_peak = max(node.assured_peak, assured)
 
 
 def remove_conntrack_entry(
