@@ -101,6 +101,10 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                 min(1.0, fmean(samples)),
             )
             high = _estimate_utilization(samples).high if is_whole else mean
+            if is_whole and high and mean < SATURATED_UTILIZATION <= high:
+                # One resource can vary more between runs than the busiest does, which bounds it.
+                bound = _estimate_utilization(resources.measure_busiest(names).samples).high
+                high = min(high, bound or high)
             reason = message(
                 "implicit.saturated",
                 resource=name,
