@@ -125,3 +125,46 @@ def test_limit_that_runs_only_warn_of_is_a_risk(file: Path) -> None:
 
     (note,) = (each for each in plan.notes if each.code == "analysis.exceeded_in_month")
     assert note.params["problem"].code == "limit.open_files"
+
+
+@pytest.mark.slow
+def test_worst_crash_is_the_one_that_fails_the_thresholds_first(file: Path) -> None:
+    """Without a node, web is full at 2.5x and db at 5x, but db exceeds its threshold at 1.5x."""
+    file.write_text("""netsim: 1
+duration: 10s
+warmup: 1s
+runs: 3
+nodes: {app: {count: 3, role: manager, cores: 1}, data: {count: 2, cores: 1}}
+services:
+  web:
+    mode: global
+    ports: ["80:80"]
+    placement: {constraints: [node.role == manager]}
+    work: {cpu: 40ms}
+    calls: [{to: db, connection: new}]
+  db: {mode: global, placement: {constraints: [node.role == worker]}, work: {cpu: 10ms}}
+load: {users: {from: outside, to: "web:80", rate: {constant: 20/s}, timeout: 2s}}
+thresholds: [nodes.data-*.cpu < 30%]
+""")
+
+    today = netsim.plan(file, growth=(0.08, "month"), months=1).forecast.today
+
+    down = today.node_down
+    assert (today.bottleneck.code, today.bottleneck.where) == ("cpu", "data")
+    assert (down.node, down.factor.value) == ("data-1", pytest.approx(1.5, rel=0.1))
+
+
+@pytest.mark.slow
+def test_undecided_last_month_buys_only_what_its_plain_run_needs(file: Path) -> None:
+    """Month 1 needs 90% of the workers, which three runs of 10 s cannot tell from an overload."""
+    overrides = {
+        "services.db.work": "{cpu: 20ms, io_wait: 180ms, workers: 8}",
+        "load": '{reads: {from: outside, to: "db:80", rate: 24/s}}',
+        "thresholds": ["reads.errors < 1%"],
+    }
+
+    plan = netsim.plan(file, growth=(0.5, "month"), months=1, overrides=overrides)
+
+    assert (plan.forecast.today.last_month, plan.status) == (0, "found")
+    assert plan.forecast.months_left > 1
+    assert [list(x.set) for x in plan.forecast.steps] == [["services.db.work.workers"]]

@@ -5,7 +5,11 @@ from __future__ import annotations
 import pytest
 
 import netsim
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
+from netsim.analysis.search.limits import iter_calculated_crashes
 from netsim.network.build import build_model
 from netsim.network.demand.ranking import find_saturations
 
@@ -59,3 +63,20 @@ def test_only_new_connections_fill_a_conntrack_table() -> None:
 
     assert calculate({})["conntrack", "app"] == pytest.approx(size / (10 * 120), rel=0.02)
     assert calculate({"load.users.connection": "{pool: 9000}"}).get(("conntrack", "app"), 1e9) > 1e6
+
+
+def test_each_group_gets_a_crash_before_any_gets_a_second() -> None:
+    overrides = {
+        "nodes.data.count": 2,
+        "services.db.replicas": 2,
+        "services.web.mode": "replicated",
+        "services.web.replicas": 4,
+        "services.web.ports": ["80:80"],
+    }
+    runner = Runner(effort=Effort(ranked_tasks=2 * (6 + 5)))
+    (peak,) = runner.list_peaks(Experiment(loads(SHOP, overrides=overrides)))
+    model = build_model(peak.loaded)
+
+    crashes = iter_calculated_crashes(runner, peak, model)
+
+    assert [model.nodes[each.case.subject].group for each in crashes] == ["app", "data"]

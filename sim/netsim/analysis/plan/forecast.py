@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import math
 from bisect import bisect_left
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.change import ScenarioChange, can_scale, change_replicas, join_changes
@@ -22,8 +22,8 @@ from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
 from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
-from netsim.analysis.search.goals import iter_n_plus, verify
-from netsim.analysis.search.limits import iter_calculated_crashes, rank_limits
+from netsim.analysis.search.goals import iter_n_plus, iter_thresholds, verify
+from netsim.analysis.search.limits import Crash, iter_calculated_crashes, rank_limits
 from netsim.analysis.search.recommendations import MIN_CAPACITY_GAIN_FACTOR
 from netsim.analysis.search.root_cause import (
     BOTTLENECK_TEST_OVERLOAD_FACTOR,
@@ -39,6 +39,8 @@ from netsim.network.model.entities import Model
 from netsim.results.findings import collect_findings
 
 DEFAULT_MONTHS, MAX_MONTHS = 12, 120
+#: A change helps an undecided run if its worst check gains this fraction of the limit.
+MIN_MARGIN_GAIN = 0.01
 
 
 class _Purchase(Shortfall):
@@ -54,6 +56,23 @@ class _Purchase(Shortfall):
         system = self.evidence[0].experiment.system
         filled = (_fill_new_nodes(metrics.model, x) if metrics else x for x in changes)
         yield from sorted(filled, key=lambda each: each.apply_to(system).price is None)
+
+
+class _Doubt(_Purchase):
+    """A plain run that is undecided, although the shorter runs of the search pass more load."""
+
+    @classmethod
+    def read(cls, evidence: Sequence[Evidence]) -> _Doubt:
+        check, trial = evidence[0].worst_check, get_trial(evidence[0])
+        busiest = trial.busiest_resource if trial and check and check.metric == "capacity" else None
+        return cls(evidence, [busiest] if busiest else ())
+
+    @property
+    def is_met(self) -> bool:
+        return self.evidence[0].status == "pass"
+
+    def improves_on(self, before: Shortfall) -> bool:
+        return self.evidence[0].margin > before.evidence[0].margin + MIN_MARGIN_GAIN
 
 
 def _fill_new_nodes(model: Model, change: ScenarioChange) -> ScenarioChange:
@@ -174,6 +193,10 @@ class Forecaster:
 
         rule = effort.change._replace(trusts_one_pass=False)
         goal = Goal(lambda *x: take_until_failure(iter_evidence(*x)), _Purchase, rule)
+        if capacity >= self.growth.compute_factor(months):
+            # A higher load would find other bottlenecks, which the plan never reaches.
+            load = self.growth.compute_factor(months)
+            goal = Goal(lambda x, _: [self._run_month(x, months)], _Doubt.read, rule)
         search = ChangeSearch(
             base.at_load(load).with_changes, effort.max_tries, runner.allow(math.inf)
         )
@@ -181,16 +204,26 @@ class Forecaster:
         # Pruning would drop the replicas for new nodes, which only a later month needs.
         return start and search.improve(goal, start, effort.max_steps)
 
+    def _run_month(self, base: Experiment, month: int) -> Evidence:
+        """Return the worst evidence of a plain run with the load of a month."""
+        runner, grown = self.planner.runner, base.at_load(self.growth.compute_factor(month))
+        rule = runner.choose_rule(grown, None, Stopping())
+        # A step ends at an undecided month, whether or not more experiments would fail it.
+        if (
+            base.changes
+            and (x := next(iter(iter_thresholds(runner, grown, rule)))).status != "pass"
+        ):
+            return x
+        return find_worst(verify(runner, grown, rule, self.planner.goal))
+
     def _run_months(
         self, base: Experiment, first: int, expected: int, end: int
     ) -> dict[int, Evidence]:
         """Return the plain runs that find the last month that passes, from `first` to `end`."""
-        runner, runs = self.planner.runner, dict[int, Evidence]()
+        runs: dict[int, Evidence] = {}
 
         def misses(month: int) -> bool:
-            grown = base.at_load(self.growth.compute_factor(month))
-            rule = runner.choose_rule(grown, None, Stopping())
-            runs[month] = find_worst(verify(runner, grown, rule, self.planner.goal))
+            runs[month] = self._run_month(base, month)
             return runs[month].status != "pass"
 
         if not misses(month := max(first, min(expected, end))):
@@ -241,7 +274,9 @@ class Forecaster:
         else:
             root, limit = find_root_cause(self.planner.runner, found), explain_limit(found)
         values = {key: text for each in base.changes for key, text in each.cli_overrides.items()}
-        node_down, fatal = self._lose_worst_node(found)
+        owner = root.bottleneck.owner_name if root else None
+        is_merged = last is None and bool(changes)
+        node_down, fatal = (None, ()) if is_merged else self._lose_worst_node(found, owner)
         return ForecastStep(
             month=max(0, first - 1),
             last_month=last,
@@ -278,10 +313,13 @@ class Forecaster:
         value, low, high = map(self.growth.count_months, (factor.value, factor.low, factor.high))
         return Runway(factor=factor, months=Estimate(value, low, high), node=node)
 
-    def _lose_worst_node(self, found: MaxLoad) -> tuple[Runway | None, tuple[str, ...]]:
+    def _lose_worst_node(
+        self, found: MaxLoad, owner: str | None
+    ) -> tuple[Runway | None, tuple[str, ...]]:
         """Return the max load after the worst crash that is no outage, and the nodes of the others.
 
-        The demand model chooses the crash.
+        The demand model chooses the crash that leaves the least capacity. Thresholds can fail long
+        before a resource is full, so the worst crash for the bottleneck's `owner` is also tested.
         """
         runner, peaks = self.planner.runner, select_held_peaks(found.peaks)
         crashes = [
@@ -297,16 +335,40 @@ class Forecaster:
             or explain_unsupported(peaks[0].loaded)
         ):
             return None, fatal
-        crash, peak = min(survived, key=lambda pair: pair[0].factor)
+        suspects = [
+            min(survived, key=lambda pair: (pair[0].get_factor_of(owner), pair[0].factor)),
+            min(survived, key=lambda pair: pair[0].factor),
+        ]
+        # The second needs no search of its own if it passes at the max load of the first.
+        suspects.sort(key=lambda pair: min(pair[0].factor, found.sustained))
+        worst = None
+        for crash, peak in {x.case: (x, peak) for x, peak in suspects}.values():
+            worst = self._lose_node(found, crash, peak, worst)
+        return worst, fatal
+
+    def _lose_node(
+        self, found: MaxLoad, crash: Crash, peak: Experiment, worst: Runway | None
+    ) -> Runway | None:
+        """Return the max load after a crash, or `worst` if that is lower."""
+        runner, effort = self.planner.runner, self.planner.runner.effort
         # An overload would prolong the recovery, and with it the warm-up of every run.
         light = peak.at_load(min(1.0, min(crash.factor, found.sustained) / 2))
         if not (runs := runner.decide(light.during(crash.case)).case_runs):
-            return None, fatal
-        effort, after = runner.effort, [replace(x.after(runs[0]), length=x.length) for x in peaks]
+            return worst
+        after = [replace(x.after(runs[0]), length=x.length) for x in select_held_peaks(found.peaks)]
+        rule, known = effort.load.at_most(effort.change.runs), _get_load(worst)
+        if not known or (
+            known < crash.factor
+            and all(runner.decide(x.at_load(known), effort.change).margin > 0 for x in after)
+        ):
+            return worst
         tolerance = effort.change_tolerance if peak.changes else effort.tolerance
         # With `events`, the search tests only constant loads, as the recovery in the warm-up needs.
-        search = LoadSearch(
-            runner, after, effort.load.at_most(effort.change.runs), tolerance, events=lambda *_: ()
-        )
-        factor = search.run().factor
-        return self._convert_to_months(factor, crash.case.subject), fatal
+        factor = LoadSearch(runner, after, rule, tolerance, events=lambda *_: ()).run().factor
+        return min(self._convert_to_months(factor, crash.case.subject), worst, key=_get_load)
+
+
+def _get_load(runway: Runway | None) -> float:
+    """Return the max load or its upper bound, as a multiple of today's load."""
+    known = (runway.factor.value, runway.factor.high) if runway else ()
+    return next((each for each in known if each is not None), math.inf)

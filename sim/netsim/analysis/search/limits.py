@@ -12,6 +12,7 @@ from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failure_matrix.screening import Screener
 from netsim.analysis.search.capacity import MAX_LOAD_FACTOR, MaxLoad
+from netsim.core.grouping import group_by_key
 from netsim.network.demand import compute_demand
 from netsim.network.demand.ranking import Saturation, find_saturations
 from netsim.network.model.entities import Model
@@ -34,6 +35,11 @@ class Crash(NamedTuple):
             return 0.0
         return min((each.factor for each in self.saturations.values()), default=math.inf)
 
+    def get_factor_of(self, owner: str | None) -> float:
+        """Return the multiple of the load that fills a resource of a node group or service."""
+        own = (x.factor for (_, name), x in (self.saturations or {}).items() if name == owner)
+        return min(own, default=math.inf)
+
 
 def iter_calculated_crashes(runner: Runner, peak: Experiment, model: Model) -> Iterator[Crash]:
     """Yield the distinct crashes of one node. Of a large swarm, only the riskiest count."""
@@ -43,6 +49,10 @@ def iter_calculated_crashes(runner: Runner, peak: Experiment, model: Model) -> I
     if cases[left:]:
         risks = {x: screener.predict(x, is_exact=False).screening.utilization for x in cases}
         cases.sort(key=lambda case: (not case.services_only_on_this_node, -risks[case]))
+        # The groups take turns, so that similar crashes in one of them do not use up the budget.
+        groups = group_by_key((model.nodes[x.subject].group, x) for x in cases)
+        turns = {x: turn for each in groups.values() for turn, x in enumerate(each)}
+        cases.sort(key=lambda case: (not case.services_only_on_this_node, turns[case]))
     for case in cases:
         swarm = screener.build_survivors(case)
         yield Crash(case, find_saturations(model, swarm) if swarm else None)

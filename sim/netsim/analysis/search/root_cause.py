@@ -22,6 +22,7 @@ from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, HARDWARE_RESOURCE_KINDS
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.open_load import list_awaited_endpoints
+from netsim.scenario.thresholds import parse_thresholds
 
 # Candidates are tested at this multiple of the maximum load, where the bottleneck shows but the
 # next one does not yet. An earlier trial in the range below is reused.
@@ -98,6 +99,7 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
         # A full pool usually waits for hardware that is about as busy.
         suspects = _list_equally_busy_candidates(get_trial(failure))
         suspects.sort(key=lambda each: not each.is_hardware_resource)
+        suspects = list_watched_candidates(failure) or suspects
         return RootCause(suspects[0], affects_users=False) if suspects else None
     rivals = _list_equally_busy_candidates(get_trial(search.highest_pass))
     saturated = _find_saturated_hardware(search, rivals)
@@ -119,6 +121,20 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
         cause = _find_joint_bottleneck(runner, before, rivals) or cause
     # No enlargement helps if the tested overload also saturates the next resource.
     return cause or saturated
+
+
+def list_watched_candidates(evidence: Evidence) -> list[BottleneckCandidate]:
+    """Return the CPUs or links whose node threshold is the worst check. Others can be busier."""
+    trial, check = get_trial(evidence), evidence.worst_check
+    if not (trial and check and is_missed(check)):
+        return []
+    watched = {
+        ("cpu" if x.metric == "cpu" else "link", node.group)
+        for x in parse_thresholds(trial.scenario)
+        if (x.kind, x.text) == ("node", check.text)
+        and (node := trial.model.nodes.get(check.worst_match or x.name))
+    }
+    return [x for x in trial.bottleneck_candidates if (x.cause_code, x.owner_name) in watched]
 
 
 def _find_failure_in_one_run(runner: Runner, known: Evidence) -> Evidence:

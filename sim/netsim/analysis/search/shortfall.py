@@ -15,7 +15,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.search.changes import Assessment
 from netsim.analysis.search.goals import find_damage
 from netsim.analysis.search.harm import list_main_causes
-from netsim.analysis.search.root_cause import rank_bottleneck_candidates
+from netsim.analysis.search.root_cause import list_watched_candidates, rank_bottleneck_candidates
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.scenario.peaks import has_constant_load
 
@@ -94,6 +94,7 @@ class Shortfall(Assessment):
     def _relieve(self, evidence: Evidence, trial: Trial) -> Iterator[ScenarioChange]:
         candidates = self.suspects or [
             *list_exhausted(evidence),
+            *list_watched_candidates(evidence),
             *rank_bottleneck_candidates(trial),
         ]
         # More client connections are no fix while the swarm is overloaded.
