@@ -6,10 +6,13 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.core.messages import Param
+from netsim.core.messages import Param, message
+from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model
 from netsim.network.limits.open_files import open_connections_per_task
 from netsim.report.messages import render
+from netsim.results.metrics.node_groups import explain_busiest_nodes
+from netsim.results.schema.resources import NodeMetrics
 
 SCENARIO = """netsim: 1
 duration: 2s
@@ -66,3 +69,20 @@ def test_pools_count_with_the_connections_that_they_need(
     model = build_model(loads(text, overrides={"services.web.calls": calls}))
 
     assert low <= open_connections_per_task(model)["db"] <= high
+
+
+@pytest.mark.parametrize(("noise", "is_named"), [(0.02, True), (0.3, False)])
+def test_zone_that_leads_by_chance_is_not_named(noise: float, *, is_named: bool) -> None:
+    model, nodes = build_model(loads(SCENARIO)), {}
+    for name, node in model.nodes.items():
+        mean = 0.65 if node.labels.get("zone") == "a" else 0.5
+        cpu = Estimate(mean, mean - noise, mean + noise)
+        nodes[name] = NodeMetrics(cpu=cpu, nic_tx=cpu, nic_rx=cpu, tasks=2, conntrack_peak=0)
+
+    assert [x.params["zone"] for x in explain_busiest_nodes(model, nodes)] == ["a"] * is_named
+
+
+def test_group_named_node_is_not_repeated() -> None:
+    params = {"node": "node-1", "group": "node", "service": None}
+
+    assert render(message("bottleneck.node_cpu", **params)) == "CPU on the busiest node"

@@ -111,6 +111,11 @@ def format_count(count: float, noun: str, plural: str | None = None) -> str:
     return f"{rounded:,} {noun if rounded == 1 else plural or noun + 's'}"
 
 
+def format_group_node(group: str) -> str:
+    """Return the noun for a member of a node group: `app node`, but never `node node`."""
+    return "node" if group in ("node", "nodes") else f"{group} node"
+
+
 def join_with_conjunction(
     items: Iterable[object], conjunction: str = "and", limit: int | None = None
 ) -> str:

@@ -90,9 +90,7 @@ def build_result(
         node_groups=compute_node_group_metrics(model, metrics.nodes),
         failure_domains=compute_failure_domain_metrics(model, metrics.resources, records),
         burst_credit=burst_credit,
-        services={
-            name: compute_service_metrics(model, name, records) for name in scenario.services
-        },
+        services={name: compute_service_metrics(metrics, name) for name in scenario.services},
         calls=list(compute_call_metrics(records)),
         queues={name: compute_queue_metrics(name, records) for name in first.queues},
         sessions={name: compute_session_metrics(name, records) for name in first.sessions},

@@ -14,6 +14,7 @@ from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.loading import loads
 from netsim.analysis.search.root_cause import find_resource_behind_worst_check
+from netsim.report.html.network_map import NetworkMap
 from netsim.report.messages import render
 from netsim.report.text.plan import render_plan_text
 from netsim.report.text.terminal import render_run
@@ -193,3 +194,16 @@ def test_intended_weights_are_no_imbalance() -> None:
     }
 
     assert "imbalance" not in list_slowdowns(loads(WEB, overrides=overrides))
+
+
+@pytest.mark.parametrize(("cpu", "is_shown"), [("50us", False), ("40ms", True)])
+def test_only_an_imbalance_of_the_bottleneck_is_prominent(cpu: str, *, is_shown: bool) -> None:
+    cache = f"services:\n  cache: {{replicas: 4, work: {{cpu: {cpu}}}}}"
+    calls = [{"to": "cache", "connection": {"pool": 1, "streams": 100}}]
+    scenario = loads(WEB.replace("services:", cache), overrides={"services.web.calls": calls})
+
+    result = netsim.run(scenario, runs=1, advice="none")
+
+    assert ("tasks of cache gets" in render_run(result)) == is_shown
+    assert "tasks of cache gets" in render_run(result, verbose=True)
+    assert bool(NetworkMap(result).find_cause_of_node_load()) == is_shown

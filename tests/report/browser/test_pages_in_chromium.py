@@ -227,7 +227,7 @@ def test_long_table_can_be_filtered_and_sorted(tab: ChromiumTab) -> None:
         })()"""
     )
 
-    assert (folded, filtered) == (15, ["manager-1"])
+    assert (folded, filtered) == (8, ["manager-1"])
     assert names[:3] == ["manager-1", "worker-1", "worker-2"]
 
 

@@ -11,6 +11,7 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import round_for_output
 from netsim.network.limits.base import Limit
+from netsim.report.presentation.capacity import find_main_service
 from netsim.results.result import ResultData
 from netsim.results.schema.network import (
     HostMetrics,
@@ -157,9 +158,7 @@ class NetworkMap:
             name = host.node
             gauges = [Gauge("CPU", host.cpu), Gauge("RX queue", host.rx_queue)]
             if table := nat.get(name):
-                # The entries leave out those of DNS queries, which also take up the table.
-                used = table.conntrack_max if table.conntrack_drops else table.conntrack_entries
-                gauges.append(Gauge("conntrack", used / table.conntrack_max))
+                gauges.append(Gauge("conntrack", table.conntrack_entries / table.conntrack_max))
             yield MapNode(
                 f"n{number}",
                 host,
@@ -205,12 +204,11 @@ class NetworkMap:
         """Return the result's first slowdown that concerns the node with the bottleneck."""
         if self.node is None:
             return None
-        hottest = {x.service for x in self.node.tasks if x == self.backends[x.service][0]}
-        host = self.node.host
+        host, service = self.node.host, find_main_service(self.result)
         for slowdown in self.result.summary.slowdowns:
             params = slowdown.params
             place = params.get("group"), params.get("zone", host.zone)
-            if place == (host.group, host.zone) or params.get("service") in hottest:
+            if place == (host.group, host.zone) or params.get("service", "") == service:
                 return slowdown
         return None
 

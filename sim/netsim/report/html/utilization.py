@@ -6,9 +6,9 @@ from collections import Counter, defaultdict
 from typing import NamedTuple
 
 from netsim.core.formatting import format_percent
-from netsim.core.messages import Message
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
+from netsim.report.presentation.capacity import list_bottleneck_names
 from netsim.results.result import ResultData
 from netsim.results.schema.resources import NodeMetrics, ResourceMetrics
 from netsim.results.schema.setup import NodeGroupSetup, ServiceSetup
@@ -64,13 +64,17 @@ def format_resource_label(name: str) -> str:
 def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
     """Build the rows of the report's service table, by name: bottlenecks, then the busiest."""
     pools = _group_worker_pools_by_service(result)
-    rows, limits, bottlenecks = {}, _find_tightest_task_limits(result), _list_bottlenecks(result)
+    rows, limits = {}, _find_tightest_task_limits(result)
+    bottlenecks = list_bottleneck_names(result.summary)
     for service in result.setup.services:
         node_by_pool = pools[service.name]
         is_limited = node_by_pool and service.workers < UNLIMITED_WORKERS
         busiest = result.all_resources[next(iter(node_by_pool))] if is_limited else None
         nodes = set(node_by_pool.values())
-        cpus = (result.node_metrics[n].cpu.value or 0.0 for n in nodes if n in result.node_metrics)
+        cpus = [result.node_metrics[n].cpu.value or 0.0 for n in nodes if n in result.node_metrics]
+        # The busiest node can be another one in each run, which the means of the nodes hide.
+        if measured := result.services.get(service.name):
+            cpus += filter(None, [measured.busiest_node_cpu])
         rows[service.name] = ServiceRow(
             service,
             nodes,
@@ -98,17 +102,6 @@ def _find_tightest_task_limits(result: ResultData) -> dict[str, tuple[str, float
         if kind in _LABEL_BY_TASK_LIMIT and not (kind == "workers" and service in unlimited):
             limits.setdefault(service, (_LABEL_BY_TASK_LIMIT[kind], busy or 0.0))
     return limits
-
-
-def _list_bottlenecks(result: ResultData) -> set[object]:
-    """Return the names that the cause of the max load mentions, including those of services."""
-    cause = result.summary.capacity and result.summary.capacity.cause
-    if not cause:
-        return set()
-    limits = cause.message.params.get("limits")
-    parts = limits if isinstance(limits, tuple) else (cause.message,)
-    params = [part.params for part in parts if isinstance(part, Message)]
-    return {cause.where, *(each.get("service") for each in params)}
 
 
 def build_node_table_rows(result: ResultData) -> list[NodeUtilizationRow]:

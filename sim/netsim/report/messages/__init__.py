@@ -32,6 +32,7 @@ TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
     "change": formatting.format_signed_percent,
     "quantity": formatting.format_quantity,
     "plural": formatting.format_count,
+    "node": formatting.format_group_node,
     "listed": formatting.join_with_conjunction,
     "resource": lambda name: render(resource_label(name)),
     "finding_title": lambda code: get_finding_kind(code).title,

@@ -94,5 +94,5 @@ assumed_forecast: The months depend on values that netsim has assumed. `netsim r
 rebalance: Swarm moves no running task to a new node, so run `docker service update --force` after adding nodes.
 exceeded_in_month: "A calculated limit is exceeded by month {{ month }}. {{ problem }}{% if fix %} {{ fix }}{% endif %}"
 one_group: >-
-  Only the {{ group }} nodes were changed. If another group is the limit, use --growth alone or netsim fix, which can
+  Only the {{ group | node }}s were changed. If another group is the limit, use --growth alone or netsim fix, which can
   change several groups.

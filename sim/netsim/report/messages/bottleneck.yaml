@@ -1,6 +1,6 @@
 # Names of bottlenecks. Each is a noun phrase that can stand alone or inside a sentence.
 node_cpu: >-
-  CPU on {{ "the busiest " ~ group ~ " node" if group is defined and group else node }}
+  CPU on {{ "the busiest " ~ group | node if group is defined and group else node }}
   {%- if service %} (mostly used by {{ "background threads of " if is_background }}{{ service }}){% endif %}
 hypervisor_cpu: CPU on hypervisor {{ hypervisor }}
 cpu_limit: >-
@@ -17,7 +17,7 @@ workers: >-
   worker pool of {{ service }} ({{ workers | number }}
   {{ ("process" if workers == 1 else "processes") if process_setting else "worker" if workers == 1 else "workers" }} per replica)
 link: >-
-  {{ "network link of the busiest " ~ group ~ " node" if group is defined and group else link }}
+  {{ "network link of the busiest " ~ group | node if group is defined and group else link }}
   ({{ rate_bps | bit_rate }}{% if pps %}, {{ pps | number }} packets/s{% endif %})
 threads: >-
   CPU of {{ service }} ({{ "single-threaded, so" if threads == 1 else "its threads can use" }} {{ threads | plural("CPU") }} per replica)

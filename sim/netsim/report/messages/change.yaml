@@ -1,12 +1,12 @@
 # Titles of recommendations: instructions that start in lower case and have no final period.
 all: "{{ steps | listed }}"
 cores: >-
-  give each {{ group ~ " " if group not in ("node", "nodes") }}node {{ new }} CPUs instead of {{ old }}
+  give each {{ group | node }} {{ new }} CPUs instead of {{ old }}
 machine: >-
-  resize each {{ group ~ " " if group not in ("node", "nodes") }}node from {{ old }} to {{ new }} ({{ cores }} CPUs)
+  resize each {{ group | node }} from {{ old }} to {{ new }} ({{ cores }} CPUs)
 hypervisor_cores: give hypervisor {{ hypervisor }} {{ new }} CPUs instead of {{ old }}
 nodes: >-
-  run {{ new }} {{ group ~ " " if group not in ("node", "nodes") }}nodes instead of {{ old }}
+  run {{ new }} {{ group | node }}s instead of {{ old }}
 managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
 spare_replicas: scale {{ service }} from {{ old }} to {{ new }} replicas, to have some in reserve
@@ -56,7 +56,7 @@ dns_cache: cache DNS responses in {{ services | listed }}
 mtu: set the MTU of network {{ network }} to {{ mtu }}
 subnet: enlarge network {{ network }} from /{{ old }} to /{{ new }}
 nic_rate: >-
-  upgrade the NIC of each {{ group ~ " " if group not in ("node", "nodes") }}node from {{ old_bps | bit_rate }} to {{ new_bps | bit_rate }}
+  upgrade the NIC of each {{ group | node }} from {{ old_bps | bit_rate }} to {{ new_bps | bit_rate }}
 fabric_rate: >-
   upgrade the {{ {"rate": "switch", "leaf_spine": "spine uplinks", "wan": "WAN links"}[part] }}
   from {{ old_bps | bit_rate }} to {{ new_bps | bit_rate }}
@@ -64,7 +64,7 @@ baseline: >-
   use larger instances for node group {{ group }}, with a baseline bandwidth of {{ new_bps | bit_rate }}
   instead of {{ old_bps | bit_rate }}
 rx_queues: >-
-  give each {{ group ~ " " if group not in ("node", "nodes") }}node {{ new }} NIC receive queues instead of {{ old }}
+  give each {{ group | node }} {{ new }} NIC receive queues instead of {{ old }}
 remove_constraints: remove the placement constraint {{ constraints | listed }} from {{ service }}
 stop_first: change the update order of {{ service }} to stop-first
 start_first: change the update order of {{ service }} to start-first

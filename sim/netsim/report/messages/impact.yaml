@@ -21,7 +21,7 @@ caller_exited: the task that sent the requests of {{ caller }} stopped
 undetected_node: Swarm kept routing to the tasks on {{ node }} until it detected the failure
 external_balancer: >-
   the external load balancer kept sending to {{ node }}
-  {%- if healthcheck_s %} until its health check failed (about {{ healthcheck_s | number(2) }} s)
+  {%- if healthcheck_s %} until its health check failed
   {%- else %}, because it has no health check{% endif %}
 kept_alive: >-
   keep-alive connections through the external load balancer still led to {{ node }} after its health check

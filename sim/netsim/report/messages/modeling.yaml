@@ -35,16 +35,16 @@ vpn: >-
 shared_buffer: >-
   The ports of a switch share its buffer. Each port can queue up to {{ alpha | number }} times the free space.
 machine: >-
-  The {{ group }} nodes use the catalog values for {{ machine }}.{% if uncertain %}
+  The {{ group | node }}s use the catalog values for {{ machine }}.{% if uncertain %}
   Values with low confidence: {{ uncertain | join("; ") }}.{% endif %}
 smt: >-
-  The CPUs of the {{ group }} nodes are hardware threads, two per core. Each runs at {{ speed | percent }} speed
+  The CPUs of the {{ group | node }}s are hardware threads, two per core. Each runs at {{ speed | percent }} speed
   while both are busy, so the second thread adds {{ (2 * speed - 1) | percent }}.
 numa: >-
-  The {{ group }} nodes have {{ sockets }} CPU sockets, and the NIC is attached to one. The higher cost of
+  The {{ group | node }}s have {{ sockets }} CPU sockets, and the NIC is attached to one. The higher cost of
   copying data on the other sockets is averaged over all CPUs.
 burst_credit: >-
-  The NICs of the {{ group }} nodes start with full burst credit, {{ credit_bytes | bytes }} in each direction,
+  The NICs of the {{ group | node }}s start with full burst credit, {{ credit_bytes | bytes }} in each direction,
   which refills at {{ baseline_bps | bit_rate }}.
 shared_nic: >-
   The nodes on {{ hypervisor }} share its NIC through a virtual switch. The vhost work runs on the virtual CPU

@@ -24,13 +24,13 @@ mesh_traffic: >-
   The routing mesh causes {{ share | percent(2) }} of the traffic on the {{ direction }} link of {{ node }}, by
   forwarding to tasks on other nodes. A port with `mode: host` avoids that.
 busy_zone: >-
-  The {{ group }} nodes in {{ label }} {{ zone }} average {{ share | percent(2) }} CPU, against {{ other_share | percent(2) }} for the other {{ group }} nodes.
+  The {{ group | node }}s in {{ label }} {{ zone }} average {{ share | percent(2) }} CPU, against {{ other_share | percent(2) }} for the other {{ group | node }}s.
   {% if reason == "spread" %}The spread preference gives each {{ label }} the same number of tasks, but {{ label }} {{ zone }} has only
   {{ nodes }} of the {{ group_nodes }} nodes. Add nodes there, or remove the preference.
   {%- elif reason == "tasks" %}They run {{ tasks | number(2) }} tasks each, against {{ other_tasks | number(2) }}.
   {%- else %}They run no more tasks, but their tasks or their network traffic need more CPU time.{% endif %}
 busy_group: >-
-  The {{ group }} nodes average {{ share | percent(2) }} CPU, against {{ other_share | percent(2) }} for the other nodes with tasks.
+  The {{ group | node }}s average {{ share | percent(2) }} CPU, against {{ other_share | percent(2) }} for the other nodes with tasks.
   {% if reason == "constraints" %}Placement constraints keep {{ services | listed }} on them.
   {%- elif reason == "cores" %}They have only {{ cores | plural("CPU") }} each, and Swarm spreads tasks by their number, not by the size of the nodes.
   {%- else %}Their tasks or their network traffic need more CPU time.{% endif %}

@@ -122,7 +122,7 @@ overridden: >-
   {{ file }}:{{ line }}.
 assumed: "The stack file does not specify these inputs, so netsim assumes: {{ inputs | join('; ') }}."
 assumed_nodes: >-
-  {{ count | plural("node" if group == "node" else group ~ " node") }} with {{ cpus | plural("CPU") }}
+  {{ count | plural(group | node) }} with {{ cpus | plural("CPU") }}
 assumed_load: "{{ rate_per_s | rps }}"
 assumed_proxy: "a reverse proxy in front of the stack ({{ service }})"
 assumed_external: "calls that leave the swarm ({{ services | listed(limit=3) }})"

@@ -65,7 +65,7 @@ def build_run_view(result: ResultData) -> RunView:
         bottleneck=capacity.describe_bottleneck(result),
         network_range_notes=list(capacity.list_network_uncertainty_notes(result)),
         capacity_notes=list(capacity.list_capacity_notes(result)),
-        slowdowns=list(capacity.list_slowdowns(summary)),
+        slowdowns=list(capacity.list_slowdowns(result)),
         events=describe_events(result),
         matrix=describe_failure_matrix(result),
         recommendations=list_recommendations(result),

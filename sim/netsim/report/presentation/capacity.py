@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import math
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.formatting import (
     format_bit_rate,
     format_duration,
+    format_group_node,
     format_number,
     format_percent,
     join_with_conjunction,
@@ -152,15 +154,51 @@ def _qualify_table_usage(summary: Summary, resource: Message, detail: str) -> st
     return f"{detail} (calculated)"
 
 
-def list_slowdowns(summary: Summary) -> Iterator[str]:
-    """Yield a sentence for the first slowdowns of each kind, and one that names the others."""
-    for same in group_by_key((each.code, each) for each in summary.slowdowns).values():
-        yield from map(render, same[:MAX_SLOWDOWNS_PER_KIND])
+def list_bottleneck_names(summary: Summary) -> set[object]:
+    """Return the services and node groups that the cause of the max load mentions."""
+    cause = summary.capacity and summary.capacity.cause
+    if not cause:
+        return set()
+    limits = cause.message.params.get("limits")
+    parts = limits if isinstance(limits, tuple) else (cause.message,)
+    params = [part.params for part in parts if isinstance(part, Message)]
+    return {cause.where, *(each.get("service") for each in params)}
+
+
+def find_main_service(result: ResultData) -> str | None:
+    """Return the service that owns the busiest resource, or uses most of that link or node."""
+    name, network = result.bottleneck.resource or "", result.network
+    place, usage = name.rpartition("/")[0], defaultdict[str, float](float)
+    if link := next((each for each in network.links if each.link == name), None):
+        return max(link.traffic, key=lambda each: each.share).service if link.traffic else None
+    for service, tasks in network.backends.items():
+        if place in tasks.tasks:
+            return service
+        cpus = result.services[service].cpu.value if service in result.services else None
+        for node, rps in zip(tasks.nodes, tasks.rps, strict=True):
+            if node == place and rps:
+                usage[service] += (cpus or 0.0) * rps / sum(tasks.rps)
+    return max(usage, key=usage.__getitem__, default=None)
+
+
+def list_slowdowns(result: ResultData) -> Iterator[str]:
+    """Yield a sentence for the first slowdowns of each kind, and one that names the others.
+
+    An imbalance is only a detail, unless its service has a part in the bottleneck.
+    """
+    names = {*list_bottleneck_names(result.summary), find_main_service(result)}
+    kinds = group_by_key(
+        ((x.code, x.code == "slowdown.imbalance" and x.params["service"] not in names), x)
+        for x in result.summary.slowdowns
+    )
+    for (_, is_detail), same in kinds.items():
+        sentences = [*map(render, same[:MAX_SLOWDOWNS_PER_KIND])]
         rest = (each.params for each in same[MAX_SLOWDOWNS_PER_KIND:])
-        if names := dict.fromkeys(
+        if others := dict.fromkeys(
             each.get("service") or each.get("callee") or each.get("workload") for each in rest
         ):
-            yield f"The same applies to {join_with_conjunction(names, limit=4)}."
+            sentences.append(f"The same applies to {join_with_conjunction(others, limit=4)}.")
+        yield from map(Detail, sentences) if is_detail else sentences
 
 
 def list_network_uncertainty_notes(result: ResultData) -> Iterator[str]:
@@ -290,7 +328,7 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     name, key = assumed.name, re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path)
     label = {
         "cpu_time": f"CPU/request ({name})",
-        "cores": "CPUs per node" if name == "node" else f"CPUs per {name} node",
+        "cores": f"CPUs per {format_group_node(name)}",
         "load": "Load" if name == "users" else f"Load ({name})",
     }.get(assumed.kind, key)
     flag = {f"services.{name}.work.cpu": f"--cpu {name}=TIME", "load.users.rate": "--load N/s"}.get(

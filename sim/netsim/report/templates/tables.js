@@ -1,5 +1,5 @@
 // Long tables can be sorted by a click on a column title, and filtered by any text in a row.
-const MIN_ROWS_TO_SORT = 4, MIN_ROWS_TO_FILTER = 12, ROWS_SHOWN = 15;
+const MIN_ROWS_TO_SORT = 4, MIN_ROWS_TO_FILTER = 12, ROWS_SHOWN = 8;
 const UNIT_FACTORS = {
   ns: 1e-9, "µs": 1e-6, ms: 1e-3, min: 60, "kbit/s": 1e3, "Mbit/s": 1e6, "Gbit/s": 1e9,
   KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.analysis.first_estimate import FirstEstimate
-from netsim.core.formatting import format_rps
+from netsim.core.formatting import format_group_node, format_rps
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.text.layout import wrap
@@ -13,7 +13,7 @@ def render_estimate(estimate: FirstEstimate) -> str:
     """Return one paragraph with the expected bottleneck and the bound on the load."""
     name = "/".join(estimate.hostnames.get(x, x) for x in estimate.busiest.name.split("/"))
     if estimate.group:
-        name = f"the busiest {estimate.group} node/{name.partition('/')[2]}"
+        name = f"the busiest {format_group_node(estimate.group)}/{name.partition('/')[2]}"
     full_rps = estimate.load_rps / estimate.busiest.utilization
     text = (
         f"with even balancing, the {render(resource_label(name))} is full at about "

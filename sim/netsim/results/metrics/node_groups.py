@@ -100,8 +100,16 @@ def _leads(
     own: Sequence[NodeGroupMetrics],
     others: Sequence[NodeGroupMetrics],
 ) -> bool:
-    """Return whether no other node is as busy as the mean of these, which rules out chance."""
+    """Return whether no other node is as busy as the mean of these."""
     return all((nodes[n].cpu.value or 0.0) < _compute_mean_cpu(own) for n in _list_nodes(others))
+
+
+def _is_significant(
+    nodes: Mapping[str, NodeMetrics], part: NodeGroupMetrics, others: Sequence[NodeGroupMetrics]
+) -> bool:
+    """Return False if the intervals are so wide that other runs could favor other nodes."""
+    lows = [low for name in part.nodes if (low := nodes[name].cpu.low) is not None]
+    return not lows or fmean(lows) > _compute_mean_cpu(others)
 
 
 def _count_tasks_by_service(model: Model, parts: Sequence[NodeGroupMetrics]) -> Counter[str]:
@@ -123,7 +131,7 @@ def _explain_zone(
         reason = "spread"
     elif tasks >= _MIN_COUNT_RATIO * other_tasks:
         reason = "tasks"
-    elif _leads(nodes, [part], others):
+    elif _leads(nodes, [part], others) and _is_significant(nodes, part, others):
         reason = "work"
     else:
         return None

@@ -11,8 +11,8 @@ from netsim.core.grouping import group_by_key
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.stats.quantiles import min_samples_for_quantile
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import Model
 from netsim.results.metrics.latency import ps_to_seconds
+from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.run_record import EndpointRecord, RunRecord
 from netsim.results.schema.base import SampledEstimate
@@ -26,13 +26,13 @@ from netsim.results.schema.services import (
 SERVICE_LATENCY_QUANTILES = {"p50": 0.5, "p95": 0.95, "p99": 0.99}
 
 
-def compute_service_metrics(
-    model: Model, name: str, records: Sequence[RunRecord]
-) -> ServiceMetrics:
+def compute_service_metrics(metrics: RunMetrics, name: str) -> ServiceMetrics:
     """Compute the request rate, CPU usage and latency of the service `name` over all runs.
 
     For a job or an autoscaled service, the result is a subclass with additional metrics.
     """
+    records, tasks = metrics.records, metrics.model.tasks_of(name)
+    cpus = dict.fromkeys(task.node.cpu_resource_name for task in tasks)
     runs = [record.endpoints.get(name, EndpointRecord(0, {}, {})) for record in records]
     duration_ps = records[0].duration_ps
     requests_by_task: Counter[str] = Counter()
@@ -46,9 +46,10 @@ def compute_service_metrics(
 
     counters = [record.services.get(name, {}) for record in records]
     fields: dict[str, Any] = {
-        "replicas": len(model.tasks_of(name)),
+        "replicas": len(tasks),
         "rps": estimate_per_s("requests"),
         "cpu": estimate_per_s("cpu_ps", PS_PER_S),
+        "busiest_node_cpu": metrics.resources.measure_busiest(cpus).utilization.value,
         "throttled": estimate_mean(run.throttled_fraction for run in runs).clip(0, 1),
         "throttled_s": estimate_mean(
             run.sum_over_tasks("throttled_ps") / PS_PER_S for run in runs

@@ -22,6 +22,8 @@ class ServiceMetrics(ResultModel):
     """The requests per second that all tasks together began to serve."""
     cpu: Estimate = Estimate()
     """The CPUs that all tasks together used on average: 1.5 is 150% in docker stats."""
+    busiest_node_cpu: RoundedFloat | None = None
+    """The CPU utilization of the busiest of its initial nodes in each run, averaged over runs."""
     throttled: Estimate = Estimate()
     """The fraction of the 100 ms quota periods in which a task reached its CPU limit:
     nr_throttled divided by nr_periods in cpu.stat. 0 without a limit."""
