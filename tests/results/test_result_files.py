@@ -271,3 +271,13 @@ def test_write_removes_only_stale_temporary_files_of_the_same_target(tmp_path: P
     write_text_files(tmp_path, {"a[1]": "new"})
 
     assert sorted(os.listdir(tmp_path)) == [fresh.name, other.name, "a[1]"]
+
+
+def test_device_is_written_and_not_replaced() -> None:
+    reader, writer = os.pipe()
+
+    write_text_files("/dev/fd", {str(writer): "new"})
+
+    os.close(writer)
+    with os.fdopen(reader) as pipe:
+        assert pipe.read() == "new"

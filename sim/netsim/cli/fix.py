@@ -79,7 +79,8 @@ def fix_scenario(
 
     if write and patch_file:
         raise UsageError("--patch and --write cannot be used together")
-    if patch_file and (patch_file.is_dir() or not os.access(patch_file.parent, os.W_OK)):
+    is_writable = patch_file and any(os.access(x, os.W_OK) for x in (patch_file, patch_file.parent))
+    if patch_file and (patch_file.is_dir() or not is_writable):
         raise UsageError(f"cannot write {patch_file}: name a file in a writable directory")
     with show_steps(quiet=quiet) as show_step:
         result = fix(

@@ -10,7 +10,7 @@ import typer
 
 from netsim.cli import options
 from netsim.cli.errors import UsageError
-from netsim.cli.output import convert_write_errors_to_usage_errors
+from netsim.cli.output import write_output
 
 
 def read_starter_scenario() -> str:
@@ -41,10 +41,6 @@ def create_scenario(
     file = out or file
     if file.exists():
         raise UsageError(f"{file} already exists; choose another file name")
-    with (
-        convert_write_errors_to_usage_errors(file),
-        file.open("x", encoding="utf-8", newline="\n") as stream,
-    ):
-        stream.write(read_starter_scenario())
+    write_output(read_starter_scenario(), file)
     if not quiet:
         typer.echo(f"Created {file}. Edit it, then simulate it:\n  netsim run {file} -o out")

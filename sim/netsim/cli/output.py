@@ -88,10 +88,16 @@ def prepare_report_in_background(
 
 def save_report(result: SavableResult, directory: Path | None) -> str | None:
     """Save a result if a directory is given, and return the path of its HTML report."""
+    from netsim.results.io import RESULT_FILE
+
     if directory is None:
         return None
     with convert_write_errors_to_usage_errors(directory):
-        return result.save(directory)[-1]
+        paths = result.save(directory)
+    if (older := directory / RESULT_FILE).exists() and str(older) not in paths:
+        # It may be a baseline, so it stays.
+        print_warning(f"{older} is from an earlier run, and does not belong to the new report")
+    return paths[-1]
 
 
 def print_result(

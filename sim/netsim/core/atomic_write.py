@@ -10,6 +10,8 @@ from collections.abc import Mapping
 
 #: A temporary file older than this was left behind by a killed process.
 STALE_TEMP_FILE_AGE_S = 600
+#: A path such as /dev/stdout is written directly, because a rename would replace the device.
+DEVICE_FOLDERS = ("/dev", "/dev/fd")
 
 
 def write_files_atomically(
@@ -31,9 +33,14 @@ def write_files_atomically(
     try:
         for path, content in contents.items():
             folder, name = os.path.split(path)
+            if folder in DEVICE_FOLDERS:
+                with open(path, "ab") as device:
+                    device.write(content)
+                continue
             _remove_stale_temp_files(folder, name)
-            temp_paths[path] = os.path.join(folder, f".{name}.{os.getpid()}.tmp")
-            with open(temp_paths[path], "wb") as file:
+            # Containers that share a folder can have the same process ID.
+            temp_paths[path] = os.path.join(folder, f".{name}.{os.urandom(6).hex()}.tmp")
+            with open(temp_paths[path], "xb") as file:
                 if keep_mode:
                     shutil.copymode(path, temp_paths[path])
                 file.write(content)
