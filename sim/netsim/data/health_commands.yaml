@@ -16,6 +16,11 @@ calls_service:
     # A request that is written to a socket by hand.
     - (?:GET|HEAD) /\S*
     - (?:echo|printf) [^|;&]*\|\s*(?:nc|ncat|socat)
+own_address:
+  source: a command that names the container's own address connects to it, so that is no guess
+  confidence: medium
+  patterns:
+    - localhost|127\.0\.0\.1|0\.0\.0\.0|hostname\(\)
 local:
   source: the manuals of the commands. The kernel completes a TCP handshake without the server process
   confidence: high

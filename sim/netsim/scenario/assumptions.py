@@ -28,7 +28,7 @@ class Assumption(NamedTuple):
     reason: str
 
 
-GuessKind = Literal["proxy", "label", "role", "stop", "startup", "client"]
+GuessKind = Literal["proxy", "label", "role", "stop", "startup", "check", "client"]
 
 
 class Guess(NamedTuple):

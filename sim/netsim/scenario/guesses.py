@@ -21,6 +21,8 @@ STOP_VALUES = {
     "drain": ("drain", "never", "0s"),
     "0s": ("0s", "drain"),
 }
+#: The kinds of guesses that matter only while the tasks of their service are replaced.
+REPLACEMENT_KINDS = ("stop", "startup", "check")
 #: Other values for some guesses, each with the index of its guess.
 Choice = tuple[tuple[int, str], ...]
 
@@ -31,16 +33,18 @@ def list_guesses(scenario: Scenario, imported: Sequence[Guess]) -> tuple[Guess, 
     All clients count as one guess. How a service without requests starts and stops is left out.
     """
     unreached = list_unreached_services(scenario)
-    guesses = [each for each in imported if each.kind != "client"]
+    guesses = [each for each in imported if each.kind not in ("client", "check")]
+    checks = {each.subject: each for each in imported if each.kind == "check"}
     for name in scenario.services:
         if not is_assumed_service(name):
-            guesses += *_guess_role(scenario, name), *_guess_stop_and_startup(scenario, name)
+            guesses += _guess_role(scenario, name)
+            guesses += _guess_stop_and_startup(scenario, name, checks.get(name))
     if clients := [each for each in imported if each.kind == "client"]:
         guesses.append(clients[0]._replace(paths=tuple(each.paths[0] for each in clients)))
     return tuple(
         each
         for each in {each.paths: each for each in guesses}.values()
-        if each.kind not in ("stop", "startup") or each.subject not in unreached
+        if each.kind not in REPLACEMENT_KINDS or each.subject not in unreached
     )
 
 
@@ -72,16 +76,22 @@ def _guess_role(scenario: Scenario, name: str) -> Iterator[Guess]:
         yield Guess("role", (("services", name, "role"),), (role, unnamed.role), implied)
 
 
-def _guess_stop_and_startup(scenario: Scenario, name: str) -> Iterator[Guess]:
+def _guess_stop_and_startup(scenario: Scenario, name: str, check: Guess | None) -> Iterator[Guess]:
     spec, program = scenario.services[name], identify_endpoint(scenario, name)
     path = ("services", name, "image")
     written = image if isinstance(image := scenario.get_input_at(path), dict) else {}
     if "shutdown_time" not in written and program.is_stop_guessed(spec.software_options):
         value = {None: "never", 0: "0s"}.get(spec.image.shutdown_time, "drain")
         yield Guess("stop", ((*path, "shutdown_time"),), STOP_VALUES[value])
+    is_open = not (
+        written.keys() & {"startup_time", "startup_cpu"} or program.is_stateful or spec.consume
+    )
+    slow_ps = estimate_startup_ps(spec) + parse_duration(program.facts["slow_startup"]["value"])
+    values = tuple(map(format_exact_duration, (estimate_startup_ps(spec), slow_ps)))
+    startup = Guess("startup", ((*path, "startup_time"),), values)
     # With a readiness check, a slower start only delays the task's first request.
-    is_known = spec.readiness_check or written.keys() & {"startup_time", "startup_cpu"}
-    if not (is_known or program.is_stateful or spec.consume):
-        slow_ps = estimate_startup_ps(spec) + parse_duration(program.facts["slow_startup"]["value"])
-        values = map(format_exact_duration, (estimate_startup_ps(spec), slow_ps))
-        yield Guess("startup", ((*path, "startup_time"),), tuple(values))
+    if not spec.readiness_check:
+        yield from [startup] * is_open
+    elif check and not spec.readiness_check.test:
+        slow = startup.to_overrides(values[1]).items() if is_open else ()
+        yield check._replace(implied=(*check.implied, *slow))

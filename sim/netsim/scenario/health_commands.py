@@ -18,7 +18,7 @@ def health_command_sends_request(test: str | tuple[str, ...]) -> bool:
     `data/health_commands.yaml` has the rules. An unknown command is assumed to need one.
     """
     command = test if isinstance(test, str) else " ".join(test)
-    if re.search(rf"(?<![\w-])(?:{_join_patterns('calls_service')})(?![\w.-])", command):
+    if _contains(command, "calls_service"):
         return True
     return not _all_start_with(re.split(r";|&&|\|\|?", command), "local", "liveness")
 
@@ -31,11 +31,21 @@ def health_command_awaits_startup(test: str | tuple[str, ...]) -> bool:
     return not is_liveness or "/dev/tcp/" in command or health_command_sends_request(test)
 
 
+def is_health_command_unknown(test: tuple[str, ...]) -> bool:
+    """Return whether a health check's `test` is only assumed to send a request, as a script is."""
+    is_evident = _contains(" ".join(test), "calls_service", "own_address")
+    return health_command_sends_request(test) and not is_evident
+
+
 def redact_health_command(test: tuple[str, ...]) -> str:
     """Return a word that is modeled like a health check's `test`, which can contain a password."""
     if health_command_sends_request(test):
         return "check"
     return "test" if health_command_awaits_startup(test) else "true"
+
+
+def _contains(command: str, *kinds: str) -> bool:
+    return bool(re.search(rf"(?<![\w-])(?:{_join_patterns(*kinds)})(?![\w.-])", command))
 
 
 def _all_start_with(commands: list[str], *kinds: str) -> bool:

@@ -8,12 +8,14 @@ import subprocess
 import threading
 from itertools import combinations, product
 from pathlib import Path
+from typing import get_args
 
 import pytest
 
 import netsim
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.health_probes import find_health_probe
+from netsim.scenario.assumptions import GuessKind
 from netsim.scenario.guesses import list_choices
 from netsim.scenario.overrides import Overrides
 from tests.importers.repository.helpers import read_repository
@@ -33,7 +35,10 @@ networks: {public: {external: true}}
 """
 PINNED = """\
 services:
-  gateway: {image: acme/shop, command: java -jar a.jar, environment: {DB_HOST: db}}
+  gateway:
+    image: acme/shop
+    command: java -jar a.jar
+    environment: {DB_HOST: db}
   db: {image: postgres, deploy: &pin {placement: {constraints: [node.labels.has.db == yes]}}}
   dump: {image: acme/dump, deploy: *pin}
 """
@@ -46,14 +51,36 @@ def write(folder: Path, text: str) -> Path:
 
 
 def test_each_value_of_each_guess_can_be_confirmed(tmp_path: Path) -> None:
-    stack = write(tmp_path, PINNED)
+    checked = "  api: {image: acme/api, healthcheck: {test: ./check.sh}}"
+    stack = write(tmp_path, PINNED.replace("DB_HOST: db", "DB_HOST: db, API_HOST: api") + checked)
     guesses = netsim.load(stack).guesses
 
-    assert {x.kind for x in guesses} == {"proxy", "label", "role", "stop", "startup", "client"}
+    assert {x.kind for x in guesses} == set(get_args(GuessKind))
     for guess in guesses:
         for value in guess.values:
             left = netsim.load(stack, guess.to_overrides(value)).guesses
             assert [x.paths for x in left] == [x.paths for x in guesses if x != guess]
+
+
+@pytest.mark.parametrize(
+    ("entrypoint", "test", "kinds"),
+    [
+        ("tini --", "curl -f localhost", set()),
+        ("docker-entrypoint.sh", "probe 127.0.0.1:80", set()),
+        ("/opt/with-secrets", "curl -f localhost", {"stop"}),
+        ("/entrypoint.sh", "curl -f localhost", {"stop"}),
+        ("sh start.sh", "curl -f localhost", {"stop"}),
+        ("tini --", "python manage.py check", {"check"}),
+    ],
+)
+def test_command_that_cannot_be_read_is_a_guess(
+    tmp_path: Path, entrypoint: str, test: str, kinds: set[str]
+) -> None:
+    stack = read_repository(
+        tmp_path, {}, entrypoint=entrypoint, command="gunicorn a:app", healthcheck={"test": test}
+    )
+
+    assert {each.kind for each in netsim.load(stack.files[0]).guesses} == {"client", *kinds}
 
 
 def test_label_of_a_database_is_on_one_node_and_a_name_sets_no_cost(tmp_path: Path) -> None:

@@ -32,7 +32,7 @@ class Parent(NamedTuple):
     Attributes:
         name: Its name in `data/processes.yaml`.
         forwards: Whether it passes the stop signal on and waits. Otherwise, it has no handler.
-            None is a shell that may or may not have replaced itself.
+            None is a shell or an unknown wrapper that may or may not have replaced itself.
         location: Where it is started.
         signal: The signal that it sends instead of the one that it receives, if any.
     """
@@ -91,6 +91,13 @@ def _skip(match: re.Match[str], process: Process) -> Sequence[str]:
     return process.arguments[match[0].count(" ") + 1 :]
 
 
+def _is_wrapped(process: Process) -> bool:
+    """Return whether an unknown command has a known program among its arguments."""
+    first, _, rest = process.text.partition(" ")
+    is_unknown = not (first.startswith("-") or match_command(first))
+    return is_unknown and match_command(rest) == match_command(process.text) != ""
+
+
 def _choose(processes: Sequence[Process]) -> Process:
     """Return the process that most likely serves the requests. Of equals, the last one wins."""
     order = load_process_rules()["importance"]
@@ -130,7 +137,7 @@ class _Follower:
         for step in steps:
             if children := list(step(process)):
                 return _choose([self.follow(each, depth + 1) for each in children])
-        return process
+        return process.below("wrapper", forwards=None) if _is_wrapped(process) else process
 
     def _read(self, process: Process, path: str) -> SourceFile | None:
         path = path.replace(UNKNOWN, ".")
@@ -284,8 +291,11 @@ class _Follower:
             name = shebang[1] if shebang else "sh" if path.endswith(".sh") else ""
             if name and (name.endswith("sh") or not match_command(process.text)):
                 yield process._replace(arguments=[name, *process.arguments])
-        elif rest and "entrypoint" in path:  # By convention, it ends with `exec "$@"`.
-            yield process._replace(arguments=rest)
+        elif rest and "entrypoint" in path:
+            child = process._replace(arguments=rest)
+            # Those of the official images end with `exec "$@"`.
+            is_official = posixpath.basename(path).startswith("docker-")
+            yield child if is_official else child.below("wrapper", forwards=None)
 
 
 def _select_long_running(commands: Sequence[Command]) -> list[Command]:

@@ -55,9 +55,8 @@ def find_stop_behavior(
             return StopBehavior("cuts", "signal", name, signal.location)
         if name not in signals.get("usual", ["SIGTERM"]):
             return StopBehavior("unknown", "signal", name, signal.location)
-    if len(parents) < len(process.parents):
-        return StopBehavior("unknown", "parent", "shell", process.location)
-    return None
+    unknown = next((each for each in process.parents if each.forwards is None), None)
+    return StopBehavior("unknown", "parent", unknown.name, process.location) if unknown else None
 
 
 def name_signal(signal: Setting) -> str:

@@ -20,9 +20,13 @@ from netsim.importers.stack.programs import (
     read_service_options,
 )
 from netsim.importers.stack.service import StackService
+from netsim.scenario.assumptions import Guess
 from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.guesses import STOP_VALUES
+from netsim.scenario.health_commands import is_health_command_unknown
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
-from netsim.scenario.programs import list_program_and_ancestors
+from netsim.scenario.problems import format_key_path
+from netsim.scenario.programs import identify_program, list_program_and_ancestors
 
 
 class ContainerFact(NamedTuple):
@@ -50,7 +54,19 @@ def infer_stop_behavior(stack: Stack, service: StackService) -> StopBehavior | N
     return find_stop_behavior(service.process, program, signal, has_handler=shutdown != "never")
 
 
-def guess_stop_below_parent(stack: Stack, service: StackService) -> str | None:
+def iter_container_guesses(stack: Stack, service: StackService, name: str) -> Iterator[Guess]:
+    """Yield the guesses about commands that could not be read. `name` is that in the scenario."""
+    if value := _guess_stop_below_parent(stack, service):
+        yield Guess("stop", (("services", name, "image", "shutdown_time"),), STOP_VALUES[value])
+    # The checks of databases and proxies are their own tools.
+    role = identify_program(service.image or "", software=identify_service(service).name).role
+    if role == "app" and is_health_command_unknown(service.health_test):
+        path = ("services", name, "healthcheck")
+        passes = format_key_path((*path, "test")), "exit 0"
+        yield Guess("check", ((*path, "calls_service"),), ("true", "false"), (passes,))
+
+
+def _guess_stop_below_parent(stack: Stack, service: StackService) -> str | None:
     """Return the guessed `shutdown_time`, if a parent process or a signal leaves it uncertain."""
     stop, options = infer_stop_behavior(stack, service), read_service_options(stack, service).values
     if stop and stop.cause == "no_handler" and identify_service(service).is_stop_guessed(options):

@@ -10,7 +10,7 @@ from netsim.core.messages import message
 from netsim.importers.stack.assumption_comments import parse_assumptions, parse_guesses
 from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import infer_calls, list_proxies
-from netsim.importers.stack.container_facts import guess_stop_below_parent
+from netsim.importers.stack.container_facts import iter_container_guesses
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.interpolation import parse_env_file
 from netsim.importers.stack.lint import collect_findings
@@ -22,7 +22,6 @@ from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.findings import Finding
-from netsim.scenario.guesses import STOP_VALUES
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
 from netsim.scenario.problems import (
     Problem,
@@ -93,7 +92,7 @@ class IncludedStackMetadata:
 
 def _is_overridden(tree: YamlNode, guess: Guess) -> bool:
     node = tree.find(guess.paths[0])
-    return node.file.startswith("--") if node else guess.kind != "stop"
+    return node.file.startswith("--") if node else guess.kind not in ("stop", "check")
 
 
 def merge_stack_into_scenario(
@@ -123,9 +122,8 @@ def merge_stack_into_scenario(
     translator = StackTranslator(stack, findings)
     services, networks = translator.translate_services(), translator.translate_networks()
     for name, service in stack.services.items():
-        path = ("services", translator.names[name], "image", "shutdown_time")
-        if not tree.find(path) and (value := guess_stop_below_parent(stack, service)):
-            guesses += (Guess("stop", (path,), STOP_VALUES[value]),)
+        found = iter_container_guesses(stack, service, translator.names[name])
+        guesses += tuple(each for each in found if not tree.find(each.paths[0]))
     _merge_section(tree, "services", services, findings)
     _merge_section(tree, "networks", networks, findings)
     _merge_replica_sets(tree, translator.translate_replica_sets(), services, findings)

@@ -132,6 +132,12 @@ class StackService:
         return (own or node).with_value(entries | get_mapping_entries(own))
 
     @property
+    def health_test(self) -> tuple[str, ...]:
+        """The words of the health check's command, which can contain a password."""
+        test = self.healthcheck.get_child("test") if self.healthcheck else None
+        return tuple(format_scalar(node.value) for node in get_list_items(test))
+
+    @property
     def has_healthcheck(self) -> bool:
         """Whether the stack file or the Dockerfile has a health check that is not turned off."""
         check = self.healthcheck

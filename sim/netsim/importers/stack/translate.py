@@ -264,11 +264,10 @@ class StackTranslator:
         if check := service.healthcheck:
             # The command itself is left out, because it can contain a password.
             settings = {k: v for k, v in _drop_null_and_zero_values(check).items() if k != "test"}
-            test = [format_scalar(node.value) for node in get_list_items(check.get_child("test"))]
-            if test[:1] == ["NONE"]:
+            if (test := service.health_test)[:1] == ("NONE",):
                 settings = {"disable": check.to_entry(value=True)}
-            elif test and not health_command_sends_request(tuple(test)):
-                settings["test"] = check.to_entry(redact_health_command(tuple(test)))
+            elif test and not health_command_sends_request(test):
+                settings["test"] = check.to_entry(redact_health_command(test))
             if test or settings:
                 yield "healthcheck", check.to_entry(settings)
         grace = service.get_yaml_node_at_path("stop_grace_period")

@@ -25,7 +25,8 @@ other_programs: >-
 stop: >-
   {% if cause == "signal" and outcome == "cuts" %}{{ service }} is stopped with {{ name }}, which cuts off its requests.
   {%- elif cause == "signal" %}The effect of the stop signal of {{ service }} is not known, so that of its usual signal is simulated.
+  {%- elif name == "wrapper" %}{{ service }} is started by a command that could not be read. The stop signal is assumed to reach it.
   {%- elif outcome == "unknown" %}{{ service }} is started by sh -c without exec. The stop signal is assumed to reach it, as on Alpine. On Debian, it does not.
-  {%- elif cause == "no_handler" %}{{ service }} runs below {{ name }}, and no SIGTERM handler was found, so a stop is assumed to cut off its requests.
+  {%- elif cause == "no_handler" %}{{ service }} runs below {{ name }}, and is not known to handle SIGTERM, so a stop is assumed to cut off its requests.
   {%- else %}{{ service }} runs below {{ "a shell" if name == "shell" else name }}, which
   {{ "exits on the stop signal, so its requests are cut off" if outcome == "cuts" else "does not pass the stop signal on, so it is killed after the grace period" }}.{% endif %}

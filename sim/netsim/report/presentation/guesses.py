@@ -14,6 +14,7 @@ _PHRASES = {
         "finishes its requests on SIGTERM",
     ),
     "startup": ("{}", {}, "starts in {}"),
+    "check": ("the health check of {}", {"true": "calls the server"}, "passes without the server"),
     "role": ("{}", {}, "has the role {}"),
     "label": ("the label {}", {}, "is {} on the nodes"),
     "proxy": ("the outer proxy", {"traefik": "polls the tasks like Traefik"}, "calls the VIP"),
