@@ -4,12 +4,18 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 import netsim
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.fix.goals import FixGoals, iter_event_goals
 from netsim.analysis.fix.result import Alternative, FixData, GoalFigures, GoalResult
-from netsim.analysis.fix.run import warn_of_unchecked_starts
+from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
+from netsim.analysis.loading import loads
 from netsim.analysis.search.assumption_ranges import describe_guess
 from netsim.report.text.fix import render_fix_text
 from tests.cli.helpers import invoke, invoke_json
@@ -271,3 +277,27 @@ def test_guesses_that_decide_together_each_get_their_option() -> None:
 
     assert "--set services.web.image.shutdown_time=never" in text
     assert "--set services.web.image.startup_time=4s" in text  # 2 s of work on half a CPU.
+
+
+@pytest.mark.parametrize(("target", "status"), [("web", "fail"), ("db", "pass")])
+def test_loss_in_the_matrix_refutes_a_verified_update(target: str, status: str) -> None:
+    met = GoalFigures(status="pass", failed_requests=0)
+    goal = GoalResult(kind="update", target="web", is_required=True, before=met, after=met)
+    row = Mock(kind="update", target=target, failed_requests=Mock(value=0.5))
+
+    assert check_against_matrix(goal, [row]).after.status == status
+
+
+@pytest.mark.parametrize(("parallelism", "runs"), [(1, 2), (2, 4)])
+def test_expensive_update_is_verified_by_eight_batches(parallelism: int, runs: int) -> None:
+    scenario = loads(f"""netsim: 1
+nodes: {{n: {{role: manager}}}}
+services: {{w: {{replicas: 4, ports: ["80:80"], update_config: {{parallelism: {parallelism}}}}}}}
+load: {{u: {{from: outside, to: "w:80", rate: 20/s, connection: new}}}}
+""")
+    runner, base = Runner(effort=Effort(lossless_events=0)), Experiment(scenario)
+    ((_, goal, _),) = iter_event_goals(runner, FixGoals(zero_downtime=True), runner.decide(base))
+
+    (evidence,) = goal.gather(base, runner.effort.event)
+
+    assert (evidence.status, evidence.runs) == ("pass", runs)

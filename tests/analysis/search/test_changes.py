@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -13,6 +14,7 @@ from netsim.analysis.advice.remedies import PROPOSERS
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
 from netsim.analysis.search.changes import Assessment, Changes, ChangeSearch, Goal
 from netsim.scenario.schema.root import Scenario
@@ -142,3 +144,38 @@ load: {users: {from: outside, to: "a:80", rate: 1/s}}
     assert ChangeSearch(Experiment(scenario).with_changes, 4).improve(
         create_goal(assess), (), 4
     ) == (replicas,)
+
+
+@pytest.mark.parametrize(("rule", "simulations"), [(Effort.probe, 1), (Effort.event, 2)])
+def test_only_a_probe_ignores_the_settings_for_another_update(
+    rule: StoppingRule, simulations: int
+) -> None:
+    class NeedsCheck(Row):
+        def propose_changes(self) -> Iterator[ScenarioChange]:
+            yield from PROPOSERS["change.healthcheck"](SCENARIO, "a")
+
+    search, read = ChangeSearch(Experiment(SCENARIO).with_changes, 4), Mock()
+    own = create_goal(lambda x: NeedsCheck(int(not x.services["a"].healthcheck), ""))
+    other = replace(create_goal(read), stopped=("b",), rule=rule)
+    changes = search.improve(replace(own, stopped=("a",)), (), 1)
+
+    for each in ((), changes):
+        search.assess(other, each)
+
+    assert (len(changes), read.call_count) == (1, simulations)
+
+
+@pytest.mark.parametrize(("harm", "tries"), [(9, 1), (90, 2)])
+def test_futile_change_is_tried_again_only_for_another_problem(harm: int, tries: int) -> None:
+    class Comparable(Row):
+        def is_like(self, other: Row) -> bool:
+            return self == other
+
+    tried = list[ScenarioChange]()
+    search = ChangeSearch(Experiment(SCENARIO).with_changes, 4, on_try=tried.append)
+    goal = create_goal(lambda x: Comparable(harm if x.services["b"].replicas > 1 else 9, "a"))
+
+    for premises in ((), (change_replicas("b", 1, 2),)):
+        search.improve(replace(goal, premises=premises), (), 1)
+
+    assert len(tried) == tries

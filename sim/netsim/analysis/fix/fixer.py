@@ -120,12 +120,14 @@ class Fixer:
         for number in range(1, MAX_VERIFICATIONS + 1):
             self.on_step(message("fix.verifying"))
             self.seed_offset, verified = number * SEED_STEP, self.changes
-            for aim in self._iter_refuted_aims():
-                if number < MAX_VERIFICATIONS:
-                    self._pursue(aim)
-                    self._prune()
-                if self.changes != verified:
-                    break
+            for name in (each.name for each in self.aims):
+                earlier = self.changes
+                for aim in self._iter_refuted_aims(name):
+                    if number < MAX_VERIFICATIONS:
+                        self._pursue(aim)
+                        self._prune()
+                    if self.changes != earlier:
+                        break
             if self.changes == verified:
                 break
 
@@ -136,11 +138,13 @@ class Fixer:
         """
         if aim.goal is None:
             return aim.before
+        searched = self._search.recall(aim.goal, self.changes)
+        has_lost = isinstance(searched, Harm) and not searched.is_met
+        if has_lost and aim.alternative:
+            return describe_assessment(searched)
         found = self._search.assess(self._make_strict(aim, self.seed_offset), self.changes)
-        if isinstance(found, Harm) and found.is_met:  # Clean runs do not undo an earlier loss.
-            searched = self._search.assess(aim.goal, self.changes)
-            found = searched if searched and not searched.is_met else found
-        return describe_assessment(found)
+        # Clean runs do not undo an earlier loss.
+        return describe_assessment(searched if has_lost and found and found.is_met else found)
 
     @cached_property
     def written(self) -> Evidence:
@@ -244,13 +248,26 @@ class Fixer:
         if original.guesses:
             self.on_step(message("fix.alternatives"))
         for aim in (each for each in self.aims if each.is_required):
-            holds = aim.was_met
+            holds, is_expensive = aim.was_met, self._is_expensive(aim)
             for choice, goal in iter_alternatives(aim.goal, original) if aim.goal else ():
+                # A new health check settles the guess about the start, which makes updates long.
+                left = {each.paths for each in self.patcher.apply(self.changes).guesses}
+                open_count = sum(original.guesses[index].paths in left for index, _ in choice)
+                if is_expensive and open_count <= 1 < len(choice):
+                    continue
                 # A combination says nothing new about a goal that is already missed.
                 is_moot = len(choice) > 1 and not holds
                 other = replace(aim, goal=goal, is_out_of_reach=is_moot, alternative=choice)
                 self.alternatives.append(other)
-                holds &= not is_moot and self._pursue(other)
+                # These rarely need a change, and the verification simulates them anyway.
+                can_wait = len(choice) > 1 or original.guesses[choice[0][0]].kind == "client"
+                if not (holds and is_expensive and can_wait):
+                    holds &= not is_moot and self._pursue(other)
+
+    def _is_expensive(self, aim: Aim) -> bool:
+        found = self._search.recall(aim.goal, self.changes) if aim.goal else None
+        events = found.evidence.records[0].events if isinstance(found, Harm) else 0
+        return events > self.runner.effort.lossless_events
 
     def _list_reachable_aims(self) -> list[Aim]:
         aims = (*self.aims, *self.alternatives)
@@ -286,9 +303,9 @@ class Fixer:
             # A lucky run can make a change look needless, so the verification may bring it back.
             aim.was_met, aim.is_out_of_reach = True, False
 
-    def _iter_refuted_aims(self) -> Iterator[Aim]:
+    def _iter_refuted_aims(self, name: GoalName) -> Iterator[Aim]:
         """Yield each aim that the search had met by luck, with the runs that fail as its goal."""
-        for aim in self._list_reachable_aims():
+        for aim in (each for each in self._list_reachable_aims() if each.name == name):
             if aim.goal and aim.was_met and (figures := self.verify(aim)).status != "pass":
                 repeated = self._make_strict(aim, self.seed_offset)
                 if aim.alternative and not self._search.has_proposals(repeated, self.changes):

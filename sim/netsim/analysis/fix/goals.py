@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -12,6 +13,7 @@ from netsim.analysis.advice.explain import explain_failure
 from netsim.analysis.experiment.cases import Case
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.luck import count_lossless_runs
 from netsim.analysis.experiment.runner import Runner, reject
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failure_matrix.build import has_matrix_thresholds
@@ -34,7 +36,7 @@ from netsim.network.limits.restart_policies import (
 )
 from netsim.scenario.assumptions import Guess
 from netsim.scenario.fan_out import list_unreached_services
-from netsim.scenario.guesses import Choice, list_choices
+from netsim.scenario.guesses import REPLACEMENT_KINDS, Choice, list_choices
 from netsim.scenario.schema.root import Scenario
 
 
@@ -87,11 +89,8 @@ def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[Cho
     unreached, guesses = list_unreached_services(scenario), dict[int, Guess]()
     for index, guess in enumerate(scenario.guesses):
         is_replaced = goal.stopped is None or guess.subject in goal.stopped
-        matters = {
-            "stop": is_replaced,
-            "startup": is_replaced,
-            "role": guess.subject not in unreached,
-        }
+        matters = dict.fromkeys(REPLACEMENT_KINDS, is_replaced)
+        matters["role"] = guess.subject not in unreached
         if matters.get(guess.kind, True):
             guesses[index] = guess
     for choice in list_choices(guesses):
@@ -107,14 +106,26 @@ def _check_restarts(runner: Runner, name: str, base: Experiment, _: StoppingRule
 
 def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[Harm]:
     def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
-        return [
-            runner.decide(follow_tasks(runner, peak.on(base).during(case, is_lossless=True)), rule)
-        ]
+        experiment = follow_tasks(runner, peak.on(base).during(case, is_lossless=True))
+        if rule.runs > 1 and not case.nodes and (first := runner.decide(experiment)).runs:
+            rule = _limit_runs(runner, first, case, rule)
+        return [runner.decide(experiment, rule)]
 
     def read(found: Sequence[Evidence]) -> Harm | None:
         return Harm(runner, found[0]) if found[0].runs else None
 
     return Goal(gather, read, runner.effort.probe, () if case.nodes else (case.subject,))
+
+
+def _limit_runs(runner: Runner, first: Evidence, case: Case, rule: StoppingRule) -> StoppingRule:
+    """Return a rule with fewer runs for an expensive update, each of whose batches is a trial."""
+    model = runner.models.get(first.experiment.loaded)
+    size = model.scenario.services[case.subject].update_config.parallelism
+    batches = max(1, len(model.services[case.subject]) // size) if size else 1
+    trials = max(rule.runs, count_lossless_runs(model, case))
+    affordable = int(runner.effort.lossless_events / first.records[0].events)
+    runs = min(trials, max(affordable, math.ceil(trials / batches)))
+    return rule._replace(runs=runs, rules_out_luck=False).at_most(runs)
 
 
 def describe_assessment(assessment: Assessment | None) -> GoalFigures:

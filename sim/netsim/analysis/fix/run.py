@@ -34,6 +34,7 @@ from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
 from netsim.core.messages import Message, message
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.verdict import combine_statuses
@@ -76,6 +77,8 @@ def fix(
         base = fixer.written.experiment
         matrix = FailureMatrix(runner, base, fixer.written).simulate().add_to(matrix)
         results[0] = _add_checks(results[0], judge_matrix(base, matrix))
+        results = [check_against_matrix(each, matrix.failure_matrix) for each in results]
+        notes.append(_warn_of_few_runs(results, runner.effort.event.runs))
         notes += warn_of_unchecked_starts(results, base.scenario), fixer.check_unlucky_placement()
         notes += matrix.failure_matrix_note, _warn_of_next_limit(fixer.written)
         manual_steps += fixer.find_manual_steps()
@@ -130,6 +133,25 @@ def _add_checks(goal: GoalResult, evidence: Evidence) -> GoalResult:
     status = combine_statuses([goal.after.status, evidence.status])
     update = {"status": status, "checks": (*goal.after.checks, *evidence.checks)}
     return goal.model_copy(update={"after": goal.after.model_copy(update=update)})
+
+
+def check_against_matrix(goal: GoalResult, rows: Sequence[FailureImpact]) -> GoalResult:
+    """Return an update's goal as missed if the matrix of the same files has seen a loss."""
+    own = (
+        each for each in rows if each.kind == goal.kind == "update" and each.target == goal.target
+    )
+    lost = max((each.failed_requests.value or 0 for each in own), default=0)
+    if not lost or goal.after.status == "fail":
+        return goal
+    update = {"status": "fail", "failed_requests": lost, "reason": message("fix.lost_in_matrix")}
+    after = goal.after.model_copy(update=update)
+    return goal.model_copy(update={"after": after, "alternatives": ()})
+
+
+def _warn_of_few_runs(goals: Sequence[GoalResult], usual_runs: int) -> Message | None:
+    updates = (each for each in goals if each.kind == "update" and each.is_required)
+    names = [x.target for x in updates if x.after.status == "pass" and x.after.runs < usual_runs]
+    return message("fix.few_runs", services=names, runs=usual_runs) if names else None
 
 
 def _describe_goal(fixer: Fixer, aim: Aim) -> GoalResult:

@@ -10,7 +10,7 @@ It is greedy because each step costs simulations.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import Any, Generic, Self, TypeVar
@@ -45,6 +45,10 @@ class Assessment(ABC):
         """Return whether the main problem of `before` is gone, and another has taken its place."""
         return False
 
+    def is_like(self, other: Self) -> bool:
+        """Return whether this is known to be the same problem as `other`, and no larger."""
+        return False
+
     @abstractmethod
     def propose_changes(self) -> Iterable[ScenarioChange]:
         """Yield changes that address what the simulation recorded, the most promising first."""
@@ -69,7 +73,7 @@ class Goal(Generic[AssessmentT]):
     gather: Callable[[Experiment, StoppingRule], Iterable[Evidence]]
     read: Callable[[Sequence[Evidence]], AssessmentT | None]
     rule: StoppingRule
-    stopped: Container[str] | None = None
+    stopped: Collection[str] | None = None
     seed_offset: int = 0
     premises: Changes = ()
 
@@ -118,15 +122,21 @@ class ChangeSearch:
     admits: Callable[[Changes, ScenarioChange], bool] = _is_first_or_in_swarm
     on_try: Callable[[ScenarioChange], None] = lambda change: None
     _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
+    #: The problem that an attempt has left in place. Other premises with it need no new attempt.
+    _futile: dict[object, Assessment] = field(default_factory=dict)
     _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
 
     def remember(self, goal: Goal[AssessmentT], changes: Changes, known: AssessmentT) -> None:
         """Use an existing assessment instead of simulating the goal with these changes."""
-        self._assessments[_build_key(goal, changes)] = known
+        self._assessments[self._build_key(goal, changes)] = known
+
+    def recall(self, goal: Goal[AssessmentT], changes: Changes) -> AssessmentT | None:
+        """Return the assessment of a goal with some changes, if it needs no simulation."""
+        return self._assessments.get(self._build_key(goal, changes))
 
     def assess(self, goal: Goal[AssessmentT], changes: Changes = ()) -> AssessmentT | None:
         """Return the assessment of a goal with some changes, or None if there is none."""
-        if (key := _build_key(goal, changes)) not in self._assessments:
+        if (key := self._build_key(goal, changes)) not in self._assessments:
             try:
                 self._assessments[key] = goal.assess(self.apply((*changes, *goal.premises)))
             except ScenarioError:
@@ -160,7 +170,11 @@ class ChangeSearch:
             is_larger = any(keys <= change.cli_overrides.keys() for keys in helpful)
             if is_larger or not self._can_add(changes, change):
                 continue
-            tries, extended = tries + 1, add_change(changes, change)
+            extended = add_change(changes, change)
+            attempt = goal.gather, goal.rule, self._build_key(goal, extended)[1]
+            if goal.premises and attempt in self._futile and before.is_like(self._futile[attempt]):
+                continue
+            tries += 1
             self.on_try(change)
             after = self.assess(goal, extended)
             steps: Iterable[Changes] = [extended]
@@ -170,6 +184,8 @@ class ChangeSearch:
                 helpful.append(set(change.cli_overrides))
                 self._reasons |= {repr(x.cli_overrides): goal for x in step if x not in changes}
                 yield step
+            elif after and not (after.is_met or after.has_other_cause(before)):
+                self._futile.setdefault(attempt, before)
 
     def improve(
         self, goal: Goal[Any], changes: Changes, max_steps: int, guards: Sequence[Goal[Any]] = ()
@@ -218,7 +234,7 @@ class ChangeSearch:
         return is_closer and not any(self._is_better(each, old, new) for each in guards)
 
     def _is_better(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
-        if _build_key(goal, changes) == _build_key(goal, others):
+        if self._build_key(goal, changes) == self._build_key(goal, others):
             return False
         one, other = self.assess(goal, changes), self.assess(goal, others)
         if one is None or other is None:
@@ -247,7 +263,22 @@ class ChangeSearch:
         except ScenarioError:  # The goal decides about tasks that do not fit at all.
             return False
 
+    def _build_key(self, goal: Goal[Any], changes: Changes) -> tuple[Goal[Any], str]:
+        relevant = (
+            each.cli_overrides
+            for each in changes
+            if goal.is_affected_by(each) and not self._is_for_other_update(goal, each)
+        )
+        return goal, repr(sorted({k: v for each in relevant for k, v in each.items()}.items()))
 
-def _build_key(goal: Goal[Any], changes: Changes) -> tuple[Goal[Any], str]:
-    relevant = (each.cli_overrides for each in changes if goal.is_affected_by(each))
-    return goal, repr(sorted({k: v for each in relevant for k, v in each.items()}.items()))
+    def _is_for_other_update(self, goal: Goal[Any], change: ScenarioChange) -> bool:
+        """Return whether a single run of an update need not be repeated after a change.
+
+        Such a run only guides the search. Repeating it for the settings that other services got
+        for their own updates would make the work grow with the square of their number.
+        """
+        reason = self._reasons.get(repr(change.cli_overrides))
+        if not (reason and goal.stopped and goal.rule.runs == 1 and change.cost == "free"):
+            return False
+        others = {("services", x) for x in reason.stopped or () if x not in goal.stopped}
+        return any(path[:2] in others for path in change.values_by_key_path)

@@ -121,6 +121,11 @@ class Harm(Assessment):
         old, new = ([(c.code, c.where) for c in each.list_causes()] for each in (before, self))
         return bool(old and new) and old[0] not in new
 
+    def is_like(self, other: Harm) -> bool:
+        """Return whether both have each other's main cause, and this harm is not clearly larger."""
+        differs = self.has_other_cause(other) or other.has_other_cause(self)
+        return not (differs or other.improves_on(self))
+
     def list_causes(self) -> list[Cause]:
         """Return what kept the swarm from recovering, and the main causes of the harm."""
         return (

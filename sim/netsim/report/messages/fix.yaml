@@ -9,6 +9,7 @@ verifying: Verifying the patched files with new seeds
 # Why a goal has no figures.
 not_simulated: it could not be simulated, for example because the swarm fails even with all nodes up
 guessed: it is met only if a guess is right
+lost_in_matrix: requests failed in a further run for the failure matrix
 
 # Caveats: complete sentences.
 margin: >-
@@ -22,7 +23,12 @@ needs_failover: >-
   standby with failover.
 load_assumed: The load is assumed. Specify yours with --load.
 needs_baseline: "Not checked, because fix has no baseline: {{ thresholds | listed }}."
-unreached: No request reaches {{ services | listed }}, so updates there were not judged.
+unreached: >-
+  No request reaches {{ services | listed }}, so updates there were not judged. If the files do not show a
+  call, run `netsim import` and add it to the `calls` of the caller.
+few_runs: >-
+  The updates of {{ services | listed }} are long, and have many batches, so each was verified in fewer than
+  {{ runs }} runs. A loss that occurs in only some updates can go unseen.
 unchecked_start: >-
   No request failed in the updates of {{ services | listed }}, but without a health check, a new task can get
   connections before it listens. Clients that connect more often than the simulated ones can lose
