@@ -221,7 +221,6 @@ def _create_time_figure(
         yaxis=charts.build_axis(unit, title, values) | {"fixedrange": True},
         hovermode="x unified",
         dragmode="zoom",
-        margin_r=20,  # The last tick label is centered on the edge.
         meta="time",  # The page's script zooms all charts with this mark together.
     )
     events = result.failovers[:MAX_EVENT_MARKERS]
