@@ -478,7 +478,8 @@ def run_thread(run: RunState, core_id: CoreId, thread_id: ThreadId) -> None:
             allotted_ps = check_disconnect_and_limit_run_ps(run, thread)
         if core.runnable_thread_count > 1:
             allotted_ps = min(allotted_ps, thread.deadline_ps - thread.vruntime_ps)
-        if thread.quota_id == NULL_ROW_INDEX:
+        # A thread that was moved just as its work ended needs no quota, and would never get any.
+        if thread.quota_id == NULL_ROW_INDEX or thread.remaining_ps == 0:
             break
         allotted_ps = cpu_quota.take_cpu_quota_ps(run, run.cpu_quotas[thread.quota_id], allotted_ps)
         if allotted_ps > 0:
