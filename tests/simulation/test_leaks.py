@@ -77,3 +77,10 @@ def test_generated_scenarios_are_valid_and_reproducible() -> None:
 @pytest.mark.parametrize("seed", [*range(100), 94015])  # That one ends during a startup.
 def test_generated_scenario_has_no_leak(seed: int) -> None:
     assert find_leaks(generate_scenario(seed)) == []
+
+
+@pytest.mark.parametrize(
+    "seed", [170174, 170178], ids=["pipelined behind an OOM kill", "moved at the end of its work"]
+)
+def test_request_with_unlucky_timing_is_not_leaked(seed: int) -> None:
+    assert find_leaks(generate_scenario(seed) | {"seed": seed}) == []

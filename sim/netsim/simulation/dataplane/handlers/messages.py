@@ -291,10 +291,9 @@ def handle_complete_message(run: RunState, stream: TcpStream, skb_id: SkbId) -> 
     attempt, conn = run.attempts[attempt_id], run.connections[conn_id]
     if kind == MessageKind.RESPONSE and attempt.is_finished:
         return
-    # An exit resets only open connections, but a closed one may still have data in flight.
+    # Data can outlast an exit: in flight on a closed connection, or behind the fatal request.
     if (
-        conn.is_closed
-        and not stream.is_server_to_client
+        not stream.is_server_to_client
         and conn.server_id != NULL_ROW_INDEX
         and has_server_exited(run, attempt_id)
     ):
