@@ -85,6 +85,9 @@ def check_added_threshold(case: Case) -> Iterator[Observation]:
     """Add loose thresholds on metrics that did not fail to a scenario that fails."""
     if case.result.status == "fail":
         failed = {c.metric or c.text for c in case.result.thresholds if c.status == "fail"}
+        # The check on a lasting peak fails through another one, which its reason names.
+        peaks = (c.reason for c in case.result.thresholds if c.text == "peak" and c.reason)
+        failed |= {str(each.params["threshold"]).split()[0] for each in peaks}
         added = [
             f"{name}.{metric} {limit}"
             for name in case.scenario.load
