@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -13,6 +14,7 @@ from netsim.report.text.markdown import render_run_markdown
 from netsim.report.text.terminal import render_run
 from netsim.scenario.overrides import Overrides
 from tests.helpers import load_scenario_text
+from tools.consistency.scenarios import generate_scenario
 
 # One core serves 50 req/s.
 ONE_CORE = """
@@ -242,3 +244,27 @@ def test_missing_p99_is_explained(tmp_path: Path) -> None:
     text = render_run(run(tmp_path, ONE_CORE, {"duration": "1s"}), verbose=True)
 
     assert 'No p99 for "users": p99 needs at least 100' in text
+
+
+def test_one_burst_before_an_early_event_is_no_certain_failure(tmp_path: Path) -> None:
+    """In 300 runs, 0.8% of the requests before the event fail. One of these three has 16%."""
+    settings: dict[str, object] = {"seed": 1170035, "runs": 3, "duration": "8s"}
+
+    result = run(tmp_path, json.dumps(generate_scenario(170035)), settings)
+
+    (errors,) = (each for each in result.thresholds if each.metric == "users.errors")
+    assert errors.value > 2 * errors.limit
+    assert errors.status == "inconclusive"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("duration", "unmet"), [("30s", {"users.recovers": "inconclusive"}), ("90s", {})]
+)
+def test_errors_just_after_a_fault_has_ended_are_not_final(
+    tmp_path: Path, duration: str, unmet: dict[str, str]
+) -> None:
+    """Gossip is blocked until 27 s, and the last run needs some seconds more to catch up."""
+    settings: dict[str, object] = {"seed": 1170057, "runs": 17, "duration": duration}
+
+    assert list_unmet(run(tmp_path, json.dumps(generate_scenario(170057)), settings)) == unmet

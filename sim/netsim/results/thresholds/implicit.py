@@ -7,7 +7,7 @@ fault or a rolling update does not complete. `thresholds: []` turns them off.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from statistics import fmean
+from statistics import fmean, median
 
 import numpy as np
 
@@ -99,17 +99,18 @@ def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[Th
 def _judge_workload(name: str, metrics: RunMetrics) -> list[ThresholdResult]:
     scenario, verdicts = metrics.model.scenario, []
     load, has_events = scenario.load[name], bool(scenario.faults or scenario.operations)
-    rate = metrics.workloads[name].error_rate
+    rate, is_burst = metrics.workloads[name].error_rate, False
     if has_events:
-        rate = estimate_mean(
-            _measure_undisturbed_error_rate(scenario, run, name) for run in metrics.records
-        )
+        rates = [_measure_undisturbed_error_rate(scenario, run, name) for run in metrics.records]
+        # The time before the first event can be so short that one burst dominates the mean.
+        rate, is_burst = estimate_mean(rates), median(x or 0 for x in rates) < MAX_ERROR_RATE
     is_replaced = any(
         each.metric == "errors" and name in each.filter_matching_names([name])
         for each in parse_thresholds(scenario)
     )
     if not is_replaced and (rate.value is not None or (load.bulk is None and not has_events)):
-        verdicts.append(judge_default_error_rate(name, rate, scenario, len(metrics.records)))
+        runs = len(metrics.records)
+        verdicts.append(judge_default_error_rate(name, rate, scenario, runs, is_burst=is_burst))
     if has_events and all(each.status != "fail" for each in verdicts):
         verdicts += filter(None, [judge_recovery(name, metrics, metrics.failovers)])
     is_repaired = has_events and all(each.outcome == "recovered" for each in metrics.failovers)

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 
 from netsim.core.cause import CauseCode
 from netsim.core.messages import message
+from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.recovery import WorkloadRecovery, get_swarm_recovery_time_ps
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.failovers import FailoverMetrics
@@ -50,8 +51,11 @@ def judge_recovery(
             for e in unresolved
         ):
             return None
-        # While the last event is in progress, it can explain errors that follow an earlier one.
-        is_over = all(each.outcome for each in events[-1:])
+        # An event that is in progress, or has only just ended, can explain the errors.
+        is_over = all(each.outcome for each in events[-1:]) and not any(
+            fault.for_ and 0 <= scenario.duration - end_ps < MIN_CALM_PERIOD_PS
+            for fault, end_ps in zip(scenario.faults, fault_ends_ps, strict=True)
+        )
         final = ("not_recovered", "degraded") if is_over else ("not_recovered",)
         lasting = [each for each in unresolved if each.outcome in final]
         is_final = worst.persists and bool(lasting)

@@ -132,15 +132,25 @@ def compute_margin(value: float, op: str, limit: float) -> float:
 
 
 def judge_estimate_against_threshold(
-    threshold: Threshold, estimate: Estimate, runs: int, match: str | None = None
+    threshold: Threshold,
+    estimate: Estimate,
+    runs: int,
+    match: str | None = None,
+    *,
+    is_burst: bool = False,
 ) -> ThresholdResult:
     """Decide whether a measured value passes or fails a threshold, using its confidence interval.
 
     An inconclusive result includes the reason and, if possible, how many more runs would decide it.
-    `match` names the workload, node or resource that was measured.
+    `match` names the workload, node or resource that was measured. With `is_burst`, the value comes
+    from a moment of a few runs, so only the interval can fail it.
     """
     status = judge_confidence_interval_against_limit(estimate, threshold.op, threshold.limit)
-    if status == "inconclusive" and _is_far_beyond_limit(estimate.value, threshold):
+    if (
+        status == "inconclusive"
+        and not is_burst
+        and _is_far_beyond_limit(estimate.value, threshold)
+    ):
         status = "fail"
     if status != "inconclusive":
         return build_verdict(threshold, status, None, estimate=estimate, match=match)
@@ -155,14 +165,14 @@ def judge_estimate_against_threshold(
 
 
 def judge_default_error_rate(
-    name: str, rate: Estimate, scenario: Scenario, runs: int
+    name: str, rate: Estimate, scenario: Scenario, runs: int, *, is_burst: bool = False
 ) -> ThresholdResult:
     """Evaluate the implicit threshold `NAME.errors < 1%` on an error rate from 0 to 1."""
     if rate.low is None:  # A single run has no interval, so its value decides.
         rate = Estimate(rate.value, rate.value, rate.value, rate.reason)
     text = f"{name}.errors < {MAX_ERROR_RATE:.0%}"
     threshold = Threshold(text, "workload", name, "errors", "", "<", MAX_ERROR_RATE)
-    verdict = judge_estimate_against_threshold(threshold, rate.clip(0, 1), runs)
+    verdict = judge_estimate_against_threshold(threshold, rate.clip(0, 1), runs, is_burst=is_burst)
     has_events = bool(scenario.faults or scenario.operations)
     condition = message("implicit.errors", threshold=text, has_events=has_events)
     return verdict.model_copy(update={"implicit": condition})
