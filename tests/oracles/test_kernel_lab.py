@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+import netsim
 from validation.kernel_lab.recordings import Row, predict, read_rows
 
 #: The figures outside their tolerance, which docs/validation/network.md lists.
@@ -43,3 +44,13 @@ def test_prediction_agrees_with_linux(row: Row) -> None:
     value = predict(row)
     assert 0.5 < value / row.measured < 2
     assert row.agrees_with(value) or f"{row.case} {row.metric}" in MISSES
+
+
+def test_old_bbr_connection_is_paced_as_on_linux() -> None:
+    """The lab's cases start cold. Its connection has settled, so a steady start must agree too."""
+    (row,) = (each for each in read_rows("development") if each.case == "idle-bbr-200kB-20ms")
+    scenario = netsim.load(row.path).model_copy(update={"start": "steady"})
+
+    latency_s = netsim.run(scenario, advice="none").workload_metrics["x"].latency_s
+
+    assert latency_s["p50"].value == pytest.approx(row.measured, rel=0.05)

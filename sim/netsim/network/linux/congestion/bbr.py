@@ -124,16 +124,26 @@ def set_pacing_rate(flow: CongestionState, gain: int) -> None:
         flow.bbr.pacing_rate = max(rate, 1)
 
 
-def init_pacing_rate(flow: CongestionState) -> None:
-    """Set BBR's first pacing rate from the initial window and the round-trip time.
+def init_pacing_rate(flow: CongestionState, packets: int) -> None:
+    """Set BBR's first pacing rate from the packets that it expects to deliver per round trip.
 
     The kernel's function is bbr_init_pacing_rate_from_rtt.
     """
     rtt_ps = flow.srtt_ps if flow.srtt_ps > 0 else ASSUMED_INITIAL_RTT_PS
-    bandwidth = (flow.cwnd << RATE_FIXED_POINT_BITS) // max(rtt_ps // 1000, 1)
+    bandwidth = (packets << RATE_FIXED_POINT_BITS) // max(rtt_ps // 1000, 1)
     flow.bbr.pacing_rate = max(
         (bandwidth * STARTUP_GAIN >> 8) * PACING_PERCENT_OF_BANDWIDTH // 100, 1
     )
+
+
+def settle_pacing_rate(flow: CongestionState, message_packets: int) -> None:
+    """Set the pacing rate that STARTUP reaches after many separate messages of this size.
+
+    A message of m packets, paced at g times the estimate b, is delivered in RTT + m / (g b). The
+    estimate therefore stops growing at (1 - 1 / g) m / RTT.
+    """
+    packets = message_packets * (STARTUP_GAIN - GAIN_FIXED_POINT_SCALE) // STARTUP_GAIN
+    init_pacing_rate(flow, min(max(packets, INITIAL_CWND_PACKETS), flow.cwnd))
 
 
 def on_ack(
@@ -350,7 +360,7 @@ def on_idle_restart(flow: CongestionState, now_ps: int) -> None:
     The kernel's function is bbr_cwnd_event with CA_EVENT_TX_START.
     """
     if flow.bbr.pacing_rate == 0:
-        init_pacing_rate(flow)
+        init_pacing_rate(flow, flow.cwnd)
     if flow.bbr.app_limited_until_packet == 0:
         return
     flow.bbr.is_idle_restart = 1

@@ -13,6 +13,8 @@ from netsim.core.jit.records import (
     make_row_accessor,
 )
 from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.congestion.bbr import settle_pacing_rate
+from netsim.network.linux.congestion.window import ALGORITHM_BBR
 from netsim.network.linux.conntrack.layout import (
     RESULT_ACCEPTED,
     RESULT_SYN_DELAYED,
@@ -32,12 +34,14 @@ from netsim.simulation.dataplane.handlers.tcp_connection import (
     get_connection_routes,
     record_handshake_rtt,
 )
+from netsim.simulation.dataplane.handlers.tcp_stream import restore_congestion_state
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_NONE,
     NEVER,
     POOL_ON_DEMAND,
     AttemptKind,
+    ConnectionRow,
     RunState,
     TcpSocket,
 )
@@ -169,15 +173,15 @@ def age_connection(run: RunState, attempt_id: AttemptId, row: PastConnection) ->
     out_ps, request_packet_ps = measure_idle_route(run, routes.request_route_id)
     back_ps, response_packet_ps = measure_idle_route(run, routes.response_route_id)
     record_handshake_rtt(conn, out_ps + back_ps)
-    used_ps = conn.last_used_ps = run.now_ps - row.idle_ps
+    conn.last_used_ps = run.now_ps - row.idle_ps
     mss_bytes = run.routes[routes.request_route_id].mss_bytes
-    age_socket(
-        conn.client_socket, used_ps, client.call.request_bytes // mss_bytes, request_packet_ps
-    )
-    age_socket(
-        conn.server_socket, used_ps, client.call.response_bytes // mss_bytes, response_packet_ps
-    )
     conn.server_socket.is_interactive = 1
+    age_socket(
+        run, conn, conn.client_socket, client.call.request_bytes // mss_bytes, request_packet_ps
+    )
+    age_socket(
+        run, conn, conn.server_socket, client.call.response_bytes // mss_bytes, response_packet_ps
+    )
     if client.connection_manager_id != NULL_ROW_INDEX:
         primitives.call_unit(run, Event.handle_connection_opened(attempt_id))
         conn.expires_at_ps -= row.age_ps + row.idle_ps
@@ -200,10 +204,15 @@ def measure_idle_route(run: RunState, route_id: RouteId) -> tuple[Ps, Ps]:
     return min(delay_ps, MAX_ROUTE_DELAY_PS), packet_ps
 
 
-def age_socket(socket: TcpSocket, used_ps: Ps, message_packets: int, packet_ps: Ps) -> None:
+def age_socket(
+    run: RunState, conn: ConnectionRow, socket: TcpSocket, message_packets: int, packet_ps: Ps
+) -> None:
     """Open a socket's window as slow start does: to twice its use, or until the path is full."""
-    socket.last_sent_ps = socket.last_received_ps = used_ps
+    socket.last_sent_ps = socket.last_received_ps = conn.last_used_ps
     socket.cwnd = max(socket.cwnd, min(2 * message_packets, socket.srtt_ps // packet_ps))
+    if conn.congestion_algorithm == ALGORITHM_BBR:
+        restore_congestion_state(run, conn, socket, conn.flow_hash + socket.is_interactive)
+        settle_pacing_rate(run.congestion_states[socket.congestion_id], message_packets)
 
 
 @entry_point
