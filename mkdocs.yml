@@ -74,6 +74,7 @@ nav:
       - thresholds.md
       - findings/index.md
       - result.md
+      - causes.md
       - report.md
       - network.md
       - api.md

@@ -10,7 +10,7 @@ from netsim.core.messages import Message
 
 
 class CauseCode(StrEnum):
-    """The kinds of cause. `result.json` has the names in lowercase; see docs/result.md."""
+    """The kinds of cause. `result.json` has the names in lowercase; see docs/causes.md."""
 
     # Resources and settings that limit the load.
     CPU = auto()
