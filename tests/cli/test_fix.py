@@ -9,9 +9,11 @@ from unittest.mock import Mock
 import pytest
 
 import netsim
+from netsim.analysis.advice.patch import Patcher
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.fix.fixer import Fixer
 from netsim.analysis.fix.goals import FixGoals, iter_event_goals
 from netsim.analysis.fix.result import Alternative, FixData, GoalFigures, GoalResult
 from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
@@ -301,3 +303,32 @@ load: {{u: {{from: outside, to: "w:80", rate: 20/s, connection: new}}}}
     (evidence,) = goal.gather(base, runner.effort.event)
 
     assert (evidence.status, evidence.runs) == ("pass", runs)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "lossless_events", "combinations"),
+    [
+        ("gunicorn app:app -b :8000", 10**9, 2),
+        ("gunicorn app:app -b :8000", 0, 0),
+        ("python app.py", 0, 4),
+    ],
+    ids=["cheap", "only-the-client-is-open", "the-stop-is-open-too"],
+)
+def test_expensive_update_combines_guesses_only_if_the_patch_leaves_several_open(
+    command: str, lossless_events: int, combinations: int
+) -> None:
+    web = {"image": "python:3.13", "command": command, "ports": ["80:8000"]}
+    Path("stack.yml").write_text(f"services:\n  web: {json.dumps(web)}\n")
+    inputs = netsim.Overrides(load_rps=5, nodes="1x2")
+    patcher = Patcher(netsim.load("stack.yml", inputs), inputs)
+    runner = Runner(effort=Effort(lossless_events=lossless_events))
+    fixer = Fixer(patcher, FixGoals(zero_downtime=True), runner, lambda _: None)
+
+    fixer.find_patch()
+
+    before, after = ({x.kind for x in patcher.apply(each).guesses} for each in ((), fixer.changes))
+    sizes = [len(each.alternative) for each in fixer.alternatives if each.name.kind == "update"]
+    assert before - after == {"startup"}  # The patch adds a health check.
+    assert sizes.count(1) == sum(len(each.values) - 1 for each in patcher.apply(()).guesses)
+    assert len(sizes) - sizes.count(1) == combinations
