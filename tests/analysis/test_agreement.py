@@ -12,6 +12,7 @@ from netsim.analysis.experiment.cases import list_zone_failures
 from netsim.analysis.failure_matrix.screening import Screener
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
+from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.results.result import ResultData
 from tests.helpers import REPO_ROOT
 from tools.consistency.case import run_until_max_load
@@ -125,6 +126,13 @@ def test_nothing_serves_after_the_only_node_has_crashed() -> None:
     assert [(x.outcome, x.is_ongoing) for x in rows if x.kind == "node"] == [
         ("not_recovered", True)
     ]
+
+
+def test_crash_that_takes_idle_clients_down_has_no_figures() -> None:
+    idle = netsim.load("egress-ports.yaml", {"load.provider.rate": "1/s", "outside.rtt": "1ms"})
+    result = netsim.run(idle, advice="none", failure_matrix=True)
+    (row,) = (x for x in describe_failure_matrix(result).rows if x.impact.kind == "node")
+    assert (row.errors_for.value, row.failed_requests.value, row.tone) == ("-", "-", "bad")
 
 
 def test_fix_keeps_a_minimum_throughput_after_a_crash() -> None:

@@ -62,5 +62,8 @@ def test_run_keeps_its_finished_sections(
         ("crash", "fix --n-plus 1"),
     ],
 )
-def test_other_commands_exit_with_130(tmp_path: Path, stage: str, command: str) -> None:
+def test_other_commands_exit_with_130(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], stage: str, command: str
+) -> None:
     assert interrupt(tmp_path, stage, *command.split()) == 130
+    assert "GOALS" not in capsys.readouterr().out  # Nothing was verified.

@@ -443,13 +443,19 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
     return Reproduction(expected, command.model_copy(update=update).format_for_shell())
 
 
+def has_client_figures(row: FailureImpact) -> bool:
+    """Return whether a row's errors were counted. An outage that takes the clients has none."""
+    is_unobserved = row.is_ongoing and not row.failed_requests.value
+    return not (row.outcome == "not_simulated" or row.method == "screened" or is_unobserved)
+
+
 def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> ImpactFigure:
     """Format the error duration or failed request count of a simulated failure or update.
 
     The value is like `35 s`, or `over 35 s` if the errors outlasted a run. `unit` is appended to
     the number, and is " s" or "".
     """
-    if row.outcome == "not_simulated" or row.method == "screened":
+    if not has_client_figures(row):
         return ImpactFigure("-", "")
     value, low, high = (
         format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)

@@ -27,6 +27,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.failure_matrix import (
     describe_outcome,
     format_failure_condition,
+    has_client_figures,
     list_distinct_rows,
 )
 from netsim.report.presentation.guesses import describe_fact, format_confirmation, state_fact
@@ -53,7 +54,7 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
     sections = (
         format_section(
             f"{title} (the patched files with new seeds)" if fix.changes else "GOALS",
-            format_table([("", "Goal", "Before", "After"), *rows], right=(2, 3)),
+            format_table([("", "Goal", "Before", "After"), *rows], right=(2, 3)) if rows else "",
         ),
         format_section("NOT SOLVED", *_list_unsolved(fix)),
         format_section(
@@ -176,7 +177,9 @@ def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
     rows = [
         (
             to_sentence(format_failure_condition(row)).removesuffix("."),
-            "over " * row.is_ongoing + format_number(row.failed_requests.value, 2),
+            "over " * row.is_ongoing + format_number(row.failed_requests.value, 2)
+            if has_client_figures(row)
+            else MISSING_VALUE_TEXT,
             describe_outcome(row)[0],
         )
         for row in shown
