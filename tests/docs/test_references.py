@@ -113,7 +113,7 @@ def test_result_reference_lists_every_section_status_and_bottleneck() -> None:
         *BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS,
     }
 
-    assert expected <= find_inline_code("result.md")
+    assert expected <= find_inline_code("result.md") | find_inline_code("causes.md")
 
 
 def test_api_reference_lists_every_public_name() -> None:
