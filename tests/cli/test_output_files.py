@@ -31,3 +31,16 @@ def test_older_result_beside_a_new_report_gets_a_warning(
     save_report(Mock(save=lambda folder: [str(folder / written)]), tmp_path)
 
     assert bool(capsys.readouterr().err) == (written != "result.json")
+
+
+def test_json_stack_is_checked_and_a_dash_means_standard_output(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("stack.json").write_text('{"services": {"web": {"image": "nginx", "ports": ["80:80"]}}}')
+
+    result = invoke("check stack.json -o -")
+
+    assert result.exit_code == 0
+    assert result.stdout == invoke("check stack.json").stdout
+    assert not Path("-").exists()

@@ -6,6 +6,7 @@ the three into the loader that everything else uses.
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Mapping, Sequence
@@ -67,7 +68,7 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
     file = name = files[0]
     text, nodes = read_scenario_or_stack_file(file), Overrides.coerce(overrides).nodes
     if not _NETSIM_VERSION_YAML_KEY_PATTERN.search(text):
-        if files[1:] or _SERVICES_KEY_PATTERN.search(text):
+        if files[1:] or _SERVICES_KEY_PATTERN.search(text) or _is_json_stack(text):
             # Imported here because plain scenarios should not pay for importing it.
             from netsim.importers.stack.importer import generate_scenario_yaml
 
@@ -81,6 +82,15 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
     scenario = loads(text, name, overrides, source=file, given_files=files)
     scenario._merged_files = tuple(files[1:])
     return scenario
+
+
+def _is_json_stack(text: str) -> bool:
+    """Return whether this is a stack in JSON. Scenarios and results also have `services`."""
+    try:
+        keys = json.loads(text).keys()
+    except (ValueError, AttributeError, RecursionError):
+        return False
+    return "services" in keys and keys.isdisjoint(("netsim", "nodes", "schema"))
 
 
 def _require_stack_files(files: Sequence[str]) -> None:

@@ -153,7 +153,10 @@ DaskOption = Annotated[
 OutFileOption = Annotated[
     Path | None,
     declare_option(
-        "-o --out FILE", "Write to this file instead of standard output.", OUTPUT_HELP_HEADING
+        "-o --out FILE",
+        "Write to this file instead of standard output.",
+        OUTPUT_HELP_HEADING,
+        callback=lambda value: None if str(value) == "-" else value,
     ),
 ]
 SummaryOption = Annotated[
