@@ -38,13 +38,14 @@ def judge_recovery(
             followed = (
                 t for t in times_ps if clients.measure_second_half(t, run.duration_ps).demand
             )
-            problem = clients.find_problem(max(followed, default=0), run.duration_ps)
+            changed_ps = max(followed, default=0)
+            problem = clients.find_problem(changed_ps, run.duration_ps)
             # Users who get slower responses send less, but are still served.
             if problem and problem.code != CauseCode.LOW_THROUGHPUT:
-                problems.append(problem)
-    worst = max(problems, key=lambda each: (each.persists, each.error_rate), default=None)
+                problems.append((problem, changed_ps + MIN_CALM_PERIOD_PS <= run.duration_ps))
     reason, is_final = None, False
-    if worst:
+    if problems:
+        worst, is_calm = max(problems, key=lambda x: (x[0].persists, x[1], x[0].error_rate))
         unresolved = [each for each in events if each.outcome != "recovered"]
         if unresolved and all(
             e.outcome_cause and e.outcome_cause.code == CauseCode.PERMANENT_FAULT
@@ -52,10 +53,7 @@ def judge_recovery(
         ):
             return None
         # An event that is in progress, or has only just ended, can explain the errors.
-        is_over = all(each.outcome for each in events[-1:]) and not any(
-            fault.for_ and 0 <= scenario.duration - end_ps < MIN_CALM_PERIOD_PS
-            for fault, end_ps in zip(scenario.faults, fault_ends_ps, strict=True)
-        )
+        is_over = is_calm and all(each.outcome for each in events[-1:])
         final = ("not_recovered", "degraded") if is_over else ("not_recovered",)
         lasting = [each for each in unresolved if each.outcome in final]
         is_final = worst.persists and bool(lasting)
