@@ -270,11 +270,12 @@ def test_errors_just_after_a_fault_has_ended_are_not_final(
     assert list_unmet(run(tmp_path, json.dumps(generate_scenario(170057)), settings)) == unmet
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("duration", "status"), [("60s", "inconclusive"), ("120s", "pass")])
-def test_update_that_is_late_in_one_run_is_no_lasting_failure(
+def test_update_that_is_late_in_some_runs_is_no_lasting_failure(
     tmp_path: Path, duration: str, status: str
 ) -> None:
-    """In the last run, gossip spreads two updates only at 68 s, because a node was frozen."""
-    settings: dict[str, object] = {"seed": 1180051, "runs": 4, "duration": duration}
+    """In some runs, gossip spreads two updates only after a minute, because a node was frozen."""
+    settings: dict[str, object] = {"seed": 1180051, "runs": 11, "duration": duration}
 
     assert run(tmp_path, json.dumps(generate_scenario(180051)), settings).status == status

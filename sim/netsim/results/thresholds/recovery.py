@@ -38,11 +38,11 @@ def judge_recovery(
             followed = (
                 t for t in times_ps if clients.measure_second_half(t, run.duration_ps).demand
             )
-            changed_ps = max(followed, default=0)
-            problem = clients.find_problem(changed_ps, run.duration_ps)
+            is_calm = not any(0 <= run.duration_ps - t < MIN_CALM_PERIOD_PS for t in times_ps)
+            problem = clients.find_problem(max(followed, default=0), run.duration_ps)
             # Users who get slower responses send less, but are still served.
             if problem and problem.code != CauseCode.LOW_THROUGHPUT:
-                problems.append((problem, changed_ps + MIN_CALM_PERIOD_PS <= run.duration_ps))
+                problems.append((problem, is_calm))
     reason, is_final = None, False
     if problems:
         worst, is_calm = max(problems, key=lambda x: (x[0].persists, x[1], x[0].error_rate))
