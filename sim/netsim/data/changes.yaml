@@ -104,6 +104,7 @@ change.retry_until_restarted:
 change.connect_timeout: {cost: free, manual: application}
 change.call_tasks: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
 change.round_robin: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
+change.max_age: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
 change.reuse_connections: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}
 change.max_idle: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}
 change.keep_alive: {cost: free, bottlenecks: [ports, conntrack, dns], manual: application}
@@ -155,7 +156,7 @@ change.managers: {cost: hardware, causes: [no_majority]}
 change.nodes:
   cost: hardware
   causes: [no_suitable_node, memory, overload, unserved, dead_connection]
-  bottlenecks: [cpu, cpu_credits, cpu_limit, threads, workers]
+  bottlenecks: [cpu, cpu_credits, cpu_limit, threads, workers, link]
 change.cores: {cost: hardware, bottlenecks: [cpu, cpu_credits]}
 change.machine: {cost: hardware, bottlenecks: [cpu, cpu_credits]}
 change.hypervisor_cores: {cost: hardware, bottlenecks: [cpu]}

@@ -168,3 +168,49 @@ def test_undecided_last_month_buys_only_what_its_plain_run_needs(file: Path) -> 
     assert (plan.forecast.today.last_month, plan.status) == (0, "found")
     assert plan.forecast.months_left > 1
     assert [list(x.set) for x in plan.forecast.steps] == [["services.db.work.workers"]]
+
+
+@pytest.mark.slow
+def test_uneven_pools_are_balanced_before_hardware_is_bought(file: Path) -> None:
+    """Four connections give one of three CPUs half the calls: it is full at 1.67x, not 2.5x."""
+    file.write_text("""netsim: 1
+duration: 60s
+runs: 3
+nodes: {app: {role: manager}, index: {count: 3, cores: 1}}
+services:
+  web:
+    replicas: 4
+    ports: ["80:80"]
+    placement: {constraints: [node.role == manager]}
+    calls: [{to: api, connection: {pool: 1}}]
+  api: {replicas: 3, placement: {constraints: [node.role == worker]}, work: {cpu: 40ms}}
+load: {users: {from: outside, to: "web:80", rate: {constant: 30/s}, timeout: 10s}}
+thresholds: [users.errors < 1%]
+""")
+
+    plan = netsim.plan(file, growth=(0.75, "month"), months=1)
+
+    assert plan.status == "found"
+    assert [y.code for x in plan.forecast.steps for y in x.changes] == ["change.max_age"]
+
+
+@pytest.mark.slow
+def test_full_links_of_edge_nodes_get_more_nodes_at_a_known_price(file: Path) -> None:
+    """Month 1 sends 22 Mbit/s, which needs four links of 10 Mbit/s to stay below 70%."""
+    file.write_text("""netsim: 1
+duration: 10s
+runs: 3
+nodes:
+  manager: {role: manager, price: 10 EUR/month}
+  edge: {count: 2, nic: {rate: 10Mbit}, price: 20 EUR/month}
+services:
+  web:
+    mode: global
+    ports: [{published: 80, target: 80, mode: host}]
+    placement: {constraints: [node.role == worker]}
+load: {users: {from: outside, to: "web:80", rate: 70/s, response_size: 20kB, timeout: 5s}}
+""")
+
+    (step,) = netsim.plan(file, growth=(1.0, "month"), months=1).forecast.steps
+
+    assert (step.set, step.monthly_cost) == ({"nodes.edge.count": "4"}, pytest.approx(90))

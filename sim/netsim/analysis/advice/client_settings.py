@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from functools import reduce
 from typing import Any
 
-from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.change import ScenarioChange, can_scale
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
@@ -24,6 +24,8 @@ from netsim.scenario.schema.work import CallSpec
 #: gRPC does not allow a shorter interval.
 PROPOSED_KEEPALIVE_INTERVAL_S = 10
 PROPOSED_KEEPALIVE_TIMEOUT_S = 5
+#: Short enough to move a connection before the queue of its task has grown long.
+PROPOSED_MAX_AGE_S = 5
 _DURATION_KEYS = (
     "idle",
     "max_age",
@@ -178,3 +180,33 @@ def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioCh
             changes.append(ScenarioChange.from_keys_and_value([key], "round_robin", step))
     if any(changes):
         yield reduce(ScenarioChange.combine, filter(None, changes))
+
+
+def propose_max_age(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
+    """Propose that the pools that call a service's VIP replace their connections regularly.
+
+    IPVS balances connections, so a pool that keeps them also keeps its first choice of tasks.
+    """
+    changes = [
+        change_connection(
+            [(*path, "connection")],
+            call.connection.replace(max_age=PROPOSED_MAX_AGE_S * PS_PER_S),
+            message(
+                "change.max_age", caller=str(path[1]), service=service, age_s=PROPOSED_MAX_AGE_S
+            ),
+        )
+        for path, call in list_callers_of(scenario, service)
+        if isinstance(call, CallSpec)
+        and call.to.host == service
+        and _is_lasting_pool(call.connection)
+    ]
+    if (
+        changes
+        and scenario.services[service].endpoint_mode == "vip"
+        and can_scale(scenario, service)
+    ):
+        yield reduce(ScenarioChange.combine, changes)
+
+
+def _is_lasting_pool(policy: ConnectionPolicy) -> bool:
+    return not (policy.is_channel or policy.connects_per_request or policy.max_age)

@@ -52,10 +52,16 @@ class _Purchase(Shortfall):
         return all(x.leaning != "fail" and x.margin > 0 for x in self.unmet)
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
-        changes, metrics = super().propose_changes(), self.evidence[0].metrics
         system = self.evidence[0].experiment.system
-        filled = (_fill_new_nodes(metrics.model, x) if metrics else x for x in changes)
+        filled = map(self._fill, super().propose_changes())
         yield from sorted(filled, key=lambda each: each.apply_to(system).price is None)
+
+    def _fill(self, change: ScenarioChange) -> ScenarioChange:
+        """Add replicas for a change's new nodes, unless they exceed a limit such as a subnet."""
+        experiment, metrics = self.evidence[0].experiment, self.evidence[0].metrics
+        filled = _fill_new_nodes(metrics.model, change) if metrics else change
+        is_blocked = filled is not change and check_deployment(experiment.with_changes([filled]))
+        return change if is_blocked else filled
 
 
 class _Doubt(_Purchase):
@@ -329,8 +335,13 @@ class Forecaster:
         ]
         fatal = tuple(sorted({x.case.subject for x, _ in crashes if x.saturations is None}))
         survived = [pair for pair in crashes if pair[0].factor]
+        # Each run includes the whole recovery, and no step depends on the result.
+        is_costly = any(
+            x.changes and x.length and x.length.is_expensive(found.sustained) for x in peaks
+        )
         if (
             self.planner.goal.size
+            or is_costly
             or not (survived and found.sustained)
             or explain_unsupported(peaks[0].loaded)
         ):

@@ -166,7 +166,8 @@ class ForecastStep(AnalysisModel):
         capacity: The max load, with the crashes that `n_plus` tolerates.
         bottleneck: The resource that limits it.
         limit: What fails first above it.
-        node_down: The max load after the worst crash that is no outage. None with `n_plus`.
+        node_down: The max load after the worst crash that is no outage. None with `n_plus`, and
+            after changes if each run takes a second or more.
         single_points: The nodes whose crash is an outage at any load.
     """
 

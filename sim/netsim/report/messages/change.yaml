@@ -41,6 +41,7 @@ connection_keepalive: >-
   {{ timeout_s | duration }} without a reply (keepalive and TCP_USER_TIMEOUT)
 call_tasks: let {{ caller }} call tasks.{{ service }} instead of the VIP
 round_robin: use round_robin load balancing in {{ caller }}
+max_age: let {{ caller }} replace its connections to {{ service }} every {{ age_s | duration }}
 keep_alive: >-
   enable keep-alive for {% if is_workload %}clients in the "{{ client }}" workload{% else %}the calls made by {{ client }}{% endif %}
   (a pool of {{ size | plural("connection") }})
@@ -112,6 +113,9 @@ timeout_keeps_connection: >-
 imbalance: >-
   One of the {{ tasks }} tasks of {{ service }} gets {{ share | percent }} of the requests, because
   all requests use one connection. Also set a maximum connection age, so that clients find new tasks.
+uneven_pools: >-
+  The busiest task of {{ service }} gets {{ ratio | round(1) }} times its share of the requests,
+  because a pooled connection stays with one task.
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: The check must fail until the task can serve requests.

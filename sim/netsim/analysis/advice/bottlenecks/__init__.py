@@ -53,6 +53,7 @@ BOTTLENECK_FINDERS = (
 def find_bottleneck_candidates(trial: TrialMeasurements) -> list[BottleneckCandidate]:
     """Return the resources and settings that could limit a simulated load, the busiest first."""
     candidates = [candidate for find in BOTTLENECK_FINDERS for candidate in find(trial)]
+    candidates = [imbalance.add_max_age_proposal(trial, each) for each in candidates]
     candidates = imbalance.add_round_robin_proposals(trial, candidates)
     return sorted(
         candidates, key=lambda each: (-each.utilization, each.cause_code, each.owner_name)

@@ -2,13 +2,41 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import replace
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.advice.client_settings import propose_round_robin
-from netsim.core.criteria import MIN_IMBALANCE_RATIO
+from netsim.analysis.advice.catalog import load_change_catalog
+from netsim.analysis.advice.client_settings import propose_max_age, propose_round_robin
+from netsim.core.criteria import BUSY_UTILIZATION, MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.messages import message
 from netsim.scenario.call_graph import iter_callers
+
+
+def add_max_age_proposal(
+    trial: TrialMeasurements, candidate: BottleneckCandidate
+) -> BottleneckCandidate:
+    """Add a maximum connection age as a fix, if pools load a busy service unevenly.
+
+    The service of a node's CPU is the one that uses most of it.
+    """
+    service = str(candidate.description.params.get("service"))
+    endpoint = trial.records[0].endpoints.get(service)
+    if (
+        candidate.cause_code not in load_change_catalog()["change.max_age"].bottlenecks
+        or candidate.utilization < BUSY_UTILIZATION
+        or not (endpoint and trial.model.services.get(service))
+        # Tasks that stop or start during a run also get unequal shares.
+        or trial.scenario.has_task_changes
+    ):
+        return candidate
+    requests = [each.requests for each in endpoint.tasks.values()]
+    busiest, fair = max(requests), sum(requests) / len(requests)
+    if busiest <= max(MIN_IMBALANCE_RATIO * fair, fair + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(fair)):
+        return candidate
+    note = message("change.uneven_pools", service=service, ratio=busiest / fair)
+    fixes = (x._replace(notes=(note,)) for x in propose_max_age(trial.scenario, service))
+    return replace(candidate, proposed_changes=[*candidate.proposed_changes, *fixes])
 
 
 def add_round_robin_proposals(

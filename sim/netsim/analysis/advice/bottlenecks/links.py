@@ -12,7 +12,7 @@ from netsim.analysis.advice.bottlenecks.base import (
     BottleneckCandidate,
     TrialMeasurements,
 )
-from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.change import ScenarioChange, change_node_count
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.units import BIT_RATE_UNITS
@@ -67,7 +67,20 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             group=group if len({owners[x] for x in busiest.tied}) > 1 else None,
         )
         changes = [*propose_host_mode(trial), _propose_link_rate(path, new_bps, step)]
+        if _is_edge_group(trial, group):
+            count = math.ceil(len(nodes) * needed_bps / old_bps)
+            changes.append(change_node_count(trial.scenario, group, count))
         yield BottleneckCandidate("link", group, description, utilization, relief, changes)
+
+
+def _is_edge_group(trial: TrialMeasurements, group: str) -> bool:
+    """Return whether each new worker of a group would take its own share of outside clients."""
+    return trial.scenario.nodes[group].role == "worker" and any(
+        spec.is_global
+        and any(port.mode == "host" for port in spec.ports)
+        and {task.node.group for task in trial.model.tasks_of(name)} == {group}
+        for name, spec in trial.scenario.services.items()
+    )
 
 
 def propose_host_mode(trial: TrialMeasurements) -> Iterator[ScenarioChange]:
