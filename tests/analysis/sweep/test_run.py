@@ -251,3 +251,19 @@ def test_dask_cluster_that_loses_a_worker_gives_the_same_table(write_sweep: Writ
     assert killed_pids
     assert len(remote.simulated_points) == 12
     assert remote.to_csv() == netsim.sweep(file, cache=False).to_csv()
+
+
+def test_findings_with_different_reasons_are_not_merged(write_sweep: WriteSweep) -> None:
+    file = write_sweep("vary: {services.web.ipvs: [{scheduler: wrr}, {weights: cores}]}")
+
+    text = render_sweep_text(netsim.sweep(file, overrides={"services.web.replicas": 2}))
+
+    assert text.count("scheduler-ineffective") == 2
+
+
+def test_invalid_point_names_the_next_step(write_sweep: WriteSweep) -> None:
+    file = write_sweep("variants: {encrypted: {+networks.ingress.encrypted: true}}")
+
+    (point,) = netsim.sweep(file).points
+
+    assert "ingress: true" in point.reason.params["problem"]

@@ -8,7 +8,6 @@ import threading
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.experiment.runner import Execution, open_executor
 from netsim.analysis.loading import load
 from netsim.analysis.progress import ProgressCallbacks
@@ -70,7 +69,8 @@ def sweep(
         try:
             scenario = load(spec.scenario, apply_point(base, spec.expand_variant(point.values)))
         except ScenarioError as error:
-            reason = describe_invalid_scenario(error)
+            text = "; ".join(filter(None, (error.problems[0].summary, error.problems[0].help)))
+            reason = message("analysis.invalid_scenario", problem=text)
             points[index] = point.model_copy(update={"status": "invalid", "reason": reason})
             continue
         settings = PointSettings(

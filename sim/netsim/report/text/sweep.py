@@ -136,10 +136,11 @@ def _list_reasons(points: Sequence[SweepPoint]) -> list[str]:
 
 def list_sweep_findings(sweep: SweepData, *, verbose: bool = False) -> list[str]:
     """Return the first important finding of each kind, or else all, with its points."""
-    rows = ((row, point.point) for point in sweep.points for row in list_findings(point.findings))
     groups = group_by_key(
-        (row.problem if verbose else row.code, (row, number))
-        for row, number in rows
+        (row.problem if verbose else (row.code, finding.detail.code), (row, point.point))
+        for point in sweep.points
+        for finding in point.findings
+        for row in list_findings([finding])
         if verbose or row.is_prominent
     )
     lines = []
