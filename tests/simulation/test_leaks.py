@@ -34,6 +34,14 @@ OVERRIDES_BY_CASE: dict[str, dict[str, object]] = {
         "load.users.timeout": "410ms",
         "faults": "[{at: 1s, kill_task: web.1}]",
     },
+    "throttled-caller-times-out-with-addresses-left": {
+        "services.api.replicas": 2,
+        "services.api.endpoint_mode": "dnsrr",
+        "services.web.software": "caddy",
+        "services.web.work": "{cpu: {exponential: {mean: 2ms}}}",
+        "services.web.resources.limits.cpus": 0.1,
+        "services.web.calls": "[{to: api, timeout: 20ms, connection: new}]",
+    },
     "calls-wait-forever-for-crashed-node": {"faults": "[{at: 1s, crash: worker-1}]"},
 }
 

@@ -633,6 +633,6 @@ def end_attempt_with_deferred_outcome(
         and get_blocked_caller_thread_id(run, attempt_id) == thread_id
     ):
         primitives.push_operation(
-            run, Event.handle_attempt_end(attempt_id, attempt.deferred_outcome)
+            run, Event.end_deferred_attempt(attempt_id, attempt.deferred_outcome)
         )
         attempt.deferred_outcome = UNSET

@@ -393,6 +393,12 @@ def handle_attempt_end(
 
 
 @event()
+def end_deferred_attempt(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
+    """End an attempt whose thread was busy when it failed. It is too late for another address."""
+    end_attempt(run, attempt_id, outcome)
+
+
+@event()
 def finish_response_read(run: RunState, attempt_id: AttemptId) -> None:
     """End an attempt, once the client's thread has read the response."""
     add_cpu_wait_to_latency(run, attempt_id)
