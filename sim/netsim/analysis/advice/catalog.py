@@ -32,6 +32,11 @@ def load_change_catalog() -> dict[str, ChangeKind]:
     return {code: ChangeKind(**row) for code, row in load_data_table("changes.yaml").items()}
 
 
+def get_proposed(name: str) -> int:
+    """Return a value that changes propose, in the unit that `data/proposals.yaml` gives."""
+    return int(load_data_table("proposals.yaml")[name]["value"])
+
+
 def list_changes_for_cause(code: str) -> list[str]:
     """Return the kinds of change that address a cause of failed requests."""
     code = CAUSE_ALIASES.get(code, code)

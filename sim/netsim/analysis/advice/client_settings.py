@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from functools import reduce
 from typing import Any
 
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange, can_scale
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -21,11 +22,6 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import CallSpec
 
-#: gRPC does not allow a shorter interval.
-PROPOSED_KEEPALIVE_INTERVAL_S = 10
-PROPOSED_KEEPALIVE_TIMEOUT_S = 5
-#: Short enough to move a connection before the queue of its task has grown long.
-PROPOSED_MAX_AGE_S = 5
 _DURATION_KEYS = (
     "idle",
     "max_age",
@@ -119,17 +115,17 @@ def _propose_client_library_fix(
 
 def _propose_keepalive(path: PathTuple, caller: ClientSpec) -> ScenarioChange | None:
     """Return a change that adds a keepalive and `user_timeout`, unless the caller has both."""
-    old, timeout_s = caller.connection, PROPOSED_KEEPALIVE_TIMEOUT_S
+    old, timeout_s = caller.connection, get_proposed("keepalive_timeout_s")
     if old.kind == "new" or (old.keepalive and old.user_timeout):
         return None
-    probes = {"interval": f"{PROPOSED_KEEPALIVE_INTERVAL_S}s", "timeout": f"{timeout_s}s"}
+    probes = {"interval": f"{get_proposed('keepalive_interval_s')}s", "timeout": f"{timeout_s}s"}
     new = old.replace(
         keepalive=KeepaliveSpec.model_validate(probes), user_timeout=timeout_s * PS_PER_S
     )
     step = message(
         "change.connection_keepalive",
         caller=str(path[1]),
-        interval_s=PROPOSED_KEEPALIVE_INTERVAL_S,
+        interval_s=get_proposed("keepalive_interval_s"),
         timeout_s=timeout_s,
     )
     return change_connection([(*path, "connection")], new, step)
@@ -190,9 +186,12 @@ def propose_max_age(scenario: Scenario, service: str) -> Iterator[ScenarioChange
     changes = [
         change_connection(
             [(*path, "connection")],
-            call.connection.replace(max_age=PROPOSED_MAX_AGE_S * PS_PER_S),
+            call.connection.replace(max_age=get_proposed("max_age_s") * PS_PER_S),
             message(
-                "change.max_age", caller=str(path[1]), service=service, age_s=PROPOSED_MAX_AGE_S
+                "change.max_age",
+                caller=str(path[1]),
+                service=service,
+                age_s=get_proposed("max_age_s"),
             ),
         )
         for path, call in list_callers_of(scenario, service)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange, change_workers, propose_cpu_limits
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -11,17 +12,14 @@ from netsim.network.build import build_model
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
-MIN_PROPOSED_TIMEOUT_S = 30  # Docker's default.
-MIN_PROPOSED_RETRIES = 5
-
 
 def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
     """Propose a longer health check timeout and more retries, so that tasks survive load peaks."""
     if service not in scenario.services or not (check := scenario.services[service].healthcheck):
         return
     path = ("services", service, "healthcheck")
-    timeout_s = max(MIN_PROPOSED_TIMEOUT_S, 2 * check.timeout // PS_PER_S)
-    retries = max(MIN_PROPOSED_RETRIES, check.retries)
+    timeout_s = max(get_proposed("min_healthcheck_timeout_s"), 2 * check.timeout // PS_PER_S)
+    retries = max(get_proposed("min_healthcheck_retries"), check.retries)
     step = message("change.tolerant_check", service=service, timeout_s=timeout_s, retries=retries)
     prefix = ".".join(path)
     yield ScenarioChange(

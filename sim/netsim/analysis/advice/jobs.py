@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.queues import recommend_job_safety_options
 from netsim.scenario.schema.queues import RedeliverySpec
 from netsim.scenario.schema.root import Scenario
-
-PROPOSED_REDELIVERY_TIMEOUT_S = 30
 
 
 def propose_safer_job_delivery(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -27,11 +26,11 @@ def propose_safer_job_delivery(scenario: Scenario, where: str) -> Iterator[Scena
         path: PathTuple = ("services", where, "software_options")
         overrides = {f"services.{where}.software_options.{k}": v for k, v in options.items()}
         yield ScenarioChange({path: spec.software_options | options}, overrides, (step,), notes)
-    queue, after = spec.consume or "", f"{PROPOSED_REDELIVERY_TIMEOUT_S}s"
+    queue, after = spec.consume or "", f"{get_proposed('redelivery_timeout_s')}s"
     rule = RedeliverySpec.model_validate({"after": after})
     yield ScenarioChange(
         {("queues", queue, "ack"): "late", ("queues", queue, "redeliver"): rule},
         {f"queues.{queue}.ack": "late", f"queues.{queue}.redeliver": f"{{after: {after}}}"},
-        (message("jobs.set_keys", queue=queue, after_s=PROPOSED_REDELIVERY_TIMEOUT_S),),
+        (message("jobs.set_keys", queue=queue, after_s=get_proposed("redelivery_timeout_s")),),
         notes,
     )

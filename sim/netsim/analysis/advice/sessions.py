@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.scenario.schema.client_presets import load_client_preset
@@ -11,14 +12,11 @@ from netsim.scenario.schema.connection import KeepaliveSpec, ReconnectSpec
 from netsim.scenario.schema.load import DEFAULT_SESSION_CLIENT, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 
-PROPOSED_PING_INTERVAL_S, PROPOSED_PING_TIMEOUT_S = 10, 5
-PROPOSED_MAX_RECONNECT_DELAY_S = 10
-
 
 def propose_faster_pings(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose pings with which the clients of the workload `where` notice a dead server sooner."""
     yield from _propose_client_options(scenario, where, "dead_sessions")
-    interval_s, timeout_s = PROPOSED_PING_INTERVAL_S, PROPOSED_PING_TIMEOUT_S
+    interval_s, timeout_s = get_proposed("ping_interval_s"), get_proposed("ping_timeout_s")
     change = ScenarioChange.from_keys_and_value(
         [("load", where, "connection", "keepalive")],
         KeepaliveSpec.model_validate({"interval": f"{interval_s}s", "timeout": f"{timeout_s}s"}),
@@ -39,7 +37,10 @@ def propose_unlimited_reconnects(scenario: Scenario, where: str) -> Iterator[Sce
 def propose_reconnect_jitter(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a longer, random wait before the clients of the workload `where` reconnect."""
     yield from _propose_client_options(scenario, where, "reconnect_storm")
-    delay_s, path = PROPOSED_MAX_RECONNECT_DELAY_S, ("load", where, "connection", "reconnect")
+    delay_s, path = (
+        get_proposed("max_reconnect_delay_s"),
+        ("load", where, "connection", "reconnect"),
+    )
     delay = ReconnectSpec.model_validate({"delay": {"uniform": {"high": f"{delay_s}s"}}}).delay
     old = scenario.sessions[where].connection.reconnect or ReconnectSpec()
     change = ScenarioChange(

@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
@@ -14,9 +15,6 @@ from netsim.network.demand import compute_demand
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.call_limits import MAX_CALLS, CallLimit, RateLimit
-
-#: With Poisson arrivals at 70% of its rate, a bucket of this size rejects less than 0.001%.
-MIN_PROPOSED_BURST = 20
 
 
 def find_call_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -68,7 +66,7 @@ def _propose_higher_limit(
         calls = (x.calls for r in trial.records for x in r.call_limits if x.limit == limit)
         needed = min(limit.rate * scale, 2 * max(calls) / trial.duration_s)
         rate = math.ceil(min(max(limit.rate, needed), MAX_EVENT_RATE_PER_S))
-        values = {"rate": rate, "burst": max(limit.burst, MIN_PROPOSED_BURST)}
+        values = {"rate": rate, "burst": max(limit.burst, get_proposed("min_burst"))}
         step = message("change.rate_limit", service=caller, rate=rate, burst=values["burst"])
     else:
         values = {"concurrency": min(math.ceil(limit.concurrency * scale), MAX_CALLS)}

@@ -20,6 +20,7 @@ from netsim.analysis.advice.bottlenecks.timeouts import (
     PLACEHOLDER_UTILIZATION_FOR_RANKING,
     has_errors,
 )
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.client_settings import change_connection
 from netsim.core.criteria import SATURATED_UTILIZATION
@@ -55,13 +56,8 @@ from netsim.scenario.schema.work import CallSpec
 from netsim.scenario.time_scales import estimate_handling_ps
 
 MAX_POOL_SIZE = 1_000_000
-# The size of the pool that is proposed instead of a new connection for each request.
-PROPOSED_POOL_SIZE = 200
 # Reusing connections is proposed if accepting them takes this fraction of the CPU time.
 MIN_CONNECT_CPU_FRACTION = 0.1
-# The pool that is proposed for a call that opens connections to an expensive server.
-PROPOSED_IDLE_CONNECTIONS = 20
-PROPOSED_OPEN_FILES = 65_536
 
 
 def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -208,12 +204,12 @@ def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioCha
     """
     old, client = call.connection, str(path[1])
     if old.max_idle is None:
-        new = old.replace(pool=PROPOSED_IDLE_CONNECTIONS, requests=None)
+        new = old.replace(pool=get_proposed("idle_connections"), requests=None)
         step = message(
             "change.reuse_connections", client=client, callee=call.to.label, size=new.size
         )
     else:
-        idle = min(old.size, max(PROPOSED_IDLE_CONNECTIONS, 4 * old.max_idle))
+        idle = min(old.size, max(get_proposed("idle_connections"), 4 * old.max_idle))
         new = old.replace(max_idle=idle)
         step = message(
             "change.max_idle", client=client, callee=call.to.label, old=old.max_idle, new=idle
@@ -245,7 +241,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             if not limit.max:
                 continue
             *_, caller = iter_values_along_key_path(trial.scenario, limit.key_path)
-            size = max(caller.connection.size, PROPOSED_POOL_SIZE)
+            size = max(caller.connection.size, get_proposed("pool_size"))
             pool = caller.connection.replace(pool=size, requests=None)
             path: PathTuple = (*limit.key_path, "connection")
             client = str(limit.key_path[1])
@@ -289,7 +285,7 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
         old, needed = cap.connections, demands.get(name, 0.0)
         new = min(MAX_POOL_SIZE, max(2 * old, math.ceil(needed / TARGET_UTILIZATION)))
         if cap.cause_code == "open_files":
-            key, new = ("ulimits", "nofile"), max(new, PROPOSED_OPEN_FILES)
+            key, new = ("ulimits", "nofile"), max(new, get_proposed("open_files"))
             description = message("bottleneck.open_files", service=name, connections=old)
             step = message("change.open_files", service=name, new=new)
         else:

@@ -11,6 +11,7 @@ from netsim.analysis.advice.bottlenecks.base import (
     BottleneckCandidate,
     TrialMeasurements,
 )
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.remedies.callers import propose_no_retries
 from netsim.core.criteria import MAX_ERROR_RATE
@@ -28,7 +29,6 @@ from netsim.scenario.time_scales import EXTREME_STANDARD_DEVIATIONS, estimate_ha
 PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
 # The factors by which a timeout is raised, until one is enough.
 TIMEOUT_INCREASE_FACTORS = (4, 16, 64)
-PROPOSED_TCP_KEEPALIVE_TIME_S = 600
 
 
 def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -> float:
@@ -62,7 +62,7 @@ def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
 
 def find_late_response_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield IPVS's idle timeout as a candidate if a client may wait longer for a response."""
-    idle_ps, idle_s = load_conntrack_timeouts_ps()["idle"], PROPOSED_TCP_KEEPALIVE_TIME_S
+    idle_ps, idle_s = load_conntrack_timeouts_ps()["idle"], get_proposed("tcp_keepalive_time_s")
     servers = {
         trial.model.tasks[flow.stops[-1][0]].endpoint
         for flow in list_flows(trial.model)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import reduce
 
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange, can_scale
 from netsim.analysis.advice.client_settings import list_callers_of
 from netsim.core.messages import message
@@ -16,9 +17,6 @@ from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.root import Scenario
 
-# Far longer than a normal call, and far shorter than TCP's retransmission timeout.
-PROPOSED_CALL_TIMEOUT_S = 1
-PROPOSED_CLIENT_RETRIES = 2
 # These retries cover a restart of 15 s, and add little delay once the service is back.
 RETRIES_DURING_RESTART = {"max": 30, "backoff": "500ms", "exponential": False}
 
@@ -46,7 +44,7 @@ def propose_retries_until_restarted(scenario: Scenario, where: str) -> Iterator[
 
 
 def _propose_connect_timeouts(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
-    timeout_ps = PROPOSED_CALL_TIMEOUT_S * PS_PER_S
+    timeout_ps = get_proposed("call_timeout_s") * PS_PER_S
     paths = [
         (*path, "connect_timeout")
         for path, each in list_callers_of(scenario, service)
@@ -61,10 +59,10 @@ def _propose_connect_timeouts(scenario: Scenario, service: str) -> Iterator[Scen
             "change.connect_timeout",
             service=service,
             callers=names,
-            timeout_s=PROPOSED_CALL_TIMEOUT_S,
+            timeout_s=get_proposed("call_timeout_s"),
         )
         yield ScenarioChange.from_keys_and_value(
-            paths, timeout_ps, step, f"{PROPOSED_CALL_TIMEOUT_S}s"
+            paths, timeout_ps, step, f"{get_proposed('call_timeout_s')}s"
         )
 
 
@@ -101,9 +99,9 @@ def propose_client_retries(scenario: Scenario, where: str) -> Iterator[ScenarioC
     if workloads:
         yield ScenarioChange.from_keys_and_value(
             [("load", name, "retries") for name in workloads],
-            RetrySpec(max=PROPOSED_CLIENT_RETRIES),
-            message("change.retries", workloads=workloads, retries=PROPOSED_CLIENT_RETRIES),
-            str(PROPOSED_CLIENT_RETRIES),
+            RetrySpec(max=get_proposed("client_retries")),
+            message("change.retries", workloads=workloads, retries=get_proposed("client_retries")),
+            str(get_proposed("client_retries")),
         )
 
 
@@ -131,7 +129,9 @@ def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
         callers = list(dict.fromkeys(path[1] for path in paths))
         yield ScenarioChange.from_keys_and_value(
             paths,
-            PROPOSED_CALL_TIMEOUT_S * PS_PER_S,
-            message("change.call_timeouts", callers=callers, timeout_s=PROPOSED_CALL_TIMEOUT_S),
-            f"{PROPOSED_CALL_TIMEOUT_S}s",
+            get_proposed("call_timeout_s") * PS_PER_S,
+            message(
+                "change.call_timeouts", callers=callers, timeout_s=get_proposed("call_timeout_s")
+            ),
+            f"{get_proposed('call_timeout_s')}s",
         )

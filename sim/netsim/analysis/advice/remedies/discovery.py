@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.client_settings import list_callers_of
 from netsim.core.messages import Message, message
@@ -17,8 +18,6 @@ from netsim.scenario.programs import identify_endpoint, parse_image_version
 from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
-
-PROPOSED_DNS_VALIDITY_S = 5
 
 
 def find_services_discovered_by_polling(scenario: Scenario) -> dict[str, tuple[str, int]]:
@@ -96,8 +95,10 @@ def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[Scenar
         if getattr(x, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
     }
     if once:
-        step = message("change.resolve_again", service=service, interval_s=PROPOSED_DNS_VALIDITY_S)
-        yield _change_discovery(once, PROPOSED_DNS_VALIDITY_S, step, None)
+        step = message(
+            "change.resolve_again", service=service, interval_s=get_proposed("dns_validity_s")
+        )
+        yield _change_discovery(once, get_proposed("dns_validity_s"), step, None)
 
 
 def _change_discovery(

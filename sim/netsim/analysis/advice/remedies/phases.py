@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.remedies.updates import (
     MIN_START_PERIOD_S,
-    PROPOSED_HEALTHCHECK_INTERVAL_S,
 )
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -15,8 +15,6 @@ from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.replace import iter_values_along_key_path
 from netsim.scenario.safety import get_storage
 from netsim.scenario.schema.root import Scenario
-
-PROPOSED_DELAY_S, PROPOSED_HEARTBEAT_S, PROPOSED_GRACE_PERIOD_S = 1, 2, 3
 
 
 def split_setting(setting: str) -> tuple[str, str]:
@@ -29,7 +27,7 @@ def propose_start_interval(scenario: Scenario, where: str) -> Iterator[ScenarioC
     """Propose frequent health checks while a task starts, which need a `start_period`."""
     path = ("services", where, "healthcheck")
     if check := scenario.services[where].enabled_healthcheck:
-        values_s: dict[PathTuple, int] = {(*path, "start_interval"): PROPOSED_DELAY_S}
+        values_s: dict[PathTuple, int] = {(*path, "start_interval"): get_proposed("delay_s")}
         if check.start_period < MIN_START_PERIOD_S * PS_PER_S:
             values_s[*path, "start_period"] = MIN_START_PERIOD_S
         yield _set_seconds(values_s, message("change.start_interval", service=where))
@@ -37,7 +35,7 @@ def propose_start_interval(scenario: Scenario, where: str) -> Iterator[ScenarioC
 
 def propose_check_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose frequent health checks at all times, for engines without `start_interval`."""
-    period_s, path = PROPOSED_HEALTHCHECK_INTERVAL_S, ("services", where, "healthcheck")
+    period_s, path = get_proposed("healthcheck_interval_s"), ("services", where, "healthcheck")
     check = scenario.services[where].enabled_healthcheck
     if check and check.interval > period_s * PS_PER_S:
         # A slow start must have as much time as before.
@@ -48,9 +46,9 @@ def propose_check_interval(scenario: Scenario, where: str) -> Iterator[ScenarioC
 
 def propose_restart_delay(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose replacing a failed task sooner."""
-    step = message("change.restart_delay", service=where, period_s=PROPOSED_DELAY_S)
+    step = message("change.restart_delay", service=where, period_s=get_proposed("delay_s"))
     return _shorten(
-        scenario, ("services", where, "restart_policy", "delay"), PROPOSED_DELAY_S, step
+        scenario, ("services", where, "restart_policy", "delay"), get_proposed("delay_s"), step
     )
 
 
@@ -60,15 +58,15 @@ def propose_earlier_kill(scenario: Scenario, where: str) -> Iterator[ScenarioCha
         scenario.services[where].image.shutdown_time is None
         and get_storage(scenario, where) == "none"
     ):
-        period_s = PROPOSED_GRACE_PERIOD_S
+        period_s = get_proposed("grace_period_s")
         step = message("change.earlier_kill", service=where, period_s=period_s)
         yield from _shorten(scenario, ("services", where, "stop_grace_period"), period_s, step)
 
 
 def propose_faster_heartbeat(scenario: Scenario, _: str) -> Iterator[ScenarioChange]:
     """Propose that the managers notice a lost node sooner."""
-    step = message("change.heartbeat", period_s=PROPOSED_HEARTBEAT_S)
-    return _shorten(scenario, ("swarm", "dispatcher_heartbeat"), PROPOSED_HEARTBEAT_S, step)
+    step = message("change.heartbeat", period_s=get_proposed("heartbeat_s"))
+    return _shorten(scenario, ("swarm", "dispatcher_heartbeat"), get_proposed("heartbeat_s"), step)
 
 
 def _shorten(

@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterator
 from typing import Any
 
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange, can_scale
 from netsim.analysis.advice.remedies.discovery import find_services_discovered_by_polling
 from netsim.core.messages import message
@@ -17,11 +18,8 @@ from netsim.scenario.schema.services import Healthcheck, ServiceSpec, estimate_s
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 
 MIN_GRACE_PERIOD_S = 60
-PROPOSED_HEALTHCHECK_INTERVAL_S = 5
 # A long start period costs nothing, while a short one kills a task that starts more slowly.
 MIN_START_PERIOD_S = 60
-# Long enough for gossip to remove a stopping task everywhere, and for its requests to finish.
-PROPOSED_DRAIN_TIME_S = 10
 # The time until a proxy uses a new task list, in addition to its polling interval. Traefik delays
 # a changed list by up to 2 s (providersThrottleDuration).
 PROXY_TASK_LIST_UPDATE_DELAY_S = 5
@@ -61,7 +59,10 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
         return
     startup_s = math.ceil(_get_longest_startup_time_ps(scenario, where) / PS_PER_S)
     period_s = max(2 * startup_s, MIN_START_PERIOD_S)
-    settings = {"interval": f"{PROPOSED_HEALTHCHECK_INTERVAL_S}s", "start_period": f"{period_s}s"}
+    settings = {
+        "interval": f"{get_proposed('healthcheck_interval_s')}s",
+        "start_period": f"{period_s}s",
+    }
     change = ScenarioChange.from_keys_and_value(
         [("services", where, "healthcheck")],
         Healthcheck.model_validate(settings),
@@ -106,7 +107,7 @@ def propose_smaller_batches(scenario: Scenario, where: str) -> Iterator[Scenario
 def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose that stopping tasks keep serving until no caller sends them requests."""
     if where in scenario.services and _list_rolling_update_specs(scenario, where):
-        period_s = PROPOSED_DRAIN_TIME_S
+        period_s = get_proposed("drain_time_s")
         if polled := find_services_discovered_by_polling(scenario).get(where):
             if polled[1] == DISCOVERY_ONLY_AT_STARTUP:
                 return
