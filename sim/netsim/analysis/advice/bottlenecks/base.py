@@ -62,6 +62,7 @@ class BottleneckCandidate:
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
         is_throttling: Whether it delays requests even at a low utilization, as a CPU limit does.
         parts: If it stands for several limits that are reached together, those limits.
+        top_service: For the CPUs of a node, the service whose requests use most of them.
     """
 
     cause_code: str
@@ -74,6 +75,7 @@ class BottleneckCandidate:
     is_on_load_generator: bool = False
     is_throttling: bool = False
     parts: tuple[BottleneckCandidate, ...] = ()
+    top_service: str | None = None
 
     @classmethod
     def join(cls, parts: Sequence[BottleneckCandidate]) -> BottleneckCandidate:

@@ -131,7 +131,9 @@ def _build_node_cpu_bottleneck(
             trial.scenario, node.group, top_service, trial.compute_scale_up_factor(utilization)
         ),
     ]
-    return BottleneckCandidate("cpu", node.group, description, utilization, relief, changes)
+    return BottleneckCandidate(
+        "cpu", node.group, description, utilization, relief, changes, top_service=top_service
+    )
 
 
 def _find_top_cpu_consumers(

@@ -16,11 +16,8 @@ from netsim.scenario.call_graph import iter_callers
 def add_max_age_proposal(
     trial: TrialMeasurements, candidate: BottleneckCandidate
 ) -> BottleneckCandidate:
-    """Add a maximum connection age as a fix, if pools load a busy service unevenly.
-
-    The service of a node's CPU is the one that uses most of it.
-    """
-    service = str(candidate.description.params.get("service"))
+    """Add a maximum connection age as a fix, if pools load a busy service unevenly."""
+    service = candidate.top_service or candidate.owner_name
     endpoint = trial.records[0].endpoints.get(service)
     if (
         candidate.cause_code not in load_change_catalog()["change.max_age"].bottlenecks
@@ -56,8 +53,8 @@ def add_round_robin_proposals(
         endpoint = trial.records[0].endpoints.get(service)
         if not tasks or endpoint is None or not (total := endpoint.sum_over_tasks("requests")):
             continue
-        busiest = max(tasks, key=lambda task: endpoint.tasks[task.name].requests)  # noqa: B023
-        share = endpoint.tasks[busiest.name].requests / total
+        requests = [endpoint.tasks[task.name].requests for task in tasks]
+        busiest, share = tasks[requests.index(max(requests))], max(requests) / total
         if share * len(tasks) < MIN_IMBALANCE_RATIO:
             continue
         note = message("change.imbalance", service=service, tasks=len(tasks), share=share)
