@@ -43,9 +43,14 @@ class ModelCache:
         return model
 
 
-def describe_invalid_scenario(error: ScenarioError) -> Message:
-    """Return the first problem of a scenario variant as the reason for rejecting it."""
-    return message("analysis.invalid_scenario", problem=error.problems[0].summary)
+def describe_invalid_scenario(error: ScenarioError, *, with_help: bool = False) -> Message:
+    """Return the first problem of a scenario variant as the reason for rejecting it.
+
+    `with_help` adds the next step, which applies only if the user wrote the variant.
+    """
+    first = error.problems[0]
+    text = f"{first.summary}; {first.help}" if with_help and first.help else first.summary
+    return message("analysis.invalid_scenario", problem=text)
 
 
 def describe_first_exceeded_hard_limit(scenario: Scenario) -> Message | None:

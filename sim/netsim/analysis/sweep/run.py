@@ -8,6 +8,7 @@ import threading
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
+from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.experiment.runner import Execution, open_executor
 from netsim.analysis.loading import load
 from netsim.analysis.progress import ProgressCallbacks
@@ -69,8 +70,7 @@ def sweep(
         try:
             scenario = load(spec.scenario, apply_point(base, spec.expand_variant(point.values)))
         except ScenarioError as error:
-            text = "; ".join(filter(None, (error.problems[0].summary, error.problems[0].help)))
-            reason = message("analysis.invalid_scenario", problem=text)
+            reason = describe_invalid_scenario(error, with_help=True)
             points[index] = point.model_copy(update={"status": "invalid", "reason": reason})
             continue
         settings = PointSettings(
