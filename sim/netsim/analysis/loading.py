@@ -6,9 +6,7 @@ the three into the loader that everything else uses.
 
 from __future__ import annotations
 
-import json
 import os
-import re
 from collections.abc import Mapping, Sequence
 
 from netsim.network.drivers.validation import NetworkDriverValidator
@@ -18,13 +16,11 @@ from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.file_kind import (
+    detect_file_kind,
     read_scenario_or_stack_file,
     reject_non_scenario_file,
 )
 from netsim.scenario.yaml_tree import YamlNode
-
-_SERVICES_KEY_PATTERN = re.compile(r"^[\"']?services[\"']?\s*:", re.MULTILINE)
-_NETSIM_VERSION_YAML_KEY_PATTERN = re.compile(r"^[\"']?netsim[\"']?\s*:", re.MULTILINE)
 
 #: The path of a scenario or stack file, or the paths of several stack files to merge.
 InputFiles = str | os.PathLike[str] | Sequence[str | os.PathLike[str]]
@@ -67,8 +63,8 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
         _require_stack_files(files)
     file = name = files[0]
     text, nodes = read_scenario_or_stack_file(file), Overrides.coerce(overrides).nodes
-    if not _NETSIM_VERSION_YAML_KEY_PATTERN.search(text):
-        if files[1:] or _SERVICES_KEY_PATTERN.search(text) or _is_json_stack(text):
+    if (kind := detect_file_kind(text)) != "scenario":
+        if files[1:] or kind == "stack":
             # Imported here because plain scenarios should not pay for importing it.
             from netsim.importers.stack.importer import generate_scenario_yaml
 
@@ -84,21 +80,12 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
     return scenario
 
 
-def _is_json_stack(text: str) -> bool:
-    """Return whether this is a stack in JSON. Scenarios and results also have `services`."""
-    try:
-        keys = json.loads(text).keys()
-    except (ValueError, AttributeError, RecursionError):
-        return False
-    return "services" in keys and keys.isdisjoint(("netsim", "nodes", "schema"))
-
-
 def _require_stack_files(files: Sequence[str]) -> None:
     """Raise `ScenarioError` if there is no file, or if any is unreadable or a scenario."""
     problems = [] if files else [Problem("<files>", 0, 0, "MISSING", "", "no file was given")]
     for file in files:
         try:
-            if _NETSIM_VERSION_YAML_KEY_PATTERN.search(read_scenario_or_stack_file(file)):
+            if detect_file_kind(read_scenario_or_stack_file(file)) == "scenario":
                 text = "this is a scenario, and only stack files can be merged"
                 help = 'pass it alone, and list the stack files in it: "stack: [A, B]"'
                 problems.append(Problem(file, 0, 0, "BAD_VALUE", "", text, help))

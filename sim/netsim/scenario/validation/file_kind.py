@@ -1,12 +1,14 @@
-"""Recognition of common files that users pass by mistake instead of a scenario or stack file."""
+"""Tells scenarios from stack files, and both from common files that users pass by mistake."""
 
 from __future__ import annotations
 
 import re
+from contextlib import suppress
+from typing import Literal
 
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.problems import Problem, ScenarioError
-from netsim.scenario.yaml_tree import read_text
+from netsim.scenario.yaml_tree import parse_yaml, read_text
 
 _HELP_FOR_CI_CONFIG_FILE = "see docs/howto/ci.md for how to run netsim in a pipeline"
 K6_SCRIPT_PATTERN = r"""(\bfrom\s+|\brequire\()["']k6[/"']"""
@@ -86,6 +88,23 @@ _NON_SCENARIO_FILE_SIGNATURES: tuple[tuple[tuple[str, ...], str, str], ...] = (
         'name it as "env_file" in a scenario that includes your stack file with "stack"',
     ),
 )
+
+
+def detect_file_kind(text: str) -> Literal["scenario", "stack"] | None:
+    """Return the kind of input that the top-level keys of a text indicate, if any.
+
+    Keys at the start of a line count even if the YAML is invalid, so that the right parser reports
+    the error. Only JSON, flow style and indented documents have to be parsed.
+    """
+    keys = set(_OWN_KEY_PATTERN.findall(text))
+    if not keys:
+        with suppress(ScenarioError):
+            root = parse_yaml(text.expandtabs(), "", []).value
+            # A result has `netsim` and `services` too.
+            keys = set(root) if isinstance(root, dict) and "schema" not in root else keys
+    if "netsim" in keys:
+        return "scenario"
+    return "stack" if "services" in keys and "nodes" not in keys else None
 
 
 def reject_non_scenario_file(text: str, file: str) -> None:
