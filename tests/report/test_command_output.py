@@ -14,7 +14,7 @@ from netsim.core.messages import message
 from netsim.report.text.check import render_check
 from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
 from netsim.report.text.imports import render_import
-from netsim.report.text.plan import render_plan_text
+from netsim.report.text.plan import describe_verdict, render_plan_text
 from netsim.report.text.sweep import render_sweep_text
 from netsim.report.text.trace import render_trace
 from netsim.report.text.verify import render_verification_text
@@ -133,6 +133,16 @@ def test_trace_from_outside(snapshot: SnapshotAssertion) -> None:
 @pytest.mark.parametrize("case", PLAN_CHANGES)
 def test_plan_answer(case: str, snapshot: SnapshotAssertion) -> None:
     assert render_plan_text(make_plan().model_copy(update=PLAN_CHANGES[case])) == snapshot
+
+
+@pytest.mark.parametrize(("unit", "value"), [("/s", 3), ("nodes", 5)])
+def test_answer_that_the_scenario_misses_is_no_pass(unit: str, value: int) -> None:
+    workload, group = ("users", None) if unit == "/s" else (None, "worker")
+    changes = {
+        "question": PlanQuestion(max_load=workload, min_nodes=group, n_plus=0),
+        "summary": PlanSummary(unit=unit, current=4, value=value),
+    }
+    assert describe_verdict(make_plan().model_copy(update=changes))[0] == "DONE"
 
 
 def test_verbose_plan_with_report(snapshot: SnapshotAssertion) -> None:

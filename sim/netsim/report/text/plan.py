@@ -124,7 +124,8 @@ def _describe_tolerated_node_failures(plan: PlanData) -> str:
 def describe_verdict(plan: PlanData) -> tuple[str, str]:
     """Return the verdict of a capacity plan and a sentence that states what the search found.
 
-    The verdict is PASS, FAIL, INCONCLUSIVE or INTERRUPTED.
+    The verdict is PASS, FAIL, INCONCLUSIVE or INTERRUPTED. It is DONE for an answer that needs
+    less load or more nodes than the scenario has.
     """
     if plan.forecast:
         return ForecastText(plan, plan.forecast).verdict[:2]
@@ -139,8 +140,9 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
         answer = f"{plan.count} x {plan.machine} for {cost} per month{changes}"
         return "PASS", f"Cheapest{failures}: {answer}."
     if plan.status == "found":
+        spare = ((summary.value or 0) - (summary.current or 0)) * (1 if is_load else -1)
         return (
-            "PASS",
+            "PASS" if spare >= 0 else "DONE",
             f"{subject}: {format_load_or_node_count(plan, summary.value)} "
             f"({_compare_to_current_scenario(plan)}).",
         )
