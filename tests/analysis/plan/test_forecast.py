@@ -214,3 +214,25 @@ load: {users: {from: outside, to: "web:80", rate: 70/s, response_size: 20kB, tim
     (step,) = netsim.plan(file, growth=(1.0, "month"), months=1).forecast.steps
 
     assert (step.set, step.monthly_cost) == ({"nodes.edge.count": "4"}, pytest.approx(90))
+
+
+@pytest.mark.slow
+def test_ports_that_a_failover_uses_up_do_not_count_as_lost_capacity(file: Path) -> None:
+    """Each of the two tasks has 3,000 ports for 60 s, and the lost one is replaced."""
+    file.write_text("""\
+netsim: 1
+nodes: {node: {count: 3, role: manager}}
+external: {pay: {rtt: 10ms, addresses: 1}}
+services:
+  web:
+    replicas: 2
+    ports: ["80:80"]
+    sysctls: {net.ipv4.ip_local_port_range: "40000 42999"}
+    calls: [{to: pay, connection: new, timeout: 2s}]
+load: {users: {from: outside, to: "web:80", rate: 50/s, timeout: 3s}}
+thresholds: [users.errors < 0.1%]
+""")
+
+    today = netsim.plan(file, growth=(0.08, "month"), months=1).forecast.today
+
+    assert today.node_down.factor.value == pytest.approx(2, rel=0.15)

@@ -14,6 +14,7 @@ from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.cases import explain_unsupported
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.runner import check_deployment
@@ -362,20 +363,35 @@ class Forecaster:
     ) -> Runway | None:
         """Return the max load after a crash, or `worst` if that is lower."""
         runner, effort = self.planner.runner, self.planner.runner.effort
-        # An overload would prolong the recovery, and with it the warm-up of every run.
-        light = peak.at_load(min(1.0, min(crash.factor, found.sustained) / 2))
-        if not (runs := runner.decide(light.during(crash.case)).case_runs):
-            return worst
-        after = [replace(x.after(runs[0]), length=x.length) for x in select_held_peaks(found.peaks)]
         rule, known = effort.load.at_most(effort.change.runs), _get_load(worst)
-        if not known or (
-            known < crash.factor
-            and all(runner.decide(x.at_load(known), effort.change).margin > 0 for x in after)
-        ):
-            return worst
         tolerance = effort.change_tolerance if peak.changes else effort.tolerance
-        # With `events`, the search tests only constant loads, as the recovery in the warm-up needs.
-        factor = LoadSearch(runner, after, rule, tolerance, events=lambda *_: ()).run().factor
+
+        def after(run: CaseRun) -> list[Experiment]:
+            return [replace(x.after(run), length=x.length) for x in select_held_peaks(found.peaks)]
+
+        def holds(run: CaseRun, load: float) -> bool:
+            return all(runner.decide(x.at_load(load), effort.change).margin > 0 for x in after(run))
+
+        def search(run: CaseRun) -> Estimate:
+            # With `events`, it tests only constant loads, as the recovery in the warm-up needs.
+            return (
+                LoadSearch(runner, after(run), rule, tolerance, events=lambda *_: ()).run().factor
+            )
+
+        # An overload would prolong the recovery, and with it the warm-up of every run.
+        bound = min(crash.factor, found.sustained)
+        runs = runner.decide(peak.at_load(min(1.0, bound / 2)).during(crash.case)).case_runs
+        if not (runs and known) or (known < crash.factor and holds(runs[0], known)):
+            return worst
+        factor = search(runs[0])
+        # A higher load can need longer to recover, as when ports stay in TIME_WAIT.
+        while factor.high and (load := factor.high * (1 + tolerance)) < bound:
+            slow = runner.decide(peak.at_load(load).during(crash.case))
+            if slow.status != "pass" or not holds(slow.case_runs[0], load):
+                break
+            if ((later := search(slow.case_runs[0])).high or math.inf) <= load:
+                break
+            factor = later
         return min(self._convert_to_months(factor, crash.case.subject), worst, key=_get_load)
 
 
