@@ -118,7 +118,11 @@ class CapacityPlanner:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
             return summary.model_copy(update={"low": max(passed, default=None)})
         low, high = scale(search.bracket.passing_bound), scale(search.bracket.failing_bound)
-        self._conclude(search.bracket._replace(passing_bound=low, failing_bound=high))
+        bracket = search.bracket
+        if search.factor.low == 0:
+            low, bracket = None, bracket._replace(end_reason="wide")
+            self.notes.append(message("summary.rare_failure"))
+        self._conclude(bracket._replace(passing_bound=low, failing_bound=high))
         if search.bracket.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))
         judged = {text for each in search.peaks for text in each.list_thresholds()}

@@ -77,6 +77,8 @@ MAX_TOLERANCES_AWAY = 1.2
 MAX_PROJECTED_MARGIN = 0.2
 # Fewer sessions that keep being closed can all be connected by chance when a run ends.
 MIN_SESSIONS = 20
+# Below this, a request in an M/M/1 queue waits for less time than it is served.
+LIGHT_UTILIZATION = 0.5
 ERROR_CHECKS = (".errors", ".failed", "healthy")
 
 
@@ -87,7 +89,8 @@ class MaxLoad:
     Attributes:
         factor: The max load with its 95% confidence interval. The value is 0 if every load failed.
             It is None if no load failed; `low` is then the highest load tried. It is also None if
-            the loads below `high` stayed undecided.
+            the loads below `high` stayed undecided. `low` is 0 if a lower load may only make the
+            failure rarer.
         bracket: The loads between which the verdict changes.
         peaks: The experiments that each load had to pass.
         evidence: The worst evidence at each load that was tested.
@@ -453,7 +456,10 @@ class LoadSearch:
 
     def _lacks_requests(self, low: float, high: float) -> bool:
         """Return whether `low` may have passed only because its runs had few requests to fail."""
-        check = self._evidence[high].worst_check
+        check, trial = self._evidence[high].worst_check, get_trial(self._evidence[high])
+        if check and trial and check.metric == "healthy":
+            # Without a queue, a slow request blocked the health check, as it can at any load.
+            return trial.max_utilization < LIGHT_UTILIZATION
         is_rare = 1 + (low - 1) * self.peaks[0].scaled_share < self._min_factor / MAX_RUN_STRETCH
         return is_rare and check is not None and check.metric.endswith((".errors", ".failed"))
 
@@ -526,8 +532,10 @@ def list_capacity_caveats(scenario: Scenario, found: MaxLoad) -> Iterator[Messag
 
     A note says that the maximum load refers to the peak rate of a varying workload, or to the
     replica count before a scaling operation, or to fewer replicas than an autoscaler allows, or how
-    far it lies beyond the measured load.
+    far it lies beyond the measured load, or that a lower load can fail too.
     """
+    if found.factor.low == 0:
+        yield message("summary.rare_failure")
     ratio = found.sustained * max(
         compute_peak_to_measured_rate_ratios(scenario).values(), default=0
     )

@@ -8,6 +8,8 @@ before_scaling: These figures apply before {{ service }} is scaled to {{ replica
 extrapolated: >-
   The max load is extrapolated: it is {{ "%.1f" | format(ratio) }}x the highest load at which the real
   system was measured. CPU time per request changes with load, so a recording closer to it narrows the range.
+rare_failure: >-
+  A lower load may only make this failure rarer, so no load is known to be safe. Remove its cause first.
 no_think_time: >-
   Clients in the "{{ workload }}" workload have no think time, so they send as fast as they can.
   {% if resource %}They saturate the {{ resource }}, so the current load is the maximum.
