@@ -76,7 +76,7 @@ slow_server: "{{ service }} took too long to respond"
 slow_network: the round trips between {{ caller }} and {{ service }} took too long
 link_down: the link of {{ node }} was down
 packet_loss: packets were lost on the link of {{ node }}
-link_full: the {{ link | resource }} was saturated
+link_full: the {{ link | resource }} was congested
 link_delay: the link of {{ node }} delayed packets
 ring_full: the receive queue of {{ node }} overflowed
 conntrack: the conntrack table of {{ node }} was full
