@@ -468,6 +468,10 @@ known_issue:
     title: Kernel bug slows encrypted overlays
     why: Some kernels before Linux 4.14 drop large (GSO) packets on encrypted overlay networks. The simulation does not include this.
     fix: Upgrade to Linux 4.14 or later.
+  snat-race:
+    title: Source NAT drops concurrent connections
+    why: Before Linux 5.0, containers on one node that connect to the same address at the same moment can get the same NAT port. One SYN is dropped, and sent again after 1 s. A public test (maxlaverse/snat-race-conn-test) saw this for about 2% of the connections. The simulation does not include this.
+    fix: Upgrade to Linux 5.0 or later, or reuse connections.
   heartbeats:
     title: CPU load can starve dockerd
     why: Operators report that nodes whose CPUs are all busy miss heartbeats and have their tasks replaced. The simulation does not show this.

@@ -155,3 +155,25 @@ load: {pooled: {from: outside, to: "web:8080", rate: 100/s, connection: {pool: %
 
     assert list(map(usage, limits)) == ([(4, reached, "risk")] if reached < 4 else [])
     assert sum(resources[f"web.{k}/workers"].utilization.value > 0 for k in range(1, 5)) == reached
+
+
+@pytest.mark.parametrize(
+    ("kernel", "replicas", "connection", "expected"),
+    [
+        ("4.15", 2, "new", [2]),
+        ("5.4", 2, "new", []),
+        ("4.15", 1, "new", []),
+        ("4.15", 2, "{pool: 4}", []),
+    ],
+)
+def test_containers_race_for_nat_ports_on_old_kernels(
+    kernel: str, replicas: int, connection: str, expected: list[int]
+) -> None:
+    text = """nodes: {n: {role: manager, kernel: %s}}
+services: {web: {replicas: %d}}
+load: {calls: {from: web, to: outside, rate: 300/s, connection: %s}}
+"""
+
+    limits = find_limits(text % (kernel, replicas, connection), "snat-race")
+
+    assert [limit.used for limit in limits] == expected

@@ -95,7 +95,15 @@ def test_packets_that_fit_after_path_mtu_discovery_are_not_fragmented(
 
 
 @pytest.mark.parametrize(
-    ("kernel", "is_affected"), [("4.11", False), ("4.12", True), ("4.13", True), ("4.14", False)]
+    ("kernel", "is_affected"),
+    [
+        ("4.4", False),
+        ("4.9", True),
+        ("4.11", False),
+        ("4.12", True),
+        ("4.13", True),
+        ("4.14", False),
+    ],
 )
 def test_kernels_that_drop_encrypted_gso_packets_are_reported(
     kernel: str, *, is_affected: bool

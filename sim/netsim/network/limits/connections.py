@@ -22,6 +22,7 @@ from netsim.network.limits.nat_ports import NatClient, find_max_load_factor
 from netsim.network.linux.sysctl import (
     can_evict_closing_nat_entries,
     count_ephemeral_ports,
+    has_snat_port_race,
     load_conntrack_timeouts_ps,
     reuses_time_wait_ports,
 )
@@ -313,6 +314,7 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
     kept = defaultdict[tuple[str, str], float](float)
     clients: dict[tuple[str, str], Counter[NatClient]] = defaultdict(Counter)
     first_flows: dict[tuple[str, str], Flow] = {}
+    connecting = defaultdict[tuple[str, str], set[str]](set)
     for demand in sorted(estimate_connection_usage(model), key=lambda x: -x.new_connections_per_s):
         flow = flows.get(demand.key_path)
         if flow is None or flow.reachability.kind not in ("nat", "routed"):
@@ -325,8 +327,20 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
                 per_s = demand.new_connections_per_s / ranges
                 clients[key][_describe_nat_client(model, flow, task, per_s)] += 1
                 first_flows.setdefault(key, flow)
+                connecting[key].update([task] if per_s else [])
     for key, flow in first_flows.items():
         yield from _make_masquerade_limit(model, *key, flow, kept[key], clients[key])
+        yield from _make_snat_race_limit(model, *key, flow, len(connecting[key]))
+
+
+def _make_snat_race_limit(
+    model: Model, node: str, destination: str, flow: Flow, count: int
+) -> Iterator[Limit]:
+    """Yield the risk that `count` containers that keep connecting race for a node's NAT ports."""
+    if count > 1 and has_snat_port_race(model.get_kernel_settings(node)["version"]):
+        detail = message("limit.snat_race", node=node, destination=destination, count=count)
+        where, fix = f"{node} -> {destination}", message("limit.fix_snat_race")
+        yield make_limit("snat-race", where, count, None, flow.key_path, detail, fix)
 
 
 def _describe_nat_client(model: Model, flow: Flow, task: str, per_s: float) -> NatClient:

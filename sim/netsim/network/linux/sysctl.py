@@ -212,9 +212,19 @@ def has_pmtu_checksum_bug(version: float) -> bool:
 def has_esp_gso_bug(version: float) -> bool:
     """Return whether a kernel version loses large (GSO) tunnel packets when IPsec encrypts them.
 
-    Affects Linux 4.12 and 4.13 ("xfrm: Fix GSO for IPsec with GRE tunnel", 73b9fc49b4c0).
+    Affects Linux 4.12 and 4.13 ("xfrm: Fix GSO for IPsec with GRE tunnel", 73b9fc49b4c0). Users
+    have measured the same slowdown on 4.8 and 4.9, but not on 4.4 or 4.10 (moby#33133).
     """
-    return (4, 12) <= parse_kernel_version(version) < (4, 14)
+    return parse_kernel_version(version)[:2] in ((4, 8), (4, 9), (4, 12), (4, 13))
+
+
+def has_snat_port_race(version: float) -> bool:
+    """Return whether concurrent connections tend to get the same NAT port, which drops one SYN.
+
+    Since Linux 5.0, the search for a free port starts at a random one ("netfilter: nat: remove l4
+    protocol port rovers").
+    """
+    return parse_kernel_version(version) < (5, 0)
 
 
 def can_evict_closing_nat_entries(version: float) -> bool:

@@ -62,6 +62,7 @@ title: >-
     "single-point.site-replicas": "Replicas per site",
     "single-point.store": "Key-value store quorum",
     "single-point.switch": "Single switch",
+    "snat-race": "Source NAT port race",
     "snat-ports": "Routing mesh SNAT ports",
     "udp-before-service": "Stale UDP conntrack entries",
     "undersized-zone": "Undersized zone",
@@ -195,9 +196,14 @@ bridge_ports: >-
   has at most {{ max | number }}.
 fix_bridge_ports: Spread the tasks over more nodes.
 encrypted_gso: >-
-  Linux {{ kernel }} on {{ nodes | listed(limit=3) }} drops large (GSO) packets on the encrypted
+  Linux {{ kernel }} on {{ nodes | listed(limit=3) }} can drop large (GSO) packets on the encrypted
   network {{ network }}, which cuts TCP throughput to about 1%. The simulation does not include this.
 fix_encrypted_gso: Upgrade to Linux 4.14 or later, or turn off encryption for this network.
+snat_race: >-
+  {{ count | plural("container") }} on {{ node }} open connections to {{ destination }} through NAT. Linux before 5.0
+  can give two of them the same port and drop one SYN, which delays that connection by 1 s. The
+  simulation does not include this.
+fix_snat_race: Upgrade to Linux 5.0 or later, or reuse connections.
 arp: >-
   The bridge of network {{ network }} on {{ node }} copies each ARP request to {{ used | number }}
   ports, and the CPU backlog holds {{ max | number }} packets.
