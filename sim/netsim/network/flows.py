@@ -126,8 +126,10 @@ def list_flows(model: Model) -> list[Flow]:
 def find_stops(
     model: Model, source: str, target: Target
 ) -> tuple[Reachability, tuple[Sequence[str], ...]] | None:
-    """Return the `reachability` and the `stops` of a flow, or None if it reaches no backend."""
+    """Return the `reachability` and the `stops` of a flow, or None if one end has no task."""
     senders = [task.name for task in model.tasks_of(source)] or [source]
+    if senders[0] not in model.tasks and source not in model.nodes and source != OUTSIDE_ENDPOINT:
+        return None
     try:
         reach = determine_how_target_is_reached(model, senders[0], target)
     except UnreachableError:
