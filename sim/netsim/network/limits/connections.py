@@ -317,11 +317,15 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
     connecting = defaultdict[tuple[str, str], set[str]](set)
     for demand in sorted(estimate_connection_usage(model), key=lambda x: -x.new_connections_per_s):
         flow = flows.get(demand.key_path)
-        if flow is None or flow.reachability.kind not in ("nat", "routed"):
+        if flow is None or not (
+            demand.destination.node or flow.reachability.kind in ("nat", "routed")
+        ):
             continue
-        ranges, target = demand.client_count * len(flow.stops[-1]), demand.destination
+        ranges, target = demand.client_count * len(flow.stops[1]), demand.destination
+        # A published port is reached at its node's address, like any other port of that node.
+        host = Target(target.node) if target.node else target
         for task in flow.stops[0]:
-            if is_masqueraded(model, task, target):
+            if is_masqueraded(model, task, host):
                 key = get_node_name(model, task), flow.reachability.external or str(target)
                 kept[key] += demand.keep_alive_connection_count / ranges
                 per_s = demand.new_connections_per_s / ranges
@@ -370,7 +374,7 @@ def _make_masquerade_limit(
     free = ports * load_data_table("conntrack.yaml")["usable_nat_ports"]["value"] - kept
     factor = find_max_load_factor(clients, free) if free > 0 else math.inf
     if factor < math.inf:
-        used = len(flow.stops[-1]) * sum(each.per_s * count for each, count in clients.items())
+        used = len(flow.stops[1]) * sum(each.per_s * count for each, count in clients.items())
         maximum = used * factor
         detail = message(
             "limit.masquerade_rate",

@@ -222,7 +222,7 @@ def has_snat_port_race(version: float) -> bool:
     """Return whether concurrent connections tend to get the same NAT port, which drops one SYN.
 
     Since Linux 5.0, the search for a free port starts at a random one ("netfilter: nat: remove l4
-    protocol port rovers").
+    protocol port rovers", 6ed5943f8735). Late releases of older series have that change too.
     """
     return parse_kernel_version(version) < (5, 0)
 

@@ -301,8 +301,8 @@ def create_conntrack_entries_for_syn(
             continue
         namespace = namespace_at(tables, namespace_id)
         if i < SERVER_NAMESPACE_INDEX:  # Containers apply no source NAT.
-            can_reuse_time_wait_nat_ports |= namespace.can_reuse_time_wait_nat_ports
             if i == 0 or namespace.has_ipvs:
+                can_reuse_time_wait_nat_ports = namespace.can_reuse_time_wait_nat_ports
                 nat_node_id = namespace.node_id
             if i == 0 and nat_port_pool_id != NAT_PORT_POOL_PER_BACKEND:
                 port_count = namespace.masquerade_port_count
