@@ -24,7 +24,6 @@ from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.health_checks import list_unhealthy_services
-from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.summary import Performance, Recommendation
 from netsim.scenario.schema.root import Scenario
@@ -49,7 +48,7 @@ JOB_OR_SESSION_METRIC_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
 }
 
 
-def find_harmful_faults_and_operations(records: Sequence[RunRecord]) -> dict[Cause, int]:
+def find_harmful_faults_and_operations(evidence: Evidence) -> dict[Cause, int]:
     """Find the faults and operations that did harm, and the cause of the harm.
 
     An event did harm if the swarm did not fully recover from it, or if many requests failed.
@@ -59,8 +58,8 @@ def find_harmful_faults_and_operations(records: Sequence[RunRecord]) -> dict[Cau
         list of all faults and operations in time order.
     """
     events: dict[Cause, int] = {}
-    for index, event in enumerate(compute_failover_metrics(records)):
-        limit = MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(records[0])
+    for index, event in enumerate(evidence.metrics.failovers if evidence.metrics else ()):
+        limit = MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(evidence.records[0])
         is_harmful = event.outcome in ("not_recovered", "degraded") or event.failed_requests > limit
         cause = choose_cause_to_fix(event) if is_harmful else None
         for each in filter(None, (cause, *event.other_causes)):

@@ -254,7 +254,7 @@ class Summarizer:
         runner, written, workload = self.runner, self.verdict[0], self.summary.workload
         storm = find_retry_storm(runner, written, workload)
         remedies: dict[Cause, Recommendation | None] = dict([storm] if storm else [])
-        for cause, index in find_harmful_faults_and_operations(written.records).items():
+        for cause, index in find_harmful_faults_and_operations(written).items():
             if not (
                 storm and CAUSE_ALIASES.get(cause.code, cause.code) in ("unserved", "overload")
             ):

@@ -129,8 +129,9 @@ def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[in
 
     The second time is None if no later fault or operation follows.
     """
-    times_ps = [round(event["at_s"] * PS_PER_S) for event in record.failovers[index:]]
-    return times_ps[0], min((time for time in times_ps if time > times_ps[0]), default=None)
+    times_ps = (round(event["at_s"] * PS_PER_S) for event in record.failovers[index:])
+    at_ps = next(times_ps)
+    return at_ps, next((time for time in times_ps if time > at_ps), None)
 
 
 def get_swarm_recovery_time_ps(event: RecordedEvent) -> int:

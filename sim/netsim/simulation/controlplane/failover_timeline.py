@@ -115,6 +115,7 @@ class FailoverTimeline(SwarmComponent):
         self.views = views
         views.on_backend_removed.append(self._on_backend_removed)
         self.records: list[FailoverRecord] = []
+        self._unrecovered: list[FailoverRecord] = []  # A rollout can have thousands of records.
         self.record_added = self.env.event()
         self._last_vip_holder: int | None = None
 
@@ -122,13 +123,14 @@ class FailoverTimeline(SwarmComponent):
         """Start tracking a fault or operation that is happening now, and return its record."""
         record.max_task_id_before_fault = self.store.last_task_id
         self.records.append(record)
+        self._unrecovered.append(record)
         self.record_added.succeed()
         self.record_added = self.env.event()
         return record
 
     def has_unrecovered_failovers(self) -> bool:
         """Return whether the swarm is still recovering from any fault or operation."""
-        return any(record.is_awaiting_recovery for record in self.records)
+        return any(record.is_awaiting_recovery for record in self._unrecovered)
 
     def on_oom_kill(self, task: StoredTask) -> None:
         """Track the first out-of-memory kill in each service as a separate fault."""
@@ -281,7 +283,7 @@ class FailoverTimeline(SwarmComponent):
         Recovery requires that the lost tasks have been replaced, that a lost Raft leader has a
         successor, and that gossip has converged, which the callback `has_converged` reports.
         """
-        for record in self.records:
+        for record in self._unrecovered:
             reached = record.milestone_times_s
             awaits_gossip = record.failed_nodes - self.context.kv_nodes and not (
                 "gossip_removed_s" in reached or record.nodes_returned
@@ -296,3 +298,6 @@ class FailoverTimeline(SwarmComponent):
                 and has_converged()
             ):
                 record.record_milestone("recovered_s", self.env.now_ps)
+        self._unrecovered = [
+            x for x in self._unrecovered if "recovered_s" not in x.milestone_times_s
+        ]
