@@ -310,3 +310,26 @@ def test_long_run_sustains_the_max_load_found_with_short_runs() -> None:
     assert plan.summary.value == pytest.approx(1530, rel=0.1)
     assert summary.load_status == "near_capacity"
     assert summary.capacity.factor.value >= 1
+
+
+@pytest.mark.slow
+def test_no_load_is_safe_if_one_slow_request_can_fail_a_health_check(tmp_path: Path) -> None:
+    """At any load, about 1 in 40,000 requests blocks the only thread for more than 3 s."""
+    (file := tmp_path / "scenario.yaml").write_text("""\
+netsim: 1
+duration: 30s
+nodes: {node: {role: manager, cores: 4}}
+services:
+  web:
+    ports: ["80:80"]
+    work: {cpu: {lognormal: {mean: 40ms, cv: 2}}, threads: 1}
+    healthcheck: {interval: 1s, timeout: 1s, retries: 2}
+load:
+  users: {from: outside, to: "web:80", rate: 5/s, timeout: 60s}
+""")
+
+    search = netsim.SearchOptions(seed=1, tolerance=0.2, max_runs=8)
+    plan = netsim.plan(file, max_load="users", search=search)
+
+    assert (plan.status, plan.summary.low) == ("inconclusive", None)
+    assert [each.code for each in plan.notes] == ["summary.rare_failure"]
