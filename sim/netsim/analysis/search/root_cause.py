@@ -116,6 +116,8 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
     if factor not in search.evidence:
         search.evidence[factor] = runner.decide(search.limiting_peak.at_load(factor))
     before = _find_failure_in_one_run(runner, search.evidence[factor].for_users)
+    if failure and before.leaning == "pass":  # The failure is rare, and only its runs show why.
+        before = failure.for_users
     cause = find_cause_of_failure(runner, before)
     if rivals[1:] and not (cause and cause.is_sufficient):
         cause = _find_joint_bottleneck(runner, before, rivals) or cause
