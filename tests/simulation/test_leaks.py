@@ -87,6 +87,10 @@ def test_generated_scenario_has_no_leak(seed: int) -> None:
     assert find_leaks(generate_scenario(seed)) == []
 
 
+def test_request_whose_response_outlives_its_ipvs_entry_is_no_leak() -> None:
+    assert find_leaks(generate_scenario(193084) | {"seed": 193084}) == []
+
+
 @pytest.mark.parametrize(
     "seed", [170174, 170178], ids=["pipelined behind an OOM kill", "moved at the end of its work"]
 )

@@ -20,6 +20,7 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.handlers.opcodes import ServerSocketState
 from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.sessions import STOP_ON_DISCONNECT
 from netsim.simulation.run import SimulationRun
 
@@ -146,6 +147,8 @@ class _Audit:
         """Return whether an attempt has a reason to wait forever."""
         if attempt.has_deadline:
             return False
+        if attempt.failure_reason == Reason.LATE_RESPONSE:  # IPVS had forgotten its connection.
+            return True
         if attempt.connection_id != NULL_ROW_INDEX:
             conn = self.run.connections[attempt.connection_id]
             is_dead = conn.server_socket_state != ServerSocketState.ALIVE

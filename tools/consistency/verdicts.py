@@ -72,7 +72,11 @@ def check_plan(case: Case) -> Iterator[Observation]:
         # By default, the capacity search can overturn a pass. It is skipped above to save time.
         run = netsim.run(case.steady, failure_matrix=False)
     if run.status == "pass":
-        agrees = plan.status != "impossible" and current <= (high or math.inf)
+        # Users who saturate a resource are still served. `run` passes them with a warning.
+        is_warned = (
+            bool(case.steady.load["users"].users) and run.summary.load_status == "overloaded"
+        )
+        agrees = plan.status != "impossible" and (is_warned or current <= (high or math.inf))
     else:  # More load can cure too little throughput.
         failed = [c for c in run.thresholds if c.status == "fail" and "throughput" not in c.metric]
         agrees = not failed or low < current
