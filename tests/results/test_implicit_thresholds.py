@@ -279,3 +279,46 @@ def test_update_that_is_late_in_some_runs_is_no_lasting_failure(
     settings: dict[str, object] = {"seed": 1180051, "runs": 11, "duration": duration}
 
     assert run(tmp_path, json.dumps(generate_scenario(180051)), settings).status == status
+
+
+@pytest.mark.parametrize(
+    ("duration", "unmet"),
+    [
+        ("10s", {"calls.web.log.recovers": "inconclusive"}),
+        ("40s", {"calls.web.log.errors": "fail"}),
+    ],
+)
+def test_calls_that_nobody_awaits_do_not_pass_while_they_fail(
+    tmp_path: Path, duration: str, unmet: dict[str, str]
+) -> None:
+    text = THREE_NODES.replace("load:", "  log: {networks: [app]}\nnetworks: {app: {}}\nload:")
+    settings: dict[str, object] = {
+        "services.web.networks": "[app]",
+        "services.web.calls": "[{to: log, wait: false, timeout: 100ms, connection: new}]",
+        "operations": "[{at: 2s, scale: {log: 0}}]",
+        "duration": duration,
+    }
+
+    assert list_unmet(run(tmp_path, text, settings)) == unmet
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("duration", "unmet"), [("60s", {"users.recovers": "inconclusive"}), ("240s", {})]
+)
+def test_slow_recovery_of_a_few_runs_is_not_final(
+    tmp_path: Path, duration: str, unmet: dict[str, str]
+) -> None:
+    """After a brief link failure, some runs lack a DNS record for up to a minute."""
+    settings: dict[str, object] = {"seed": 1193068, "runs": 12, "duration": duration}
+
+    assert list_unmet(run(tmp_path, json.dumps(generate_scenario(193068)), settings)) == unmet
+
+
+@pytest.mark.slow
+def test_early_burst_is_no_certain_failure_after_a_recovery_either(tmp_path: Path) -> None:
+    settings: dict[str, object] = {"seed": 1193147, "runs": 3, "duration": "480s"}
+
+    result = run(tmp_path, json.dumps(generate_scenario(193147)), settings)
+
+    assert list_unmet(result) == {"users.errors": "inconclusive"}

@@ -7,6 +7,8 @@ capacity: no resource is saturated
 healthy: health checks pass under load
 cpu_credits: node group "{{ group }}" keeps its CPU credits
 recovers: workload "{{ workload }}" recovers
+succeeds_again: >-
+  the {% if caller %}calls from {{ caller }} to {{ name }}{% else %}jobs of queue "{{ name }}"{% endif %} recover
 # A limit is listed only if it is exceeded.
 limit: "{{ limit | finding_title }}"
 rollout: the {{ "update" if verb == "update" else "scaling" }} of {{ service }} completes

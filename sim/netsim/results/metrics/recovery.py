@@ -354,6 +354,12 @@ class WorkloadRecovery:
         last = self._measure(until_ps - window_ps // 2, until_ps)
         return problem._replace(persists=bool(self.compare(last, z_score=0)))
 
+    def had_problem_earlier(self, settled_ps: int, until_ps: int) -> bool:
+        """Return whether clients have had their time to recover, and had a problem midway too."""
+        wait_ps = MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
+        is_observed = until_ps - settled_ps >= wait_ps
+        return is_observed and bool(self.find_problem(settled_ps, until_ps - wait_ps // 2))
+
     def _explain_wait_for_task(self, count: float, at_ps: int) -> Cause | None:
         """Return the cause of a backlog whose requests wait for a service without tasks."""
         name = self.workload.name

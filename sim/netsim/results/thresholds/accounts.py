@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator, Sequence
+from statistics import median
 
 import numpy as np
 
-from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.core.criteria import MAX_ERROR_RATE, SATURATED_UTILIZATION
 from netsim.core.messages import message
 from netsim.core.stats.intervals import estimate_mean
 from netsim.results.metrics.backlog import measure_backlog_growth
 from netsim.results.metrics.latency import compute_mean_latency_ps
-from netsim.results.metrics.periods import Period
+from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS, Period
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.accounts import Account, Place
 from netsim.results.schema.thresholds import ThresholdResult
@@ -62,16 +64,39 @@ def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
 
 def judge_calm_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     """Check the error rate at a place before the first event and after the last recovery."""
-    verdicts = []
+    scenario, name, verdicts = metrics.model.scenario, _name_place(place), []
     for period in metrics.calm_periods:
-        rate = estimate_mean(_measure_error_rate(a, period) for a in metrics.list_accounts(place))
-        if rate.value is not None and period.is_settled:
+        rates = [_measure_error_rate(each, period) for each in metrics.list_accounts(place)]
+        if (rate := estimate_mean(rates)).value is not None and period.is_settled:
+            is_burst = period.until_ps < scenario.duration and is_error_burst(rates)
             verdicts.append(
                 judge_default_error_rate(
-                    _name_place(place), rate, metrics.model.scenario, len(metrics.records)
+                    name, rate, scenario, len(metrics.records), is_burst=is_burst
                 )
             )
     return keep_worst(verdicts)
+
+
+def judge_final_errors(place: Place, metrics: RunMetrics) -> Iterator[ThresholdResult]:
+    """Yield an open check if work at a place still fails when the runs end during a recovery."""
+    for _, until_ps, is_settled in metrics.calm_periods[-1:] if metrics.failovers else ():
+        final = Period(max(0, until_ps - MIN_CALM_PERIOD_PS), until_ps)
+        rate = estimate_mean(_measure_error_rate(a, final) for a in metrics.list_accounts(place))
+        if not is_settled and (rate.value or 0) > MAX_ERROR_RATE:
+            event = metrics.failovers[-1].fault
+            yield build_condition_verdict(
+                f"{_name_place(place)}.recovers",
+                message("implicit.succeeds_again", name=place.name, caller=place.caller),
+                message(
+                    "implicit.still_failing", event=event, error_rate=rate.value, is_final=False
+                ),
+                "inconclusive",
+            )
+
+
+def is_error_burst(rates: Sequence[float | None]) -> bool:
+    """Return whether most runs meet the error limit. In a short time, one burst rules the mean."""
+    return median(each or 0 for each in rates) < MAX_ERROR_RATE
 
 
 def _name_place(place: Place) -> str:

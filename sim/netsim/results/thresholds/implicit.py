@@ -7,7 +7,7 @@ fault or a rolling update does not complete. `thresholds: []` turns them off.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from statistics import fmean, median
+from statistics import fmean
 
 import numpy as np
 
@@ -26,7 +26,12 @@ from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.thresholds import Status, ThresholdResult
-from netsim.results.thresholds.accounts import judge_backlog, judge_calm_errors
+from netsim.results.thresholds.accounts import (
+    is_error_burst,
+    judge_backlog,
+    judge_calm_errors,
+    judge_final_errors,
+)
 from netsim.results.thresholds.recovery import judge_recovery
 from netsim.results.thresholds.saturation import judge_capacity, judge_cpu_credits
 from netsim.results.thresholds.verdict import (
@@ -75,7 +80,9 @@ def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[Th
     }
     for place, may_fail in may_fail_by_place.items():
         yield from judge_backlog(place, metrics)
-        yield from () if may_fail else judge_calm_errors(place, metrics)
+        if not may_fail:
+            yield from judge_calm_errors(place, metrics)
+            yield from judge_final_errors(place, metrics)
     yield from judge_cpu_credits(metrics)
     exceeded = list(_list_exceeded_limits(metrics.measured_model, findings))
     if not exceeded and (survivors := metrics.surviving_model) and survivors.down_nodes:
@@ -102,8 +109,7 @@ def _judge_workload(name: str, metrics: RunMetrics) -> list[ThresholdResult]:
     rate, is_burst = metrics.workloads[name].error_rate, False
     if has_events:
         rates = [_measure_undisturbed_error_rate(scenario, run, name) for run in metrics.records]
-        # The time before the first event can be so short that one burst dominates the mean.
-        rate, is_burst = estimate_mean(rates), median(x or 0 for x in rates) < MAX_ERROR_RATE
+        rate, is_burst = estimate_mean(rates), is_error_burst(rates)
     is_replaced = any(
         each.metric == "errors" and name in each.filter_matching_names([name])
         for each in parse_thresholds(scenario)

@@ -23,12 +23,14 @@ def judge_recovery(
 ) -> ThresholdResult | None:
     """Fail if the requests of the workload `name` still fail or pile up at the end of any run.
 
-    The check is inconclusive if the swarm is still recovering or the problem is subsiding.
+    The check is inconclusive if the swarm is still recovering or the problem is subsiding. It is
+    also if most runs recover, until the problem of the others has lasted too long to be a burst or
+    a slow recovery. Otherwise, more runs would make any scenario with bursts of errors fail.
 
     Returns:
         The verdict. None if a fault that is still active, such as a slow link, causes the problem.
     """
-    scenario, problems = metrics.model.scenario, []
+    scenario, problems, has_lasted = metrics.model.scenario, [], False
     fault_ends_ps = [fault.at + (fault.for_ or 0) for fault in scenario.faults]
     for run in metrics.records:
         if run.failovers and scenario.load[name].bulk is None:
@@ -39,10 +41,12 @@ def judge_recovery(
                 t for t in times_ps if clients.measure_second_half(t, run.duration_ps).demand
             )
             is_calm = not any(0 <= run.duration_ps - t < MIN_CALM_PERIOD_PS for t in times_ps)
-            problem = clients.find_problem(max(followed, default=0), run.duration_ps)
+            settled_ps = max(followed, default=0)
+            problem = clients.find_problem(settled_ps, run.duration_ps)
             # Users who get slower responses send less, but are still served.
             if problem and problem.code != CauseCode.LOW_THROUGHPUT:
                 problems.append((problem, is_calm))
+                has_lasted |= clients.had_problem_earlier(settled_ps, run.duration_ps)
     reason, is_final = None, False
     if problems:
         worst, is_calm = max(problems, key=lambda x: (x[0].persists, x[1], x[0].error_rate))
@@ -54,7 +58,8 @@ def judge_recovery(
             return None
         # An event that is in progress, or has only just ended, can explain the errors.
         is_over = is_calm and all(each.outcome for each in events[-1:])
-        final = ("not_recovered", "degraded") if is_over else ("not_recovered",)
+        is_clear = has_lasted or 2 * len(problems) >= len(metrics.records)
+        final = ("not_recovered", "degraded") if is_over and is_clear else ("not_recovered",)
         lasting = [each for each in unresolved if each.outcome in final]
         is_final = worst.persists and bool(lasting)
         reason = message(
