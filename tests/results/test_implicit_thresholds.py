@@ -259,15 +259,24 @@ def test_one_burst_before_an_early_event_is_no_certain_failure(tmp_path: Path) -
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("duration", "unmet"), [("30s", {"users.recovers": "inconclusive"}), ("90s", {})]
+    ("seed", "runs", "duration", "unmet"),
+    [
+        # Gossip is blocked until 27 s, and the last run needs some seconds more to catch up.
+        (170057, 17, "30s", {"users.recovers": "inconclusive"}),
+        (170057, 17, "90s", {}),
+        # After a brief link failure, some runs lack a DNS record for up to a minute.
+        (193068, 12, "60s", {"users.recovers": "inconclusive"}),
+        (193068, 12, "240s", {}),
+        # One run has a burst of errors in the 4 s before an update.
+        (193147, 3, "480s", {"users.errors": "inconclusive"}),
+    ],
 )
-def test_errors_just_after_a_fault_has_ended_are_not_final(
-    tmp_path: Path, duration: str, unmet: dict[str, str]
+def test_transient_errors_are_not_final(
+    tmp_path: Path, seed: int, runs: int, duration: str, unmet: dict[str, str]
 ) -> None:
-    """Gossip is blocked until 27 s, and the last run needs some seconds more to catch up."""
-    settings: dict[str, object] = {"seed": 1170057, "runs": 17, "duration": duration}
+    settings: dict[str, object] = {"seed": 10**6 + seed, "runs": runs, "duration": duration}
 
-    assert list_unmet(run(tmp_path, json.dumps(generate_scenario(170057)), settings)) == unmet
+    assert list_unmet(run(tmp_path, json.dumps(generate_scenario(seed)), settings)) == unmet
 
 
 @pytest.mark.slow
@@ -288,7 +297,7 @@ def test_update_that_is_late_in_some_runs_is_no_lasting_failure(
         ("40s", {"calls.web.log.errors": "fail"}),
     ],
 )
-def test_calls_that_nobody_awaits_do_not_pass_while_they_fail(
+def test_asynchronous_calls_do_not_pass_while_they_fail(
     tmp_path: Path, duration: str, unmet: dict[str, str]
 ) -> None:
     text = THREE_NODES.replace("load:", "  log: {networks: [app]}\nnetworks: {app: {}}\nload:")
@@ -300,25 +309,3 @@ def test_calls_that_nobody_awaits_do_not_pass_while_they_fail(
     }
 
     assert list_unmet(run(tmp_path, text, settings)) == unmet
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("duration", "unmet"), [("60s", {"users.recovers": "inconclusive"}), ("240s", {})]
-)
-def test_slow_recovery_of_a_few_runs_is_not_final(
-    tmp_path: Path, duration: str, unmet: dict[str, str]
-) -> None:
-    """After a brief link failure, some runs lack a DNS record for up to a minute."""
-    settings: dict[str, object] = {"seed": 1193068, "runs": 12, "duration": duration}
-
-    assert list_unmet(run(tmp_path, json.dumps(generate_scenario(193068)), settings)) == unmet
-
-
-@pytest.mark.slow
-def test_early_burst_is_no_certain_failure_after_a_recovery_either(tmp_path: Path) -> None:
-    settings: dict[str, object] = {"seed": 1193147, "runs": 3, "duration": "480s"}
-
-    result = run(tmp_path, json.dumps(generate_scenario(193147)), settings)
-
-    assert list_unmet(result) == {"users.errors": "inconclusive"}
