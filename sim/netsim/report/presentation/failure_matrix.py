@@ -329,6 +329,8 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
         return _LASTING_EFFECT_BY_CAUSE_CODE[cause.code], "warning"
     if any(each.status == "fail" for each in row.thresholds):
         return _LASTING_EFFECT_BY_CAUSE_CODE["threshold"], "warning"
+    if is_final and round(row.failed_async_calls):
+        return "loses asynchronous calls", "warning"
     if is_final or (cause and _mentions(cause.message, "cause.member_lost")):
         return "recovers with fewer replicas", "warning"
     return "stays degraded", "warning"
