@@ -186,6 +186,20 @@ def test_plan_prints_no_resource_ids(tmp_path: Path) -> None:
     assert "/cpu" not in render_plan_text(plan, verbose=True)
 
 
+@pytest.mark.parametrize(
+    ("ipvs", "is_blamed"), [("{}", False), ("{scheduler: dh}", True), ("{persistence: 60s}", True)]
+)
+def test_unfinished_round_robin_is_no_imbalance(ipvs: str, *, is_blamed: bool) -> None:
+    """Each node gets ten connections, so it reaches only the first tenth of the tasks."""
+    overrides = {
+        "nodes": "{box: {role: manager}, worker: {count: 39}}",
+        "services.web.replicas": 100,
+        "services.web.ipvs": ipvs,
+    }
+
+    assert ("imbalance" in list_slowdowns(loads(WEB, overrides=overrides))) == is_blamed
+
+
 def test_intended_weights_are_no_imbalance() -> None:
     overrides = {
         "nodes": "{box: {role: manager, cores: 16}, small: {count: 3, cores: 1}}",

@@ -13,6 +13,7 @@ from netsim.core.criteria import MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.flows import list_weights
+from netsim.network.limits.alignment import ROUND_ROBINS
 from netsim.results.metrics.node_groups import explain_busiest_nodes
 
 # A delay of this fraction of the requests shows in the p99 latency.
@@ -73,6 +74,11 @@ def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Message]:
     for service, places in sorted(callers.items(), key=lambda item: -cpu_ps.get(item[0], 0)):
         place = max(places, key=lambda each: connections[each].requests)
         usage = connections[place]
+        is_reused = usage.requests >= 2 * usage.opened
+        spec = trial.scenario.services.get(service)
+        takes_turns = spec and spec.ipvs.scheduler in ROUND_ROBINS and not spec.ipvs.persistence
+        if takes_turns and not is_reused and usage.balancer != "dns":
+            continue  # A short run ends before each node has given every task its turn.
         if usage.balancer and (share := _measure_excessive_task_share(trial, service)):
             yield message(
                 "slowdown.imbalance",
@@ -83,7 +89,7 @@ def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Message]:
                 requests=usage.requests,
                 connections=usage.opened,
                 balancer=usage.balancer,
-                is_reused=usage.requests >= 2 * usage.opened,
+                is_reused=is_reused,
             )
 
 
