@@ -66,6 +66,40 @@ Queues are first in, first out unless the table says otherwise.
 A task has 10,000 workers unless `work.workers` is set, which in practice means no limit.
 """
 
+INITIAL_STATE = """\
+## Initial state
+
+By default (`start: steady`), a run begins in the state that the load of t = 0 leads to after a long
+time without faults. The warm-up then only has to fill the queues. With `start: cold`, the services
+have just been deployed: there are no connections, and every round robin is at the head of its list.
+The two were [compared with each other and with Linux](validation/orchestration.md#initial-state).
+
+| State | With a steady start |
+|---|---|
+| A workload's pool | All connections are open, past TLS and slow start, and are used in a random \
+order. |
+| A pool that grows on demand | It has as many connections as the highest concurrency of an hour, \
+or of the time for which it keeps them. Queueing is left out, so a pool can still grow. |
+| Age of a connection | Evenly spread up to `requests` or `max_age`. |
+| Conntrack, IPVS, NAT ports and TIME_WAIT | They hold the connections that were closed in the \
+last 120 s. In a full table, entries expire at an even rate. |
+| Round robin, if connections are never replaced | The connections are where the deployment has \
+put them, which can be [uneven](findings/aligned-round-robin.md). |
+| Round robin, if they are replaced | Each node is at a random position. It is the same on all \
+nodes if a `round-robin` load balancer serves only this port's new connections, and clients do \
+not reuse ports. |
+
+- Channels, sessions, queue deliveries, UDP, bulk transfers, `users` without a think time, and
+  workloads with a later `start` connect during the run. So does everything if traffic between nodes
+  is blocked from the beginning, or if an event is at the very start of the warm-up.
+- The idle timeout of IPVS counts from the start of the warm-up.
+  [`ipvs-idle`](findings/ipvs-idle.md) reports pools that would exceed it. Burst credit starts full.
+- Retries and timeouts before the run are left out.
+- Far from all limits, one record stands for several closed connections. A run starts with at most
+  two million records, and warns if it needs more.
+- If a flow fills one table, its entries in all other tables are reduced in the same proportion.
+"""
+
 SIMPLIFICATIONS = """\
 ## Simplifications
 
@@ -130,8 +164,8 @@ SIMPLIFICATIONS = """\
   100% of its connections to Node.js 20, but only for 7 to 23% of those to gunicorn's sync worker.
   The port limit is therefore too low for servers that close as quickly as gunicorn.
 - `connect()` tries all even ports before the odd ones, and each port in use costs `port_probe_s`.
-  This matters from 235 new connections per second to one address, and only once TIME_WAIT has
-  filled, so use a `warmup` of 60 s. A search that finds no port costs no CPU time.
+  This matters from 235 new connections per second to one address.
+  A search that finds no port costs no CPU time.
 - A new connection costs eight packets and a socket at each end (`tcp.socket`, including closing
   it). The client pays when it sends the SYN, and the server when it reads the first request. The
   client's last ACK travels together with its FIN.
@@ -311,6 +345,7 @@ def render_page() -> str:
             *(_render_constants(title, file) for title, file in CONSTANT_FILES.items()),
             _render_networks(),
             RESOURCES,
+            INITIAL_STATE,
             SIMPLIFICATIONS,
         ]
     )
