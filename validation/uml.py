@@ -1,10 +1,12 @@
 """Run scripts in user-mode Linux (UML), whose kernel has IPVS.
 
-Requires the Debian packages user-mode-linux, ipvsadm and kmod. The guest uses the host's files.
+Requires the Debian packages user-mode-linux, ipvsadm, kmod and gcc. The guest uses the host's
+files.
 """
 
 from __future__ import annotations
 
+import os
 import shutil
 import subprocess
 import sys
@@ -12,7 +14,8 @@ import tempfile
 from pathlib import Path
 
 KERNEL_MODULE_DIR = Path("/usr/lib/uml/modules")
-REQUIRED_PROGRAMS = ("linux.uml", "ipvsadm", "depmod", "ip", "busybox")
+REQUIRED_PROGRAMS = ("linux.uml", "ipvsadm", "depmod", "ip", "busybox", "gcc")
+XSTATE_SOURCE = Path(__file__).with_name("uml_xstate.c")
 SCHEDULERS = ("rr", "wrr", "lc", "wlc", "lblc", "lblcr", "dh", "sh", "sed", "nq", "fo", "ovf", "mh")
 
 
@@ -42,6 +45,8 @@ def run_script(script: Path, *args: str, timeout_s: int = 240, more_modules: str
             f"{sys.executable} {script} {' '.join(args)}\nbusybox poweroff -f\n"
         )
         init.chmod(0o755)
+        library = f"{folder}/xstate.so"
+        subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, XSTATE_SOURCE], check=True)
         done = subprocess.run(
             [
                 "linux.uml",
@@ -55,6 +60,7 @@ def run_script(script: Path, *args: str, timeout_s: int = 240, more_modules: str
                 "ssl=null",
                 "quiet",
             ],
+            env=os.environ | {"LD_PRELOAD": f"{os.environ.get('LD_PRELOAD', '')} {library}"},
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,

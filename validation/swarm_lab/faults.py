@@ -27,7 +27,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.simulation.run import simulate
-from validation.swarm_lab.lab import Lab, LabError, run_script, start_lab
+from validation.swarm_lab.lab import Lab, LabError, check_paths, run_script, start_lab
 from validation.swarm_lab.load import Client, NodeBalancer
 from validation.swarm_lab.recordings import read_trials
 
@@ -127,9 +127,10 @@ async def perform_trial(lab: Lab, case: str) -> dict[str, Any]:
         return [x.end_s - since_s for x in client.requests if x.has_failed and x.end_s > since_s]
 
     async def wait_until_quiet() -> None:
-        await asyncio.sleep(QUIET_S)
-        for _ in range(PATIENCE_S):
-            if not any(list_failure_times(x, time.time() - QUIET_S) for x in clients.values()):
+        for waited_s in range(QUIET_S + PATIENCE_S):
+            check_paths(clients.values())
+            failures = (list_failure_times(x, time.time() - QUIET_S) for x in clients.values())
+            if waited_s >= QUIET_S and not any(failures):
                 return
             await asyncio.sleep(1)
         raise LabError(f"requests keep failing in case {case}")

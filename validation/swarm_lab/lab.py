@@ -6,7 +6,7 @@ import os
 import subprocess
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -17,6 +17,7 @@ import requests
 from netsim.network.model.entities import Model
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 from validation.namespaces import enter_namespace, restore_namespace
+from validation.swarm_lab.load import Client
 
 SCRIPT = Path(__file__).with_name("swarm.sh")
 NAMESPACE = os.environ.get("NETNS", "swarm-lab")
@@ -52,6 +53,13 @@ def wait_until(condition: Callable[[], object], goal: str) -> None:
                 return
         time.sleep(POLL_INTERVAL_S)
     raise LabError(f"waited {PATIENCE_S:.0f} s for {goal}")
+
+
+def check_paths(clients: Iterable[Client]) -> None:
+    """Raise LabError if the stack does not serve the path of a client."""
+    for client in clients:
+        if client.path_error:
+            raise LabError(client.path_error)
 
 
 def get_address(node: int) -> str:

@@ -4,7 +4,8 @@ Usage: `python load.py --nodes 10.77.0.11 10.77.0.12 --rate 20 --seconds 30`
 
 Like netsim's default load balancer, it uses the nodes in round-robin order and skips a node after
 three failed TCP checks, two seconds apart. As a script, it prints a JSON list
-with the Unix start time, the latency in seconds and the success of each request.
+with the Unix start time, the latency in seconds and the success of each request. A wrong path ends
+it with exit code 1.
 """
 
 from __future__ import annotations
@@ -16,11 +17,16 @@ import json
 import math
 import random
 import re
+import sys
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 HEALTHCHECK_INTERVAL_S, HEALTHCHECK_TIMEOUT_S, MAX_FAILED_CHECKS = 2.0, 1.0, 3
+#: Redirects and client errors, except for those that overload causes.
+WRONG_PATH_STATUS_PATTERN = re.compile(r"(?!408|429)[34]\d\d")
+#: Traefik sends this body until it has found a service. It looks for services every 15 s.
+NO_ROUTE_BODY, ROUTE_DISCOVERY_S = b"404 page not found\n", 30.0
 Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
@@ -85,6 +91,7 @@ class Client:
         path_count: The requests go to random paths from `/0` to this number minus one.
         rng: Draws the arrival times and the paths.
         requests: All requests so far, in the order of their start.
+        path_error: Why the client gave up, if a path was rejected before any request succeeded.
     """
 
     nodes: NodeBalancer
@@ -96,9 +103,10 @@ class Client:
     path_count: int = 1
     rng: random.Random = field(default_factory=random.Random)
     requests: list[Request] = field(default_factory=list)
+    path_error: str = ""
 
     async def run(self, duration_s: float = math.inf) -> None:
-        """Send requests for this long, and wait until all have ended."""
+        """Send requests for this long or until a `path_error`, and wait until all have ended."""
         pool: asyncio.Queue[Connection | None] = asyncio.Queue()
         for _ in range(self.pool_size):
             pool.put_nowait(None)
@@ -106,6 +114,8 @@ class Client:
         async with asyncio.TaskGroup() as pending:
             while (due_s := due_s + self.rng.expovariate(self.get_rate_per_s(due_s))) < duration_s:
                 await asyncio.sleep(start_s + due_s - time.monotonic())
+                if self.path_error:
+                    break
                 pending.create_task(self._send(pool, self.rng.randrange(self.path_count)))
 
     async def _send(self, pool: asyncio.Queue[Connection | None], path: int) -> None:
@@ -126,7 +136,8 @@ class Client:
                     connection = None
                 if connection is None:
                     connection = await asyncio.open_connection(self.nodes.select_node(), self.port)
-                result, is_reusable = await _get(connection, path, keep_alive=has_slot)
+                result, body, is_reusable = await _get(connection, path, keep_alive=has_slot)
+                self._check_path(path, result, body)
         except (OSError, EOFError) as error:
             result = type(error).__name__
         if connection and not is_reusable:
@@ -135,18 +146,29 @@ class Client:
             pool.put_nowait(connection if is_reusable else None)
         return result
 
+    def _check_path(self, path: int, status: str, body: bytes) -> None:
+        if not WRONG_PATH_STATUS_PATTERN.fullmatch(status):
+            return
+        if body == NO_ROUTE_BODY and time.time() - self.requests[0].start_s < ROUTE_DISCOVERY_S:
+            return
+        if not any(request.result == "200" for request in self.requests):
+            self.path_error = (
+                f"GET /{path} on port {self.port} returned status {status}: "
+                'make the stack answer this path with 200 for the host "lab"'
+            )
 
-async def _get(connection: Connection, path: int, *, keep_alive: bool) -> tuple[str, bool]:
-    """Send a request, and return the status code and whether the connection can be reused."""
+
+async def _get(connection: Connection, path: int, *, keep_alive: bool) -> tuple[str, bytes, bool]:
+    """Send a request, and return the status code, the body and whether the connection is kept."""
     reader, writer = connection
     writer.write(f"GET /{path} HTTP/1.{keep_alive:d}\r\nHost: lab\r\n\r\n".encode())
     head = (await reader.readuntil(b"\r\n\r\n")).decode().lower()
     length = re.search(r"content-length: (\d+)", head)
-    await (reader.readexactly(int(length[1])) if length else reader.read())
-    return head[9:12], keep_alive and bool(length) and "connection: close" not in head
+    body = await (reader.readexactly(int(length[1])) if length else reader.read())
+    return head[9:12], body, keep_alive and bool(length) and "connection: close" not in head
 
 
-async def _generate_load(options: argparse.Namespace) -> list[Request]:
+async def _generate_load(options: argparse.Namespace) -> Client:
     slope = ((options.last_rate or options.rate) - options.rate) / options.seconds
     client = Client(
         NodeBalancer(options.nodes, options.port),
@@ -158,7 +180,7 @@ async def _generate_load(options: argparse.Namespace) -> list[Request]:
     checks = asyncio.create_task(client.nodes.monitor_health())
     await client.run(options.seconds)
     checks.cancel()
-    return client.requests
+    return client
 
 
 def main() -> None:
@@ -171,9 +193,12 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, required=True)
     parser.add_argument("--articles", type=int, default=4000)
     parser.add_argument("--seed", type=int, default=1)
-    requests = asyncio.run(_generate_load(parser.parse_args()))
+    client = asyncio.run(_generate_load(parser.parse_args()))
+    if client.path_error:
+        sys.exit(client.path_error)
     rows = [
-        (round(x.start_s, 4), round(x.end_s - x.start_s, 5), not x.has_failed) for x in requests
+        (round(x.start_s, 4), round(x.end_s - x.start_s, 5), not x.has_failed)
+        for x in client.requests
     ]
     print(json.dumps(rows))
 

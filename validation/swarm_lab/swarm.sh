@@ -12,7 +12,7 @@
 #
 # Images: nginx:1.26, haproxy:3.0, traefik:v3.7, redis:8, postgres:17, node:20 and python:3.13 (with
 # gunicorn, Flask, redis-py and psycopg2). They have the stop signals of the official images.
-# Needs root on Debian 12 or later (x86-64), iproute2, e2fsprogs, pip, micromamba and the Docker CLI.
+# Needs root on Debian 12 or later (x86-64), iproute2, e2fsprogs, gcc, pip, micromamba and the Docker CLI.
 # PACKAGES adds Debian packages to the images, and FILES a directory tree. NICE sets the priority.
 #
 # With NATIVE=1, `up` and `boot` start namespaces of the host's kernel instead of guests. These nodes
@@ -61,9 +61,12 @@ create_database() {  # Once, because initdb takes minutes in a guest
 
 build() {
   unpack uml trixie user-mode-linux  # The 7.2 build in sid has no IPv4 iptables.
+  gcc -shared -fPIC -o "$LAB/uml/xstate.so" "$HERE/../uml_xstate.c"
+  echo /xstate.so > "$LAB/uml/etc/ld.so.preload"
   unpack node "${ENGINE_SUITE:-sid}" docker.io crun kmod ipvsadm conntrack iproute2
   unpack image trixie bash dash curl nginx haproxy redis-server postgresql-17 nodejs python3 python3-psycopg2 \
-    ${PACKAGES:-}
+    netcat-traditional ${PACKAGES:-}
+  ln -sf nc.traditional "$LAB/image/usr/bin/nc"  # Alpine's BusyBox has `nc -z`, but Debian's does not.
   rm -rf "$LAB"/image/usr/lib/{*/lib{LLVM,z3}*,postgresql/17/lib/{bitcode,llvmjit*}}  # Large and unused
   create_database
   pip install -q --no-compile --python-version 3.13 --only-binary :all: \

@@ -15,7 +15,7 @@ import requests
 
 from netsim.analysis.experiment.observation import MIN_DRAIN_PATIENCE_S
 from netsim.core.time_units import PS_PER_S
-from validation.swarm_lab.lab import POLL_INTERVAL_S, Lab, wait_until
+from validation.swarm_lab.lab import POLL_INTERVAL_S, Lab, check_paths, wait_until
 from validation.swarm_lab.load import Client, NodeBalancer, Request
 from validation.swarm_lab.recordings import Row
 
@@ -46,6 +46,7 @@ class Load:
 
     def is_served(self, since_s: float) -> bool:
         """Return whether all requests have succeeded for `quiet_s`, not counting earlier times."""
+        check_paths(self.clients.values())
         now_s = time.time()
         return now_s - self.quiet_s >= since_s and not any(
             x.has_failed or (not x.result and now_s - x.start_s > MAX_USUAL_LATENCY_S)

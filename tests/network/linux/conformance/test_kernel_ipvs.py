@@ -108,8 +108,6 @@ def test_fresh_traces_are_reproduced(tmp_path: Path) -> None:
         json.dumps(generate_tcp_cases(seed, 2) + generate_udp_cases(seed, 1) + settings)
     )
     console_output = uml.run_script(HERE / "record_ipvs_traces.py", str(cases), str(traces))
-    if "put_fp_registers" in console_output and "Attempted to kill init" in console_output:
-        pytest.skip("user-mode Linux cannot restore this CPU's floating-point registers")
     assert traces.exists(), console_output
     results = json.loads(traces.read_text())
     mismatches = [
