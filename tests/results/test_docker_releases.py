@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.sweep.spec import read_sweep_file
 from netsim.network.build import build_model
 from netsim.network.limits.open_files import check_open_files
 from netsim.report.messages import render
@@ -89,16 +86,16 @@ def test_upgrade_without_relevant_differences_says_so() -> None:
 @pytest.mark.parametrize(
     ("text", "release", "fixed_in"),
     [
-        # None stands for the next release, which fixes moby#53141.
-        pytest.param(LINK_DOWN, "29.7", [None], id="link down 29.7"),
-        pytest.param(LINK_DOWN, "20.10", [None], id="link down 20.10"),
+        pytest.param(LINK_DOWN, "29.7", ["29.8"], id="link down 29.7"),
+        pytest.param(LINK_DOWN, "20.10", ["29.8"], id="link down 20.10"),
+        pytest.param(LINK_DOWN, "29.10", [], id="link down 29.10"),
         pytest.param(LINK_DOWN, "next", [], id="link down next"),
         pytest.param(DRAIN, "29.1.2", ["29.1.5"], id="drain 29.1.2"),
         pytest.param(DRAIN, "29.7", [], id="drain 29.7"),
     ],
 )
 def test_relevant_defect_names_the_release_that_fixes_it(
-    text: str, release: str, fixed_in: list[str | None]
+    text: str, release: str, fixed_in: list[str]
 ) -> None:
     assert [
         fix.params["fixed_in"] for fix in list_bugs_fixed_in_later_releases(describe(text, release))
@@ -114,22 +111,6 @@ def test_assumptions_name_each_release_and_those_that_were_not_measured() -> Non
     assert unmeasured.params["releases"] == ("27.3",)
 
 
-def test_unquoted_release_in_a_file_keeps_its_trailing_zero() -> None:
-    text = SWARM.replace("{count: 2}", "{count: 2, engine: 20.10}") + "swarm: {engine: 20.10}"
-
-    written = loads(text).to_input_data()
-
-    assert (written["swarm"]["engine"], written["nodes"]["w"]["engine"]) == ("20.10", "20.10")
-
-
-@pytest.mark.parametrize("release", ["20.10", 20.10])
-def test_release_in_an_override_keeps_its_trailing_zero(release: object) -> None:
-    scenario = loads(SWARM, "s", {"swarm.engine": release, "nodes.w.engine": release})
-
-    assert (scenario.release("m"), scenario.release("w")) == ("20.10", "20.10")
-    assert scenario.overrides.set["swarm.engine"] != 20.1
-
-
 @pytest.mark.parametrize(
     ("text", "release", "expected"),
     [(SWARM, "20.10", []), (SWARM, "29.7", [(1024, "risk")]), (GO_PROXY, "29.7", [])],
@@ -141,16 +122,3 @@ def test_3000_connections_risk_the_open_file_limit_of_new_releases(
     limits = check_open_files(build_model(loads(text, "s", {"swarm.engine": release})))
 
     assert [(limit.max, limit.status) for limit in limits] == expected
-
-
-def test_unquoted_release_in_a_sweep_keeps_its_trailing_zero(tmp_path: Path) -> None:
-    (tmp_path / "s.yaml").write_text(SWARM)
-    sweep = tmp_path / "sweep.yaml"
-    sweep.write_text("sweep: {scenario: s.yaml, vary: {swarm.engine: [20.10, 29.7]}}\n")
-
-    assert [
-        point["swarm.engine"] for point in read_sweep_file(sweep).list_parameter_combinations()
-    ] == [
-        "20.10",
-        "29.7",
-    ]

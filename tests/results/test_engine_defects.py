@@ -9,8 +9,11 @@ from netsim.analysis.loading import loads
 from netsim.results.docker_releases import USAGE_CHECK_BY_DOCKER_FEATURE
 from netsim.scenario.engine_defects import find_safe_upgrade, load_engine_defects
 from netsim.scenario.engine_versions import (
+    get_default_release,
     get_engine_behavior_value,
+    get_newest_known_release,
     get_release_sort_key,
+    load_engine_behaviors,
     parse_release,
 )
 
@@ -105,8 +108,65 @@ def test_defect_is_reported_for_its_releases_and_condition(
     assert ("engine-cuts-connections" in codes) is is_reported
 
 
-def test_default_release_has_no_known_defect() -> None:
+def test_defects_of_the_default_release_are_reported_only_if_it_is_named() -> None:
     assert list_defect_codes(loads(TWO_NODES)) == set()
+    assert list_defect_codes(load_with_releases(get_default_release()))
+
+
+@pytest.mark.parametrize(
+    ("release", "source", "target", "is_reported"),
+    [
+        ("29.7", "a", "first-1:80", False),
+        ("29.8.0", "a", "first-1:80", True),
+        ("29.9", "a", "first-1:80", True),
+        ("29.10.0", "a", "first-1:80", False),
+        ("29.8", "a", "second-1:80", False),
+        ("29.8", "a", "b", False),
+        ("29.8", "first-1", "first-1:80", False),
+    ],
+)
+def test_own_node_defect_needs_a_task_that_calls_its_node(
+    release: str, source: str, target: str, *, is_reported: bool
+) -> None:
+    values = {"services.b.ports": ["80:80"], "load.calls.from": source, "load.calls.to": target}
+
+    codes = list_defect_codes(load_with_releases(release, **values))
+
+    assert ("engine-own-node-port" in codes) is is_reported
+
+
+@pytest.mark.parametrize("release", ["28.5", "29.1", "29.10"])
+def test_full_state_syncs_are_reported_from_29_0_until_29_10(release: str) -> None:
+    codes = list_defect_codes(load_with_releases(release, **{"nodes.second.count": 100}))
+
+    assert ("engine-full-state-syncs" in codes) is (release == "29.1")
+
+
+@pytest.mark.parametrize("release", ["29.7", "29.8"])
+def test_mesh_answers_ipv6_from_29_8_on(release: str) -> None:
+    values = {
+        "services.b.ports": ["80:80"],
+        "load.calls.from": "first-1",
+        "load.calls.to": "localhost:80",
+    }
+
+    (note,) = load_with_releases(release, **values).not_modeled
+
+    assert note.detail.params["is_answered"] is (release == "29.8")
+
+
+@pytest.mark.parametrize("release", ["29.100", "99.0.1", "next"])
+def test_newer_release_behaves_like_the_newest_known_one_with_a_note(release: str) -> None:
+    newest = get_newest_known_release()
+
+    known, newer = (
+        {x.code for x in netsim.check(load_with_releases(each)).findings}
+        for each in (newest, release)
+    )
+
+    assert newer ^ known == {"newer-engine"}
+    for name in load_engine_behaviors():
+        assert get_engine_behavior_value(name, release) == get_engine_behavior_value(name, newest)
 
 
 @pytest.mark.parametrize(

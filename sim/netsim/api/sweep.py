@@ -21,6 +21,7 @@ from netsim.report.save import JUNIT_FILE
 from netsim.report.text.sweep import explain_point
 from netsim.results.io import REPORT_FILE, format_csv, write_text_files
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.version_text import is_version_path
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -31,14 +32,14 @@ class Sweep(SweepData, JsonDocument):
 
     @property
     def frame(self) -> pd.DataFrame:
-        """The table of `points.csv`. Varied values without a unit are converted to numbers."""
+        """The table of `points.csv`. Varied values without a unit are numbers, except versions."""
         import pandas as pd
 
         columns, rows = self._build_table()
         table = pd.DataFrame(rows, columns=columns)
         for path in set(self.varied) - {VARIANT_PARAMETER}:
             numbers = pd.to_numeric(table[path], errors="coerce")
-            if not numbers.isna().any():
+            if not numbers.isna().any() and not is_version_path(path):
                 table[path] = numbers
         return table
 

@@ -4,6 +4,7 @@
 #   affected   Ranges of [first affected release, first fixed release]. A range that starts at 20.10.0
 #              starts with the oldest release that netsim knows, because the first bad one is unknown.
 #              The ranges follow the release tags that contain the commits named in `source`.
+#              From 29.8 on, they follow the release notes, without those of 29.9.1 to 29.9.3.
 #   condition  What a scenario must use for the defect to matter. See results/docker_releases.py.
 #   effect     What goes wrong, as a clause without a final period.
 #   severity   warning if the defect occurs reliably, and note if it needs a race or a rare event.
@@ -165,3 +166,45 @@ engine-slow-overlay-join:
   effect: when a node joins several overlay networks at once, as after a drain or a failover, its tasks can start 30, 60 or 90 s later than simulated
   severity: note
   source: "issues 51701, 47396 and 41524; pull request 52862 (07c6062e1f); release notes of 29.6.0"
+engine-own-node-port:
+  title: Tasks cannot reach the routing mesh on their own node
+  affected: [[29.8.0, 29.10.0]]
+  condition: the mesh at the own node
+  effect: a task cannot reach a routing mesh port at its own node's address if a host firewall such as ufw drops incoming traffic or, before 29.9.0, if the userland proxy is disabled
+  severity: warning
+  source: "introduced by pull request 53118; issues 53713 and 53962; pull requests 53723 and 54006; release notes of 29.9.0 and 29.10.0"
+engine-missed-membership:
+  title: Service names stop resolving on a node
+  affected: [[20.10.0, 29.8.0]]
+  condition: nodes that join
+  effect: a node that misses one gossip message can lack the DNS records of another node's tasks indefinitely, and concurrent updates can spread an outdated record
+  severity: note
+  source: "pull requests 53437 and 53479; release notes of 29.8.0"
+engine-unreachable-after-rejoin:
+  title: Tasks are unreachable after a rejoin
+  affected: [[20.10.0, 29.9.0]]
+  condition: nodes that join
+  effect: tasks can be unreachable from some nodes after a redeployment, a restart of dockerd or the return of their node
+  severity: note
+  source: "pull requests 53663 and 53688; release notes of 29.9.0"
+engine-full-state-syncs:
+  title: Healthy nodes sync with every manager
+  affected: [[25.0.13, 26.0.0], [29.0.0, 29.10.0]]
+  condition: many nodes
+  effect: each node exchanges its full gossip state with every manager once a minute, so the managers have more traffic than simulated
+  severity: note
+  source: "introduced by 1e1be54d3e; pull request 53715; release notes of 29.10.0"
+engine-leaked-vips:
+  title: A full subnet exhausts other subnets
+  affected: [[20.10.0, 29.10.0]]
+  condition: several overlays
+  effect: each failed attempt to give a service a VIP on one network uses up an address on its other networks
+  severity: note
+  source: "pull request 54148; release notes of 29.10.0"
+engine-reused-addresses:
+  title: The address of a removed container causes errors
+  affected: [[20.10.0, 29.10.1]]
+  condition: nodes that join
+  effect: a removed endpoint can return with an address that was already released and, before 29.10.0, quickly reusing an address on another node can cause errors
+  severity: note
+  source: "pull requests 53833 and 54282; release notes of 29.10.0 and 29.10.1"

@@ -1,10 +1,10 @@
 # Behavior that differs between versions of Docker Engine. Commit hashes refer to moby/moby.
 # In `since`, a version without a patch level means its first patch. In a scenario, it means its latest
-# one. `next` is the development branch.
+# one. `next` is the development branch. It behaves like the newest series here, as does any later version.
 releases: ["20.10", "23.0", "24.0", "25.0", "26.0", "26.1", "27.0", "27.1", "27.2", "27.3", "27.4", "27.5", "28.0", "28.1", "28.2", "28.3",
-  "28.4", "28.5", "29.0", "29.1", "29.2", "29.3", "29.4", "29.5", "29.6", "29.7", next]
+  "28.4", "28.5", "29.0", "29.1", "29.2", "29.3", "29.4", "29.5", "29.6", "29.7", "29.8", "29.9", "29.10", next]
 # The release series that were measured, with the exact version of each.
-measured: {"20.10": 20.10.24, "28.5": 28.5.2, "29.7": 29.7.2, next: 29.7.2 with 6cf8465115}
+measured: {"20.10": 20.10.24, "28.5": 28.5.2, "29.7": 29.7.2}
 # The behaviors, the most important first. `subject` and a step's `text` together form a sentence.
 #   relevant_to    Selects the relevance check in results/docker_releases.py.
 #   harmful_value  The value with which requests fail that another version would serve.
@@ -18,7 +18,8 @@ behaviors:
     steps:
       - {since: "20.10", value: false, text: "are missing on some other nodes for up to a minute", evidence: measured, confidence: high,
          source: "five nodes, with a link down for 8 and 10 s and a switch down for 40 s; networkdb/nodemgmt.go deletes the node's table entries and networks"}
-      - {since: next, value: true, text: "are restored on all nodes within two seconds", evidence: measured, confidence: high, source: "same experiment; 6cf8465115"}
+      - {since: "29.8", value: true, text: "are restored on all nodes within two seconds", evidence: measured, confidence: high,
+         source: "same experiment, on 29.7.2 with 6cf8465115; release notes of 29.8.0 (pull request 53142)"}
   cuts_at_stop:
     subject: routing mesh connections to a stopping task
     relevant_to: stops behind the mesh
@@ -43,6 +44,12 @@ behaviors:
     steps:
       - {since: "20.10", value: false, text: "becomes healthy after one full interval at the earliest", evidence: measured, confidence: high, source: "21 s with an interval of 20 s; --health-start-interval is rejected"}
       - {since: "25.0", value: true, text: "can become healthy after its start_interval, 5 s by default", evidence: measured, confidence: high, source: "6.6 and 7.1 s with an interval of 20 s; API 1.44"}
+  checks_at_end_of_start_period:
+    subject: a health check whose start_interval reaches beyond the start_period
+    relevant_to: health checks with a start period
+    steps:
+      - {since: "20.10", value: false, text: "runs after its whole interval", evidence: read, confidence: high, source: "getInterval in daemon/health.go"}
+      - {since: "29.8", value: true, text: "runs when the start_period ends", evidence: read, confidence: high, source: "pull request 52317; release notes of 29.8.0"}
   open_files:
     subject: a process in a container
     unit: count
@@ -125,3 +132,10 @@ behaviors:
       - {since: "20.10", value: 0.5, text: "takes 0.5 s more CPU time than later tasks", evidence: measured, confidence: medium,
          source: "tests/data/lab/attach.jsonl: first and second task on a worker; creates the namespaces of the network and its load balancer, with one process per step"}
       - {since: "24.0", value: 0.05, text: "takes 0.05 s more CPU time than later tasks", evidence: measured, confidence: medium, source: "28.5.2, same method"}
+  mesh_answers_ipv6:
+    subject: a routing mesh port at an IPv6 address of a node, such as ::1,
+    relevant_to: the mesh at localhost
+    steps:
+      - {since: "20.10", value: false, text: "accepts connections but does not answer", evidence: read, confidence: high, source: "libnetwork/service_linux.go only reserves the port"}
+      - {since: "29.8", value: true, text: "answers through the userland proxy", evidence: read, confidence: medium,
+         source: "release notes of 29.9.0 (pull request 53727), which support it and date it to 29.8.0"}

@@ -464,6 +464,11 @@ risk:
     fix: Add a placement preference on the label that names the site.
 
 known_issue:
+  newer-engine:
+    title: Newer Docker Engine release
+    severity: note
+    why: The release is newer than those that netsim knows, so it is simulated as the newest known one.
+    fix: Update netsim, or look for changes to networking and Swarm in Docker's release notes.
   encrypted-gso:
     title: Kernel bug slows encrypted overlays
     why: Some kernels before Linux 4.14 drop large (GSO) packets on encrypted overlay networks. The simulation does not include this.
@@ -555,7 +560,7 @@ not_modeled:
     fix: Describe the effect with autoscale or operations in a scenario.
   ipv6:
     title: IPv6
-    why: netsim simulates only IPv4. The routing mesh accepts IPv6 connections but does not answer them, which also affects clients that resolve localhost to ::1.
+    why: netsim simulates only IPv4. Before Docker Engine 29.8, the routing mesh accepts IPv6 connections but does not answer them, which also affects clients that resolve localhost to ::1.
     fix: Connect over IPv4, or publish the port in host mode.
   kernel-setting:
     title: Sysctl or ulimit

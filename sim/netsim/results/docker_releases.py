@@ -12,20 +12,25 @@ from ipaddress import IPv4Network
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import sets_gateway_mode_or_masquerade
+from netsim.network.drivers.gwbridge import GWBRIDGE_NAME
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.network.limits.open_files import open_connections_per_task, open_file_limit
 from netsim.network.model.entities import Model
 from netsim.network.model.required_ports import list_networks_by_traffic_kind
+from netsim.network.path.reachability_checks import iter_reachability_by_sender_node
 from netsim.network.traffic import TrafficKind
 from netsim.results.schema.setup import DockerSetup
 from netsim.scenario.engine_defects import find_safe_upgrade, load_engine_defects
 from netsim.scenario.engine_versions import (
+    get_default_release,
+    get_newest_known_release,
     get_release_sort_key,
-    list_releases,
+    is_newer_than_known,
     load_benchmarked_engine_versions,
     load_engine_behaviors,
 )
-from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.findings import FINDING_NEWER_ENGINE, Finding, make_finding
+from netsim.scenario.not_modeled import list_localhost_mesh_workloads
 from netsim.scenario.schema.attachments import get_aliases
 from netsim.scenario.schema.root import Scenario
 
@@ -48,6 +53,8 @@ DOCKER_API_CLIENT_IMAGE_KEYWORDS = (
 MIN_VIPS_FOR_SLOW_LOAD_BALANCER_SETUP = 30
 #: From this number of tasks on, a swarm's state counts as large. The figure is an assumption.
 MIN_TASKS_FOR_LARGE_SWARM = 1000
+#: From this number of nodes on, their gossip with the managers matters. It is an assumption too.
+MIN_NODES_FOR_LARGE_SWARM = 100
 
 
 def _has_docker_api_client(model: Model) -> bool:
@@ -65,6 +72,13 @@ def _has_routing_mesh_port(model: Model) -> bool:
 def _has_task_stops_behind_routing_mesh(model: Model) -> bool:
     stops = (op.verb in GRACEFUL_STOP_OPERATIONS for op in model.scenario.operations)
     return _has_routing_mesh_port(model) and any(stops)
+
+
+def _has_task_calling_mesh_on_own_node(model: Model) -> bool:
+    return any(
+        reach.kind == "vip" and reach.egress_network == GWBRIDGE_NAME
+        for _, reach in iter_reachability_by_sender_node(model)
+    )
 
 
 def _count_encrypted_overlays(model: Model) -> int:
@@ -151,6 +165,8 @@ USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
     ),
     "networks that share a parent": _has_shared_macvlan_parent,
     "the routing mesh": _has_routing_mesh_port,
+    "the mesh at the own node": _has_task_calling_mesh_on_own_node,
+    "the mesh at localhost": lambda model: bool(list_localhost_mesh_workloads(model.scenario)),
     "encrypted overlays": lambda model: _count_encrypted_overlays(model) > 0,
     "several encrypted overlays": lambda model: _count_encrypted_overlays(model) > 1,
     "user-defined bridges": _has_user_defined_bridge,
@@ -169,6 +185,7 @@ USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
         for service in model.scenario.services.values()
         for network in service.networks
     ),
+    "many nodes": lambda model: len(model.nodes) >= MIN_NODES_FOR_LARGE_SWARM,
     "many tasks": lambda model: len(model.tasks) >= MIN_TASKS_FOR_LARGE_SWARM,
 }
 
@@ -197,22 +214,38 @@ def list_docker_bug_findings(model: Model) -> Iterator[Finding]:
     """Yield a finding for each known Docker Engine bug that can affect the scenario.
 
     Bugs that drop traffic, such as an incompatibility between two releases, are left out. They are
-    simulated, and reported as blocked traffic.
+    simulated, and reported as blocked traffic. The default release is only a guess about the
+    swarm, so its bugs are reported only if the scenario names it. A release whose bugs are unknown,
+    because it is too new, gets a note.
     """
     scenario = model.scenario
-    releases = {scenario.release(group): group for group in scenario.nodes}
+    releases = {
+        scenario.release(group): group
+        for group, spec in scenario.nodes.items()
+        if spec.engine or scenario.swarm.engine or scenario.release(group) != get_default_release()
+    }
+    for release in filter(is_newer_than_known, releases):
+        yield make_finding(
+            FINDING_NEWER_ENGINE,
+            _locate_release(scenario, releases[release]),
+            message("docker_release.newer", release=release, newest=get_newest_known_release()),
+        )
     for defect in load_engine_defects():
         fixes = {each: fixed for each in releases if (fixed := defect.find_release_with_fix(each))}
         if fixes and not defect.drops and USAGE_CHECK_BY_DOCKER_FEATURE[defect.condition](model):
             group = releases[next(iter(fixes))]
-            path = ("nodes", group) if scenario.nodes[group].engine else ("swarm",)
             upgrades = (find_safe_upgrade(release, fixed) for release, fixed in fixes.items())
             yield make_finding(
                 defect.code,
-                scenario.get_location((*path, "engine")),
+                _locate_release(scenario, group),
                 message("docker_release.defect", releases=list(fixes), effect=defect.effect),
                 message("docker_release.fix", fixed=max(upgrades, key=get_release_sort_key)),
             )
+
+
+def _locate_release(scenario: Scenario, group: str) -> tuple[str, int, int]:
+    section = ("nodes", group) if scenario.nodes[group].engine else ("swarm",)
+    return scenario.get_location((*section, "engine"))
 
 
 def list_failures_during_upgrade(before: DockerSetup, after: DockerSetup) -> Iterator[Message]:
@@ -221,7 +254,9 @@ def list_failures_during_upgrade(before: DockerSetup, after: DockerSetup) -> Ite
     Such a bug needs some nodes on the releases in `before` and others on those in `after`. A bug
     that also occurs before or after the upgrade is left out, because those simulations show it.
     """
-    old, new = (sorted({*side.releases.values()}) for side in (before, after))
+    old, new = (
+        sorted({*side.releases.values()}, key=get_release_sort_key) for side in (before, after)
+    )
     for defect in load_engine_defects():
         if (
             defect.code in before.relevant_differences
@@ -246,11 +281,12 @@ def list_docker_release_assumptions(scenario: Scenario) -> Iterator[Message]:
     releases = {group: scenario.release(group) for group in scenario.nodes}
     yield message("modeling.docker_release", releases=_describe_value_by_node_group(releases))
     measured = load_benchmarked_engine_versions()
-    if unmeasured := sorted(set(releases.values()) - {*measured, *measured.values()}):
+    known = {release for release in releases.values() if not is_newer_than_known(release)}
+    if unmeasured := known - {*measured, *measured.values()}:
         yield message(
             "modeling.unmeasured_release",
-            releases=unmeasured,
-            measured=[release for release in measured if release != "next"],
+            releases=sorted(unmeasured, key=get_release_sort_key),
+            measured=list(measured),
         )
 
 
@@ -308,7 +344,7 @@ def list_bugs_fixed_in_later_releases(docker: DockerSetup) -> Iterator[Message]:
                 subject=behavior.subject,
                 release=affected[0],
                 current=behavior.get_behavior_in_release(affected[0]).text,
-                fixed_in=None if fix.since == list_releases()[-1] else fix.since,
+                fixed_in=fix.since,
                 fixed=fix.text,
             )
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from functools import cache
 from typing import Any, NamedTuple
@@ -12,6 +13,7 @@ from netsim.scenario.problems import suggest_valid_names
 
 #: Sorts after every real version part. A version without a patch level means its latest patch.
 _LATEST_PATCH_SENTINEL = 10**6
+_RELEASE_PATTERN = re.compile(r"([0-9]{1,4}\.[0-9]{1,4})(\.[0-9]{1,4})?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +111,7 @@ def load_benchmarked_engine_versions() -> dict[str, str]:
 
 def get_default_release() -> str:
     """Return the default Docker Engine version: the newest release for which measurements exist."""
-    return [name for name in load_benchmarked_engine_versions() if name != list_releases()[-1]][-1]
+    return list(load_benchmarked_engine_versions())[-1]
 
 
 def get_engine_behavior_value(name: str, release: str) -> Any:
@@ -121,50 +123,40 @@ def get_engine_behavior_value(name: str, release: str) -> Any:
     return load_engine_behaviors()[name].get_behavior_in_release(release).value
 
 
-def convert_float_to_release_string(value: Any) -> Any:
-    """Convert a version that YAML read as a float back to a string, so that 20.1 is "20.10"."""
-    return {"20.1": "20.10"}.get(str(value), str(value)) if isinstance(value, float) else value
+def get_newest_known_release() -> str:
+    """Return the newest release series in `data/engines.yaml`."""
+    return list_releases()[-2]
 
 
-def convert_float_releases_at_path(path: str, value: Any) -> Any:
-    """Convert Docker Engine versions that YAML read as floats back to strings.
+def is_newer_than_known(release: str) -> bool:
+    """Return whether a version is beyond the known series, and so behaves like the newest one."""
+    return get_release_sort_key(release) > get_release_sort_key(get_newest_known_release())
 
-    The value, which can be a list, is converted only if its key path ends in `engine`.
-    """
-    if path.rpartition(".")[2] != "engine":
-        return value
-    return (
-        [convert_float_to_release_string(item) for item in value]
-        if isinstance(value, list)
-        else convert_float_to_release_string(value)
-    )
+
+def is_valid_release(text: str) -> bool:
+    """Return whether the text is `next`, or a version of a known or a newer release series."""
+    if match := _RELEASE_PATTERN.fullmatch(text):
+        return match[1] in list_releases() or is_newer_than_known(text)
+    return text in list_releases()
 
 
 def parse_release(value: Any) -> str:
-    """Validate a Docker Engine version such as `"29.7"` or `29.1.4` and return it as a string.
+    """Validate a Docker Engine version such as `"29.10"` or `"29.1.4"` and return it.
 
     Raises:
-        UnitError: The version is malformed or its release series is not known.
+        UnitError: The version is malformed, too old, or of a series that never existed.
     """
     known = list_releases()
     expected = (
-        f"a Docker Engine version from {known[0]} to {known[-2]} "
+        f"a Docker Engine version such as {get_newest_known_release()}, from {known[0]} on "
         f'(or "{known[-1]}" for the development branch)'
     )
-    value = str(value) if type(value) is int else convert_float_to_release_string(value)
+    value = str(value) if type(value) is int else value
     if not isinstance(value, str):
         raise UnitError("WRONG_TYPE", expected)
-    series, patch = ".".join(value.split(".")[:2]), value.split(".")[2:]
-    if (
-        series not in known
-        or len(patch) > 1
-        or not all(part.isascii() and part.isdigit() for part in patch)
-    ):
-        raise UnitError(
-            "BAD_VALUE",
-            expected,
-            help=_suggest_known_release(value) or suggest_valid_names(series, known),
-        )
+    if not is_valid_release(value):
+        help = _suggest_known_release(value) or suggest_valid_names(value, known)
+        raise UnitError("BAD_VALUE", expected, help)
     return value
 
 
@@ -184,8 +176,9 @@ def _suggest_known_release(value: str) -> str | None:
 def get_release_sort_key(
     release: str, default_patch: int = _LATEST_PATCH_SENTINEL
 ) -> tuple[int, ...]:
-    """Return a key that sorts releases by age. By default, `29.1` comes after every `29.1.N`."""
-    if release == list_releases()[-1]:
-        return (_LATEST_PATCH_SENTINEL,)
-    parts = tuple(int(part) for part in release.split("."))
-    return parts if len(parts) == 3 else (*parts, default_patch)
+    """Return a key that sorts versions by age. By default, `29.1` comes after every `29.1.N`.
+
+    Text without a number, such as `next`, comes last.
+    """
+    parts = [int(part) for part in re.findall(r"[0-9]{1,9}", release)]
+    return (*parts, *(_LATEST_PATCH_SENTINEL, 0, default_patch)[len(parts) :])

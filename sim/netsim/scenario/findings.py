@@ -20,6 +20,8 @@ from netsim.scenario.yaml_tree import YamlNode
 
 #: Ordered from worst to best.
 Severity = Literal["error", "warning", "note"]
+#: The only note that short reports and sweeps show, because it qualifies every figure.
+FINDING_NEWER_ENGINE = "newer-engine"
 #: Where a finding comes from. Exceeding a `limit` makes requests or tasks fail. A `risk` needs a
 #: fault, an update or more load to do harm. A `known_issue` is a defect that a run does not show.
 FindingGroup = Literal[

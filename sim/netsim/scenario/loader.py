@@ -16,7 +16,6 @@ from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.call_graph import resolve_node_port_targets
 from netsim.scenario.clients import find_ineffective_schedulers, find_misleading_client_defaults
 from netsim.scenario.default_network import attach_default_network
-from netsim.scenario.engine_versions import convert_float_to_release_string
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.guesses import list_guesses
@@ -51,6 +50,7 @@ from netsim.scenario.validation.partial import (
 )
 from netsim.scenario.validation.schema_errors import translate_schema_errors
 from netsim.scenario.validation.validate import validate_scenario
+from netsim.scenario.version_text import keep_version_text
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, decode_text, parse_yaml
 
 MAX_REPORTED_PROBLEMS = 100
@@ -144,7 +144,7 @@ def parse_scenario(
     scope = confine(scope, ("nodes", "*", "profile"), ("load", "*", "rate"))
     csv_text, speeds = inline_csv_rates(tree, scope, problems)
     replace_hostnames_with_node_names(tree)
-    _restore_version_strings(tree)
+    tree = keep_version_text(tree)
 
     scenario = _build_scenario(tree, driver_checks, problems)
     if scenario is None or problems:
@@ -242,18 +242,6 @@ def add_event(
     extended._tree = tree
     extended._sha256 = hashlib.sha256(f"{scenario.sha256}\n{key}: {text}".encode()).hexdigest()
     return extended
-
-
-def _restore_version_strings(tree: YamlNode) -> None:
-    """Convert kernel and Docker Engine versions that YAML parsed as numbers back to strings.
-
-    As numbers, the versions 5.10 and 5.1 could not be told apart.
-    """
-    for _, kernel in tree.find_all("nodes", "*", "kernel"):
-        if kernel.text and isinstance(kernel.value, int | float):
-            kernel.value = kernel.text
-    for _, engine in (*tree.find_all("swarm", "engine"), *tree.find_all("nodes", "*", "engine")):
-        engine.value = convert_float_to_release_string(engine.value)
 
 
 def _build_scenario(

@@ -9,6 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.core.messages import message
+from netsim.scenario.engine_versions import (
+    get_engine_behavior_value,
+)
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.schema.load import needs_default_session_client
 from netsim.scenario.schema.root import Scenario
@@ -34,19 +37,29 @@ def find_unmodeled_features(scenario: Scenario) -> Iterator[Finding]:
                 owner=name,
             )
             yield make_finding("kernel-setting", scenario.get_location(path), detail)
-    mesh_addresses = {
-        Target(LOCALHOST, port.published)
-        for service in scenario.services.values()
-        for port in service.ports
-        if port.mode == "ingress"
-    }
-    for name, workload in scenario.load.items():
-        if workload.to in mesh_addresses:
-            detail = message("not_modeled.localhost", workload=name, address=workload.to.label)
-            yield make_finding("ipv6", scenario.get_location(("load", name, "to")), detail)
+    releases = {scenario.release(group) for group in scenario.nodes}
+    for name in list_localhost_mesh_workloads(scenario):
+        detail = message(
+            "not_modeled.localhost",
+            workload=name,
+            address=scenario.load[name].to.label,
+            is_answered=all(get_engine_behavior_value("mesh_answers_ipv6", x) for x in releases),
+        )
+        yield make_finding("ipv6", scenario.get_location(("load", name, "to")), detail)
     for name, written in (
         (scenario.to_input_data() or {})["load"] if scenario.sessions else {}
     ).items():
         if needs_default_session_client(written):
             detail = message("sessions.assumed_client", workload=name)
             yield make_finding("session-client", scenario.get_location(("load", name)), detail)
+
+
+def list_localhost_mesh_workloads(scenario: Scenario) -> list[str]:
+    """Return the names of the workloads that connect to a routing mesh port at `localhost`."""
+    mesh_addresses = {
+        Target(LOCALHOST, port.published)
+        for service in scenario.services.values()
+        for port in service.ports
+        if port.mode == "ingress"
+    }
+    return [name for name, workload in scenario.load.items() if workload.to in mesh_addresses]

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.core.units import UnitError, parse_events_per_second
-from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.problems import Problem
+from netsim.scenario.version_text import convert_float_versions
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +19,7 @@ class Overrides:
     """Changes to apply to a scenario file as it is loaded.
 
     A value is a number, a boolean, a list, a mapping or a string of YAML. None removes the key.
+    Give a version as a string: a float that could be two versions, such as 29.10, is an error.
 
     Attributes:
         set: New values by key path, as with `--set`. The path must exist in the file or the schema.
@@ -116,7 +117,10 @@ def _convert_override_values_to_yaml(
     texts = {}
     for path, value in values.items():
         try:
-            texts[path] = to_yaml_text(convert_float_releases_at_path(path, value))
+            texts[path] = to_yaml_text(convert_float_versions(value, path))
+        except UnitError as error:
+            text = f"expected {error.expected}, got an ambiguous float"
+            problems.append(Problem(f"{option} {path}", 0, 0, error.code, path, text, error.help))
         except (TypeError, ValueError) as error:
             text = f"expected a string, number, boolean, list or mapping, got {error}"
             problems.append(Problem(f"{option} {path}", 0, 0, "WRONG_TYPE", path, text))

@@ -50,7 +50,7 @@ def test_all_docker_releases_give_the_same_scenario(tmp_path: Path) -> None:
         folder = tmp_path / version
         folder.mkdir()
         scenario = import_live(folder, load_api_recording(version))
-        assert scenario.pop("swarm")["engine"] == version.rpartition(".")[0]
+        assert scenario.pop("swarm")["engine"] == version
         costs = [
             scenario["services"][name].pop("work")["cpu"]["exponential"]["mean"]
             for name in ("api", "web")
@@ -115,6 +115,18 @@ def test_kernel_version_of_queried_daemon_is_imported(tmp_path: Path) -> None:
     nodes = netsim.load(tmp_path / "shop.yaml").nodes
     kernels = {host: group.kernel for group in nodes.values() for host in group.hostnames}
     assert [kernels[name] for name in workers[:2]] == ["5.10", "6.1"]
+
+
+@pytest.mark.parametrize(
+    ("reported", "release"),
+    [("29.10.1", "29.10.1"), ("29.1.3+dfsg1", "29.1.3"), ("99.0.0-rc.1", "99.0.0")],
+)
+def test_engine_version_is_imported_with_its_patch_level(
+    tmp_path: Path, reported: str, release: str
+) -> None:
+    text = json.dumps(load_api_recording("29.7.2")).replace("29.7.2", reported)
+    import_live(tmp_path, json.loads(text))
+    assert netsim.load(tmp_path / "shop.yaml").release() == release
 
 
 def test_no_secret_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

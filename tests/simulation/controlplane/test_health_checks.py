@@ -123,3 +123,19 @@ def test_replacing_unhealthy_task_loses_no_requests(tmp_path: Path) -> None:
     assert failed_request_times_s(result.workloads["users"].log) == []
     assert len(event_times_s(result, "unhealthy")) == 1
     assert result.failovers[0]["replaced_s"] is not None
+
+
+def test_start_period_cuts_the_start_interval_short_from_29_8_on() -> None:
+    """The first check moves from 30 s to 2 s after the start (moby/moby#52317)."""
+    spec = (
+        "services: {web: {healthcheck: {start_period: 2s, start_interval: 30s}}}\n"
+        "faults: [{at: 1s, kill_task: web.1}]\n"
+    )
+    texts = (
+        scenario_yaml(f"{spec}swarm: {{engine: {x}}}", duration="60s") for x in ("29.7", "29.8")
+    )
+
+    old_s, new_s = (sample_milestone(text, "replaced_s", 1)[0] for text in texts)
+
+    # The leader batches status updates, which takes a fraction of a second.
+    assert old_s - new_s == pytest.approx(28, abs=0.5)

@@ -3,6 +3,8 @@
 A constraint consists of varied paths, numbers with optional units, `+ - * /`, comparisons, `and`,
 `or`, `not` and parentheses. Quantities are compared in their base units. The syntax tree is checked
 against an allow-list and interpreted here, so a sweep file cannot run code.
+
+Versions are compared by age. A number then stands for a whole series, so 29.10.1 equals 29.10.
 """
 
 from __future__ import annotations
@@ -15,6 +17,8 @@ from typing import Any
 
 from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.core.errors import NetsimError
+from netsim.scenario.engine_versions import get_release_sort_key
+from netsim.scenario.version_text import is_version_path
 
 _OPERATOR_BY_AST_NODE: dict[type[ast.AST], Callable[..., Any]] = {
     ast.Add: operator.add,
@@ -72,10 +76,9 @@ class SweepConstraint:
             # The padding keeps the columns in error messages correct.
             pattern = rf"(?<![\w.-]){re.escape(path)}(?![\w.-])"
             expression = re.sub(pattern, variable.ljust(len(path)), expression)
+        self._expression = _QUANTITY_PATTERN.sub(self._strip_unit, expression)
         try:
-            self._tree = ast.parse(
-                _QUANTITY_PATTERN.sub(self._strip_unit, expression), mode="eval"
-            ).body
+            self._tree = ast.parse(self._expression, mode="eval").body
         except SyntaxError as error:
             # The offset is 0 if the text ends too early.
             column = min(error.offset or len(text) + 1, len(text) + 1)
@@ -121,6 +124,28 @@ class SweepConstraint:
             )
         for child in ast.iter_child_nodes(node):
             self._check_syntax_is_allowed(child)
+        operands = _list_operands(node)
+        if any(map(self._is_version, operands)) and not (
+            isinstance(node, ast.Compare)
+            and all(self._is_version(x) or isinstance(x, ast.Constant) for x in operands)
+        ):
+            text = "a version can only be compared with another one, such as 29.10"
+            raise ConstraintError(text, operands[0].col_offset + 1)
+
+    def _is_version(self, node: ast.AST) -> bool:
+        return isinstance(node, ast.Name) and is_version_path(self._path_by_variable[node.id])
+
+    def _evaluate_operands(self, nodes: list[ast.expr], values: Mapping[str, str]) -> list[Any]:
+        if not any(map(self._is_version, nodes)):
+            return [self._evaluate(node, values) for node in nodes]
+        texts = [
+            values[self._path_by_variable[node.id]]
+            if isinstance(node, ast.Name)
+            else str(ast.get_source_segment(self._expression, node))
+            for node in nodes
+        ]
+        part_count = 3 if all(map(self._is_version, nodes)) else 2
+        return [get_release_sort_key(text)[:part_count] for text in texts]
 
     def _evaluate(self, node: ast.AST, values: Mapping[str, str]) -> Any:
         if isinstance(node, ast.Constant):
@@ -129,11 +154,7 @@ class SweepConstraint:
             text = values[self._path_by_variable[node.id]]
             number = to_base_unit(text)
             return text if number is None else number
-        operands = [
-            self._evaluate(child, values)
-            for child in ast.iter_child_nodes(node)
-            if isinstance(child, ast.expr)
-        ]
+        operands = self._evaluate_operands(_list_operands(node), values)
         if isinstance(node, ast.Compare):
             return all(
                 _OPERATOR_BY_AST_NODE[type(op)](left, right)
@@ -142,3 +163,7 @@ class SweepConstraint:
         assert isinstance(node, (ast.BoolOp, ast.UnaryOp, ast.BinOp))
         apply = _OPERATOR_BY_AST_NODE[type(node.op)]
         return apply(operands) if isinstance(node, ast.BoolOp) else apply(*operands)
+
+
+def _list_operands(node: ast.AST) -> list[ast.expr]:
+    return [child for child in ast.iter_child_nodes(node) if isinstance(child, ast.expr)]

@@ -7,6 +7,7 @@ from collections import defaultdict
 from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.analysis.sweep.result import PRICE_METRIC, VARIANT_PARAMETER, SweepData, SweepPoint
 from netsim.analysis.sweep.spec import ADD_PREFIX
+from netsim.scenario.version_text import is_version_path
 
 #: Workload keys that set the demand. All other keys are choices, like the node count.
 LOAD_DEFINING_WORKLOAD_KEYS = (
@@ -46,7 +47,7 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
     costs, points_by_load = {}, defaultdict(list)
     for point in sweep.simulated_points:
         cost = point.get_number(PRICE_METRIC)
-        if cost is None and len(choice_paths) == 1:
+        if cost is None and len(choice_paths) == 1 and not is_version_path(choice_paths[0]):
             cost = to_base_unit(point.values[choice_paths[0]])
         if cost is None:
             return []

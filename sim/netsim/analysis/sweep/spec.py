@@ -21,7 +21,6 @@ from netsim.analysis.sweep.axes import (
 )
 from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
 from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER
-from netsim.scenario.engine_versions import convert_float_releases_at_path
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.key_paths import select_override_path_problems
 from netsim.scenario.named_files import check_named_files
@@ -35,6 +34,7 @@ from netsim.scenario.problems import (
     shorten_text,
     suggest_valid_names,
 )
+from netsim.scenario.version_text import is_version_path, keep_version_text
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
 #: A path that starts with this creates an entry, as `--add` does.
@@ -120,7 +120,7 @@ def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:
     """
     file = os.fspath(path)
     problems: list[Problem] = []
-    tree = parse_yaml(read_text(file, COMMAND_LINE), file, problems)
+    tree = keep_version_text(parse_yaml(read_text(file, COMMAND_LINE), file, problems))
     scope = FileScope(os.path.dirname(file))
     if refused := list(check_named_files(tree, scope, ("sweep", "scenario"))):
         raise ScenarioError([*problems, *refused])
@@ -225,7 +225,9 @@ class _SweepReader:
         axes = {}
         for path, values in varied.items():
             try:
-                axes[path] = parse_axis(convert_float_releases_at_path(path, values))
+                if is_version_path(path) and isinstance(values, dict):
+                    raise AxisError("versions cannot be a range", "list them, as in [29.9, 29.10]")
+                axes[path] = parse_axis(values)
             except AxisError as error:
                 self._report_problem(("vary", path), "BAD_VALUE", str(error), error.help)
         return axes
@@ -243,10 +245,7 @@ class _SweepReader:
                 text = f"expected scenario paths with a value each, got {format_yaml_value(values)}"
                 self._report_problem(("variants", name), "WRONG_TYPE", text, help)
                 continue
-            variants[name] = {
-                path: to_yaml_text(convert_float_releases_at_path(path, value))
-                for path, value in (values or {}).items()
-            }
+            variants[name] = {path: to_yaml_text(value) for path, value in (values or {}).items()}
             for path in variants[name].keys() & axes.keys():
                 text = 'this path is also under "vary", which would replace its value'
                 where = ("variants", name, path)

@@ -18,6 +18,8 @@ from netsim.analysis.sweep.result import (
     SweepPoint,
 )
 from netsim.core.grouping import group_by_key
+from netsim.scenario.engine_versions import get_release_sort_key
+from netsim.scenario.version_text import is_version_path
 
 P99_METRIC_SUFFIX = ".latency.p99"
 _HEADLINE_METRIC_SUFFIXES = (P99_METRIC_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
@@ -121,8 +123,10 @@ def list_headline_metric_names(sweep: SweepData) -> list[str]:
     return [name for suffix in _HEADLINE_METRIC_SUFFIXES for name in names if name.endswith(suffix)]
 
 
-def _sort_distinct(values: Iterable[str]) -> list[str]:
-    """Sort distinct values: quantities by magnitude, then other text in its order."""
+def _sort_distinct(path: str, values: Iterable[str]) -> list[str]:
+    """Sort distinct values: versions by age, quantities by magnitude, other text as it is."""
+    if is_version_path(path):
+        return sorted(dict.fromkeys(values), key=get_release_sort_key)
     return sorted(
         dict.fromkeys(values),
         key=lambda text: (to_base_unit(text) is None, to_base_unit(text) or 0.0),
@@ -192,7 +196,7 @@ def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:
     """
     points, metrics = sweep.simulated_points, list_headline_metric_names(sweep)
     values = {
-        path: _sort_distinct(point.values[path] for point in points)
+        path: _sort_distinct(path, (point.values[path] for point in points))
         for path in sweep.changing_parameters
     }
     if len(values) < 2 or not metrics:

@@ -23,6 +23,7 @@ from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
+from netsim.scenario.findings import FINDING_NEWER_ENGINE
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import RESULT_FIELD_BY_FAILOVER_METRIC
 
@@ -70,7 +71,11 @@ def simulate_point(point: SweepPoint, scenario: Scenario, settings: PointSetting
         thresholds={each.text: each.status for each in result.thresholds},
         unmet=tuple(each for each in result.thresholds if each.status != "pass"),
         sustained=not any(each.implicit and each.status == "fail" for each in result.thresholds),
-        findings=tuple(each for each in result.findings if each.severity != "note"),
+        findings=tuple(
+            each
+            for each in result.findings
+            if each.severity != "note" or each.code == FINDING_NEWER_ENGINE
+        ),
         metrics=_collect_metrics(model, result),
     )
 

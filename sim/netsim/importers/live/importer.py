@@ -18,7 +18,6 @@ from netsim.importers.live.load import apply_recorded_load, find_recorded_load
 from netsim.importers.live.nodes import (
     build_node_groups,
     find_most_common_engine_release,
-    is_known_engine_release,
     list_tasks_by_node,
 )
 from netsim.importers.live.recording import SwarmRecording
@@ -27,6 +26,7 @@ from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX
+from netsim.scenario.engine_versions import is_valid_release
 
 
 @dataclass(slots=True)
@@ -76,7 +76,7 @@ def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
     plain.findings = [finding for finding in plain.findings if finding.code != "missing-node-label"]
     draft.header_comment_sentences[:0] = remarks
     engine = find_most_common_engine_release(swarm)
-    if is_known_engine_release(engine):
+    if is_valid_release(engine):
         draft.swarm = {"engine": engine}
     else:
         draft.header_comment_sentences.append(

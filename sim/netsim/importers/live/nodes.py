@@ -9,7 +9,7 @@ from itertools import count
 
 from netsim.core.units import UnitError, format_memory
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
-from netsim.scenario.engine_versions import list_releases
+from netsim.scenario.engine_versions import get_release_sort_key, is_valid_release
 from netsim.scenario.schema.nodes import parse_kernel_version
 
 
@@ -40,7 +40,7 @@ def build_node_groups(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]
             node.role,
             node.cores,
             node.memory_bytes,
-            shorten_version_to_release(node.engine),
+            get_engine_version(node),
             get_kernel_version(node),
             labels,
         )
@@ -64,7 +64,7 @@ def build_node_groups(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]
             settings["labels"] = labels_here
         if given:
             settings["engine_labels"] = dict(given)  # type: ignore[call-overload]
-        if engine != newest and is_known_engine_release(str(engine)):
+        if engine != newest and is_valid_release(str(engine)):
             settings["engine"] = engine
         by_name[name] = settings
     return by_name, remarks
@@ -91,9 +91,9 @@ def list_tasks_by_node(swarm: RecordedSwarm, names: Mapping[str, str]) -> dict[s
     return tasks if len(tasks) > 1 and any(tasks.values()) else {}
 
 
-def shorten_version_to_release(version: str) -> str:
-    """Shorten a version such as 29.7.2 to its release, 29.7."""
-    return ".".join(version.split(".")[:2])
+def get_engine_version(node: RecordedNode) -> str:
+    """Return a node's Docker Engine version, such as 29.10.1, without a suffix such as +dfsg1."""
+    return re.split(r"[-+~]", node.engine)[0]
 
 
 def get_kernel_version(node: RecordedNode) -> str:
@@ -106,15 +106,9 @@ def get_kernel_version(node: RecordedNode) -> str:
 
 def find_most_common_engine_release(swarm: RecordedSwarm) -> str:
     """Return the Docker Engine release that most nodes run."""
-    releases = sorted(
-        shorten_version_to_release(node.engine) for node in swarm.nodes if node.state == "ready"
-    )
+    releases = [get_engine_version(node) for node in swarm.nodes if node.state == "ready"]
+    releases.sort(key=get_release_sort_key)
     return max(releases, key=releases.count, default="")
-
-
-def is_known_engine_release(engine: str) -> bool:
-    """Return whether netsim has data for a Docker Engine release."""
-    return engine in list_releases()
 
 
 def _format_letter_suffix(number: int) -> str:

@@ -33,6 +33,7 @@ from netsim.scenario.problems import (
     suggest_valid_names,
 )
 from netsim.scenario.schema.sysctls import shorten_sysctl_names
+from netsim.scenario.version_text import keep_version_text
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml, read_text
 
 PS_PER_TIME_UNIT = {"ps": 1, "ns": 1000, "us": 10**6, "ms": 10**9, "s": 10**12}
@@ -192,7 +193,8 @@ def make_zero_cost_profile() -> HostProfile:
 
 def _parse_profile(text: str, file: str, scale: CpuScaling | None = None) -> HostProfile:
     problems: list[Problem] = []
-    profile = _ProfileParser(file, parse_yaml(text, file, problems), problems).parse_profile(scale)
+    tree = keep_version_text(parse_yaml(text, file, problems))
+    profile = _ProfileParser(file, tree, problems).parse_profile(scale)
     if problems:
         raise ScenarioError(problems)
     return profile
@@ -306,12 +308,9 @@ class _ProfileParser:
         return values
 
     def parse_kernel_version_setting(self, value: object) -> KernelVersion:
-        """Read the kernel version from the source text, because YAML parses 5.10 as 5.1."""
-        kernel = self.tree.get_child("kernel")
-        node = None if kernel is None else kernel.get_child("version")
-        text = str(value) if isinstance(value, str) or node is None or not node.text else node.text
+        text = str(value)
         path, (low, high) = ("kernel", "version"), VALID_RANGE_BY_KERNEL_SETTING["version"]
-        if isinstance(value, bool) or not KERNEL_VERSION_PATTERN.fullmatch(text):
+        if not KERNEL_VERSION_PATTERN.fullmatch(text):
             self.report_mismatch(path, "BAD_VALUE", "a version such as 6.1 or 6.1.46", value)
             return KernelVersion(low)
         if not low <= parse_kernel_version(KernelVersion(text))[0] <= high:

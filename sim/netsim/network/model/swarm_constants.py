@@ -134,6 +134,8 @@ class DockerdBehavior:
             at once.
         closes_connections_at_stop: Whether a task's routing mesh connections close as soon as it
             starts to stop.
+        checks_at_end_of_start_period: Whether the end of the start period cuts a start interval
+            short.
     """
 
     container_start_cpu_ps: int
@@ -142,6 +144,7 @@ class DockerdBehavior:
     supports_healthcheck_start_interval: bool
     keeps_networkdb_entries_of_failed_nodes: bool
     closes_connections_at_stop: bool
+    checks_at_end_of_start_period: bool
 
 
 @cache
@@ -151,7 +154,7 @@ def get_dockerd_behavior(engine_version: str) -> DockerdBehavior:
         round(get_engine_behavior_value(f"{name}_work_s", engine_version) * PS_PER_S)
         for name in ("start", "network", "service")
     ]
-    flags = ("start_interval", "remembers_failed", "cuts_at_stop")
+    flags = ("start_interval", "remembers_failed", "cuts_at_stop", "checks_at_end_of_start_period")
     return DockerdBehavior(
         *work, *(bool(get_engine_behavior_value(name, engine_version)) for name in flags)
     )

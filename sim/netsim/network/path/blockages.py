@@ -169,8 +169,8 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
         networks = list_networks_by_traffic_kind(model, traffic)
         text = message(
             "docker_release.mixed",
-            affected=sorted({releases[group] for group in fixes}),
-            others=sorted(others),
+            affected=sorted({releases[group] for group in fixes}, key=get_release_sort_key),
+            others=sorted(others, key=get_release_sort_key),
             networks=networks,
         )
         target = max((*fixes.values(), *others), key=get_release_sort_key)

@@ -16,6 +16,7 @@ from netsim.report.html.page import render_page
 from netsim.report.html.sweep_bars import MAX_COMPARED_POINTS, compare_points
 from netsim.report.text import sweep as wording
 from netsim.report.text.sweep_labels import SweepLabels
+from netsim.scenario.version_text import is_version_path
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
@@ -182,7 +183,7 @@ def _build_scatter_plot(sweep: SweepData, metric: str, path: str, labels: SweepL
     texts, ys = [p.values[path] for p in points], [p.get_number(metric) for p in points]
     quantities = [each for each in map(split_quantity, texts) if each]
     units = {unit for _, unit in quantities}
-    is_numeric = len(quantities) == len(texts) and len(units) == 1
+    is_numeric = len(quantities) == len(texts) and len(units) == 1 and not is_version_path(path)
     figure = charts.create_figure(
         240,
         xaxis={"ticksuffix": escape_label(units.pop())} if is_numeric else {"type": "category"},

@@ -4,9 +4,10 @@ by_group: >-
   {% for value, groups in values %}{{ value }} ({{ groups | join(", ") }}){{ " and " if not loop.last }}{% endfor %}
 difference: "{{ subject }} {{ new }} (with {{ old_releases }}: {{ old }})"
 no_difference: No known difference in behavior between these releases affects this scenario.
+newer: Docker Engine {{ release }} is simulated as {{ newest }}, the newest release that netsim knows.
 fixed_later: >-
   With Docker {{ release }}, {{ subject }} {{ current }}.
-  {{ "From Docker " ~ fixed_in ~ " on" if fixed_in else "In later Docker releases" }}, they {{ fixed }}.
+  From Docker {{ fixed_in }} on, they {{ fixed }}.
 
 # Known defects. The effects come from data/engine_defects.yaml.
 defect: "With Docker Engine {{ releases | listed }}, {{ effect }}."

@@ -56,7 +56,7 @@ host_profile: >-
 docker_release: The nodes run Docker Engine {{ releases }}.
 unmeasured_release: >-
   Docker Engine {{ releases | listed }} has not been measured for netsim. Its behavior is taken from its source
-  code, and its timings from the nearest earlier measured release ({{ measured | join(", ") }}).
+  code and release notes, and its timings from the nearest earlier measured release ({{ measured | join(", ") }}).
 keepalive_time: >-
   The tcp_keepalive_time of {{ groups | listed }} is not simulated, because it affects only sockets that
   enable keepalive. Set it in the `sysctls` of such a service, or give its clients `connection.keepalive`.

@@ -33,7 +33,8 @@ proxy_file: >-
   {{ service }}.{% endif %} Its timeouts, retries, health checks and limits are not simulated.
 localhost: >-
   {{ workload }} connects to {{ address }}, and only IPv4 is simulated. A client that resolves
-  localhost to the IPv6 address ::1 gets no answer from the routing mesh.
+  localhost to the IPv6 address ::1
+  {{ "also passes Docker's userland proxy" if is_answered else "gets no answer from the routing mesh" }}.
 cluster_store: >-
   {% if kind == "zookeeper" %}Docker Engine 17.05 to 20.10 cannot reliably run containers on overlay
   networks with ZooKeeper. {% elif kind == "etcd" %}etcd needs --enable-v2, and while it has no

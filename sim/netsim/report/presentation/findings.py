@@ -9,7 +9,7 @@ from netsim.core.formatting import join_with_conjunction
 from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
 from netsim.report.presentation.view import FindingRow
-from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
+from netsim.scenario.findings import FINDING_NEWER_ENGINE, FINDING_REFUSED_BY_DOCKER, Finding
 
 #: The one-line summary of what is not modeled names at most this many kinds of settings.
 MAX_NOT_MODELED_KINDS = 3
@@ -56,6 +56,8 @@ def _is_prominent(finding: Finding) -> bool:
     stack or scenario file are. Notes, other warnings and individual reasons why Docker would refuse
     the stack are not. A separate finding summarizes those reasons.
     """
+    if finding.code == FINDING_NEWER_ENGINE:
+        return True
     if finding.severity == "note" or finding.code == FINDING_REFUSED_BY_DOCKER:
         return False
     return (

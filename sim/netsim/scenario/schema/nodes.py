@@ -8,7 +8,12 @@ from pydantic import BeforeValidator, Field
 from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_MS, PS_PER_S, PS_PER_US
 from netsim.core.units import UnitError, parse_duration, parse_fraction, parse_size
-from netsim.scenario.engine_versions import get_default_release, list_releases, parse_release
+from netsim.scenario.engine_versions import (
+    get_default_release,
+    get_newest_known_release,
+    list_releases,
+    parse_release,
+)
 from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
 from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.external import ResolverSpec
@@ -86,7 +91,7 @@ def _parse_burst_credit_bytes(value: Any) -> int:
     return size_bytes
 
 
-#: A Docker Engine version. YAML reads an unquoted version as a number.
+#: A Docker Engine version. Editors read an unquoted version as a number.
 EngineRelease = Annotated[
     str,
     ValueParser(parse_release, {"type": ["string", "number"], "examples": list(list_releases())}),
@@ -552,6 +557,7 @@ class SwarmSpec(SchemaModel):
     engine: EngineRelease | None = Field(
         default=None,
         description="Docker Engine version, 20.10 or later, or `next` for the development branch. "
+        f"A version after {get_newest_known_release()} is simulated as that one, with a note. "
         f"Default: {get_default_release()}, or 20.10 with `cluster_store`.",
     )
     dispatcher_heartbeat: PositiveDurationPs = Field(

@@ -59,14 +59,15 @@ class HealthMonitor(SwarmComponent):
         task, check = container.task, container.task.spec.enabled_healthcheck
         if check is None or (process := container.process) is None:
             return
-        has_start_interval = self.context.engines[
-            container.node
-        ].supports_healthcheck_start_interval
+        engine = self.context.engines[container.node]
+        has_start_interval = engine.supports_healthcheck_start_interval
         start_ps, failures = self.env.now_ps, 0
         passes_early = not task.spec.readiness_check and task.spec.image.fails_after is None
         while failures < check.retries:
             is_starting = has_start_interval and self.env.now_ps - start_ps < check.start_period
             due_ps = self.env.now_ps + (check.start_interval if is_starting else check.interval)
+            if is_starting and engine.checks_at_end_of_start_period:
+                due_ps = min(due_ps, start_ps + check.start_period)
             while self.env.now_ps < due_ps:
                 if not container.is_alive or task.desired_state > TaskState.RUNNING:
                     return
