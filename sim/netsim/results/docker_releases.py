@@ -28,6 +28,7 @@ from netsim.scenario.engine_versions import (
     is_newer_than_known,
     load_benchmarked_engine_versions,
     load_engine_behaviors,
+    sort_releases,
 )
 from netsim.scenario.findings import FINDING_NEWER_ENGINE, Finding, make_finding
 from netsim.scenario.not_modeled import list_localhost_mesh_workloads
@@ -243,7 +244,7 @@ def list_docker_bug_findings(model: Model) -> Iterator[Finding]:
             )
 
 
-def _locate_release(scenario: Scenario, group: str) -> tuple[str, int, int]:
+def _locate_release(scenario: Scenario, group: str) -> tuple[str, int]:
     section = ("nodes", group) if scenario.nodes[group].engine else ("swarm",)
     return scenario.get_location((*section, "engine"))
 
@@ -254,9 +255,7 @@ def list_failures_during_upgrade(before: DockerSetup, after: DockerSetup) -> Ite
     Such a bug needs some nodes on the releases in `before` and others on those in `after`. A bug
     that also occurs before or after the upgrade is left out, because those simulations show it.
     """
-    old, new = (
-        sorted({*side.releases.values()}, key=get_release_sort_key) for side in (before, after)
-    )
+    old, new = (sort_releases({*side.releases.values()}) for side in (before, after))
     for defect in load_engine_defects():
         if (
             defect.code in before.relevant_differences
@@ -285,7 +284,7 @@ def list_docker_release_assumptions(scenario: Scenario) -> Iterator[Message]:
     if unmeasured := known - {*measured, *measured.values()}:
         yield message(
             "modeling.unmeasured_release",
-            releases=sorted(unmeasured, key=get_release_sort_key),
+            releases=sort_releases(unmeasured),
             measured=list(measured),
         )
 

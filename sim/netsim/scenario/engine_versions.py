@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cache
 from typing import Any, NamedTuple
@@ -182,3 +183,8 @@ def get_release_sort_key(
     """
     parts = [int(part) for part in re.findall(r"[0-9]{1,9}", release)]
     return (*parts, *(_LATEST_PATCH_SENTINEL, 0, default_patch)[len(parts) :])
+
+
+def sort_releases(releases: Iterable[str]) -> list[str]:
+    """Return versions sorted by age, so that 29.9 comes before 29.10."""
+    return sorted(releases, key=get_release_sort_key)

@@ -18,7 +18,7 @@ from netsim.analysis.sweep.result import (
     SweepPoint,
 )
 from netsim.core.grouping import group_by_key
-from netsim.scenario.engine_versions import get_release_sort_key
+from netsim.scenario.engine_versions import sort_releases
 from netsim.scenario.version_text import is_version_path
 
 P99_METRIC_SUFFIX = ".latency.p99"
@@ -126,7 +126,7 @@ def list_headline_metric_names(sweep: SweepData) -> list[str]:
 def _sort_distinct(path: str, values: Iterable[str]) -> list[str]:
     """Sort distinct values: versions by age, quantities by magnitude, other text as it is."""
     if is_version_path(path):
-        return sorted(dict.fromkeys(values), key=get_release_sort_key)
+        return sort_releases(dict.fromkeys(values))
     return sorted(
         dict.fromkeys(values),
         key=lambda text: (to_base_unit(text) is None, to_base_unit(text) or 0.0),

@@ -21,7 +21,7 @@ from netsim.network.path.reachability import Reachability
 from netsim.network.path.reachability_checks import iter_reachability_by_sender_node
 from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
 from netsim.scenario.engine_defects import load_engine_defects
-from netsim.scenario.engine_versions import get_release_sort_key
+from netsim.scenario.engine_versions import get_release_sort_key, sort_releases
 from netsim.scenario.problems import PathTuple
 
 CHECKSUM_OFFLOAD = "tx-checksum"
@@ -169,8 +169,8 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
         networks = list_networks_by_traffic_kind(model, traffic)
         text = message(
             "docker_release.mixed",
-            affected=sorted({releases[group] for group in fixes}, key=get_release_sort_key),
-            others=sorted(others, key=get_release_sort_key),
+            affected=sort_releases({releases[group] for group in fixes}),
+            others=sort_releases(others),
             networks=networks,
         )
         target = max((*fixes.values(), *others), key=get_release_sort_key)
