@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import gc
 import os
+from collections.abc import Generator
 
 import numpy as np
 import pytest
 from hypothesis import settings
+
+from tests.suites import mark_suites
 
 # The advice search is slow, so tests that need it request it explicitly.
 os.environ.setdefault("NETSIM_ADVICE", "none")
@@ -27,6 +30,15 @@ def pytest_xdist_setupnodes() -> None:
     from netsim.simulation.runner.precompile import precompile_engine
 
     precompile_engine(everything=True)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem() -> Generator[None, object, object]:
+    """Assign the cases of each test function to their suites, before `-m` or an ID selects any."""
+    collected = yield
+    if isinstance(collected, list):
+        mark_suites(collected)
+    return collected
 
 
 def pytest_collection_finish() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 from dataclasses import replace
 from pathlib import Path
@@ -45,13 +44,8 @@ def is_sustained(case: BottleneckCase, factor: float, folder: Path) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "case",
-    list_steady_cases()[:: int(os.environ.get("NETSIM_EVERY", "4"))],
-    ids=lambda case: case.name,
-)
+@pytest.mark.parametrize("case", list_steady_cases(), ids=lambda case: case.name)
 def test_load_is_sustained_only_below_the_calculated_capacity(case, tmp_path: Path) -> None:
-    """Checks every fourth case, or all of them with NETSIM_EVERY=1."""
     low, high = (0.9 * case.factor, 1.12 * case.factor) if case.factor else (0.2, 1)
 
     assert is_sustained(case, low, tmp_path) == (case.factor > 0), case.calculation

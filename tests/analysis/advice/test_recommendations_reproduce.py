@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 from statistics import fmean
 
@@ -38,9 +37,8 @@ ADVICE_LEVELS = {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", list(ADVICE_LEVELS)[:: int(os.environ.get("NETSIM_EVERY", "5"))])
+@pytest.mark.parametrize("name", ADVICE_LEVELS)
 def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
-    """Checks every fifth scenario, or all of them with NETSIM_EVERY=1."""
     file = EXAMPLE_FILES[name]
     summary = netsim.run(file, advice=ADVICE_LEVELS[name], failure_matrix=False).summary
 
