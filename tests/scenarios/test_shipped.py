@@ -13,15 +13,16 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from tests.helpers import SECOND_PS, simulate_data_plane
-from tests.scenarios.shipped_runs import get_first_run, load_shipped
+from tests.scenarios.shipped_runs import get_first_run, load_shipped, run_variant
 from tools.examples import EXAMPLE_FILES
 from tools.record_baselines import (
     EXCEEDED_LIMIT_BY_SCENARIO,
     FIRST_RUN_DIRECTORY,
     SCENARIOS_WITH_STATISTICS,
     STATISTICS_DIRECTORY,
-    extract_counts,
+    extract_figures,
     extract_statistics,
+    find_drift,
     simulate_shipped,
 )
 
@@ -58,7 +59,7 @@ def test_first_run_matches_its_baseline(name: str) -> None:
     """After an intended change of the model, run `python -m tools.record_baselines`."""
     baseline = json.loads((FIRST_RUN_DIRECTORY / f"{name}.json").read_text(encoding="utf-8"))
 
-    assert extract_counts(get_first_run(name)) == baseline
+    assert find_drift(baseline, extract_figures(get_first_run(name))) == {}
 
 
 @pytest.mark.parametrize("name", SCENARIOS_WITH_STATISTICS)
@@ -67,8 +68,32 @@ def test_confidence_intervals_match_their_baseline(name: str) -> None:
 
     statistics = extract_statistics(simulate_shipped(name))
 
-    # The t quantiles of different SciPy releases differ by about 1e-8.
-    assert {key: statistics.get(key) for key in baseline} == pytest.approx(baseline, rel=1e-7)
+    assert find_drift(baseline, statistics) == {}
+
+
+@pytest.mark.parametrize(("cpu", "has_drifted"), [("30.1ms", False), ("33ms", True)])
+def test_baseline_allows_only_a_slight_change(cpu: str, *, has_drifted: bool) -> None:
+    changed = run_variant("quickstart", {"services.api.work.cpu.lognormal.mean": cpu})
+
+    drift = find_drift(extract_figures(get_first_run("quickstart")), extract_figures(changed))
+
+    assert bool(drift) == has_drifted
+
+
+@pytest.mark.parametrize(
+    ("key", "old", "new", "has_drifted"),
+    [
+        ("requests.users.reset", 10, 13, False),
+        ("requests.users.reset", 10, 14, True),
+        ("requests.users.reset", 0, 1, True),
+        ("requests.users.reset", 1, 0, True),
+        ("timeline.node down.count", 1, 2, True),
+    ],
+)
+def test_small_count_may_vary_but_not_appear_or_vanish(
+    key: str, old: int, new: int, *, has_drifted: bool
+) -> None:
+    assert bool(find_drift({key: old}, {key: new})) == has_drifted
 
 
 @pytest.mark.parametrize("name", WITH_LOAD)
