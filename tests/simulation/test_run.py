@@ -10,7 +10,7 @@ import pytest
 from netsim.network.build import build_model
 from netsim.simulation.run import SimulationRun
 from tests.helpers import load_scenario_text
-from tests.simulation.dataplane.recorded_runs import summarize_run
+from tests.run_summary import summarize_run
 
 QUIET_YAML = """netsim: 1
 duration: 30s
@@ -32,8 +32,7 @@ def build_run(source: str, folder: Path, **options) -> SimulationRun:
 
 
 def finish(run: SimulationRun):
-    record = run.run()
-    return summarize_run(record, []), record.timeline, record.failovers
+    return summarize_run(run.run())
 
 
 @pytest.mark.parametrize(

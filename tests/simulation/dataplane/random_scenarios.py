@@ -10,7 +10,7 @@ import random
 from collections.abc import Sequence
 from typing import Any
 
-#: An action and its time. `recorded_runs.ScriptedCase` describes the keys.
+#: An action and its time. `regression_cases.ScriptedCase` describes the keys.
 Step = dict[str, Any]
 
 DURATIONS = ("0s", "1us", "100us", "1ms", "3ms", "7ms")

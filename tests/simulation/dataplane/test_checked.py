@@ -1,12 +1,6 @@
-"""The data plane passes all checks of the checked build, and gives the same results with them.
-
-Set NETSIM_EVERY=1 to run all recorded cases, and the shipped scenarios at full size.
-"""
+"""The data plane passes all checks of the checked build, and gives the same results with them."""
 
 from __future__ import annotations
-
-import math
-import os
 
 import pytest
 
@@ -16,20 +10,18 @@ from netsim.core.jit.checked.runtime import Violation
 from netsim.network.build import build_model
 from netsim.scenario.load_factor import scale_scenario_load
 from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
-from netsim.simulation.dataplane.handlers import lazy_units
 from netsim.simulation.dataplane.handlers.primitives import release_attempt
 from netsim.simulation.runner.workload_size import estimate_workload_size
 from tests.scenarios.shipped_runs import load_shipped
-from tests.simulation.dataplane.recorded_runs import load_all_cases, load_recorded_results
+from tests.simulation.dataplane.regression_cases import load_all_cases
 from tools.examples import EXAMPLE_FILES
 from tools.fuzz.harness import format_simulated_sections
 
 pytestmark = pytest.mark.slow
 
 SCENARIO_NAMES = sorted(file.stem for file in EXAMPLE_FILES.values())
-CASE_STRIDE = int(os.environ.get("NETSIM_EVERY", "9"))
-MAX_EVENTS = math.inf if CASE_STRIDE == 1 else 300_000
-CASES, RESULTS = load_all_cases(), load_recorded_results()
+MAX_EVENTS = 300_000
+CASES = load_all_cases()
 
 
 def load_shortened(name: str) -> netsim.Scenario:
@@ -61,17 +53,6 @@ def test_shipped_scenario_gives_the_same_result_as_without_checks(name: str) -> 
         for engine in ("checked", "fast")
     )
     assert checked == fast
-
-
-@pytest.mark.parametrize("name", list(RESULTS)[2 % CASE_STRIDE :: CASE_STRIDE])
-def test_recorded_run_is_reproduced(name: str) -> None:
-    assert CASES[name].run_and_summarize("checked") == RESULTS[name]
-
-
-@pytest.mark.parametrize("name", list(RESULTS)[1 :: 3 * CASE_STRIDE])
-def test_prefetching_passes_the_checks(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lazy_units, "MAX_NODES_WITHOUT_PREFETCH", 0)
-    assert CASES[name].run_and_summarize("checked") == RESULTS[name]
 
 
 def test_planted_row_id_is_reported() -> None:

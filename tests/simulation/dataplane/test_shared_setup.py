@@ -8,7 +8,7 @@ from netsim.network.model.entities import Model
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.run import simulate
-from tests.simulation.dataplane.recorded_runs import RunSummary, summarize_run
+from tests.run_summary import RunSummary, summarize_run
 
 RACKS = """netsim: 1
 duration: 1s

@@ -8,7 +8,7 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.simulation.dataplane import memory
 from netsim.simulation.run import SimulationRun
-from tests.simulation.dataplane.recorded_runs import RunSummary, summarize_run
+from tests.run_summary import RunSummary, summarize_run
 
 # Thousands of requests pile up, and each new task adds rows.
 OVERLOADED = """netsim: 1

@@ -3,8 +3,8 @@ queues: >-
   Single queues, processor sharing, tandem queues and closed networks match queueing theory within 99%
   confidence intervals, up to 95% utilization (tests/oracles).
 engines: >-
-  In 258 recorded runs, every request ends at the same picosecond and with the same outcome as recorded. An
-  independent request simulator agrees within sampling noise (tests/simulation/dataplane).
+  The compiled and the interpreted engine end every request of the test cases at the same picosecond. An
+  independent request simulator agrees within sampling noise (tests/simulation/dataplane, tests/oracles).
 ipvs: >-
   IPVS selects the same backends as a real kernel in all 44 recorded traces (tests/network/linux/conformance).
 stage_costs: >-

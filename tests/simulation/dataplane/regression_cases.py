@@ -1,21 +1,20 @@
-"""Loads, runs and summarizes the regression cases in `tests/data/dataplane`.
+"""Loads and runs the regression cases: those in `tests/data/dataplane`, and the examples.
 
-After an intended change to the model, record all results again:
-
-    python -m tests.simulation.dataplane.recorded_runs
+No results are stored. The tests compare the engines with each other, and `tests.compare_commit`
+compares two commits.
 """
 
 from __future__ import annotations
 
+import fnmatch
 import gzip
-import hashlib
 import json
+import sys
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import astuple, dataclass, field, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 import yaml
@@ -24,8 +23,6 @@ from netsim.analysis.loading import load
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
-from netsim.results.records.latency_components import LatencyComponent
-from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord, WorkloadRecord
 from netsim.scenario import Scenario
 from netsim.scenario.load_factor import scale_scenario_load
 from netsim.simulation.dataplane.commands import (
@@ -38,13 +35,13 @@ from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.run import simulate
 from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
+from tests.run_summary import RunSummary, summarize_run
 from tests.simulation.dataplane.late_tasks import create_task_like
 from tests.simulation.dataplane.planes import run_to_completion
 from tests.simulation.dataplane.random_scenarios import Step
 from tools.examples import EXAMPLE_FILES
 
 DATA_DIR = REPO_ROOT / "tests/data/dataplane"
-RESULTS_PATH = DATA_DIR / "results.json"
 RANDOM_CASES_PATH = DATA_DIR / "random.json.gz"
 SWARM_CASES_PATH = DATA_DIR / "swarms.json.gz"
 #: Example scenarios that demonstrate a failed deployment.
@@ -53,8 +50,6 @@ UNDEPLOYABLE_SCENARIOS = ("address-exhaustion", "mtu-blackhole")
 MIN_RESTART_DELAY_PS = 100 * 10**9
 #: Lives as long as the process, because profiles are read again when a swarm creates tasks.
 SCENARIO_DIR = tempfile.TemporaryDirectory()
-
-RunSummary = dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -81,21 +76,15 @@ class ScriptedCase:
         return Topology(scenario, build_model(scenario), scenario.seed, 1, keep_requests=True)
 
     def run_and_summarize(self, engine: str = "fast") -> RunSummary:
-        """Run the case and return the summary that is compared with the recording."""
-        return summarize_run(*self.run(engine))
-
-    def run(self, engine: str = "fast") -> tuple[RunRecord, list[object]]:
-        """Run the case and return its record and the link samples taken before each step."""
+        """Run the case, and summarize its record and the link samples taken before each step."""
         plane = DataPlane(self.build_topology(), None, create_interpreter(engine))
         samples: list[object] = []
         links = sorted(plane.topology.resources.links)
         for at_ps, step in sorted(map(parse_step_time, self.steps), key=lambda pair: pair[0]):
             plane.advance(at_ps)
-            samples.append(plane.sample_link_queues(plane.get_link_ids(links), 300).tolist())
+            samples.append(plane.sample_link_queues(plane.get_link_ids(links), 300).copy())
             apply_step(plane, step)
-            samples.append(None)  # The recorded digests have this placeholder for each step.
-        record = run_to_completion(plane)
-        return record, [*samples, []]  # The recorded digests end with an empty list.
+        return summarize_run(run_to_completion(plane)) | summarize_run({"link_samples": samples})
 
 
 def parse_step_time(step: Step) -> tuple[int, Step]:
@@ -110,7 +99,7 @@ def apply_step(plane: DataPlane, step: Step) -> None:
     if "begin" in step:
         old, new = model.tasks.get(step["begin"]), f"{step['begin']}x"
         if old is not None and new not in model.tasks:
-            # In the recorded runs, the task sends its share of the load but does not listen.
+            # The task sends its share of the load but does not listen.
             create_task_like(plane, old.name, new, list(model.nodes)[-1])
             plane.memory.builder.workload_sources.activate_task_clients(new)
             plane.memory.copy_builder_changes_to_tables()
@@ -192,79 +181,6 @@ def can_apply(command: DataPlaneCommand, plane: DataPlane) -> bool:
     )
 
 
-def summarize_run(record: RunRecord, samples: object = None) -> RunSummary:
-    """Reduce a run to a few readable counts and digests of everything else."""
-    resources = [(name, *astuple(record.resources[name])[1:]) for name in sorted(record.resources)]
-    return {
-        "events": record.events,
-        "workloads": {
-            name: summarize_workload(record.workloads[name]) for name in sorted(record.workloads)
-        },
-        "resources_digest": compute_digest(
-            resources, sorted(record.conntrack_peak.items()), record.simulated_ps
-        ),
-        "samples_digest": compute_digest(samples),
-    }
-
-
-def summarize_workload(workload: WorkloadRecord) -> RunSummary:
-    log = workload.log
-    counts = {
-        outcome: int(np.sum(log.outcome == number))
-        for number, outcome in enumerate([*REQUEST_OUTCOMES, "open"])
-    }
-    counts["open"] = int(np.sum(log.outcome < 0))
-    is_completed = log.outcome == 0
-    return {
-        "outcomes": {outcome: count for outcome, count in counts.items() if count},
-        "latency_ps": sum((log.finish_ps - log.start_ps)[is_completed].tolist()),
-        "digest": compute_digest(
-            log.start_ps,
-            log.finish_ps,
-            log.outcome,
-            log.attempts,
-            log.response_bytes,
-            [sorted((name, ps) for name, ps in split.items() if ps) for split in log.split],
-            trim_outcome_counts(workload),
-            workload.request_totals_by_end_slice,
-            workload.latency_sum_and_max_by_start_slice,
-            workload.histogram,
-            # The recorded digests lack this column. The splits above include it.
-            np.delete(
-                workload.components_ps,
-                (LatencyComponent.VPN, LatencyComponent.QUEUE_THREADS),
-                axis=1,
-            ),
-            workload.started_and_failed_by_outage_bucket,
-            workload.completed_in_measured_period,
-            workload.goodput_bytes_in_period,
-            workload.jitter_sum_ps,
-            workload.jitter_count,
-        ),
-    }
-
-
-def trim_outcome_counts(workload: WorkloadRecord) -> Any:
-    """Drop the newer outcomes if they are empty, because the recorded digests lack them."""
-    unused_columns = [
-        REQUEST_OUTCOMES.index(outcome)
-        for outcome in ("rejected", "rate_limit", "concurrency_limit", "server_error")
-        if not workload.outcome_counts_by_start_slice[:, REQUEST_OUTCOMES.index(outcome)].any()
-    ]
-    return np.delete(workload.outcome_counts_by_start_slice, unused_columns, axis=1)
-
-
-def compute_digest(*values: object) -> str:
-    """Return a short hash of the values that does not depend on their NumPy types."""
-
-    def to_list(value: Any) -> Any:
-        return value.tolist() if isinstance(value, (np.ndarray, np.generic)) else sorted(value)
-
-    return hashlib.sha256(json.dumps(values, default=to_list, sort_keys=True).encode()).hexdigest()[
-        :16
-    ]
-
-
 def iter_handwritten_cases() -> Iterator[tuple[str, ScriptedCase]]:
     """Yield the cases in `cases/`. A second YAML document can list `steps` and `variants`."""
     for path in sorted((DATA_DIR / "cases").glob("*.yaml")):
@@ -290,7 +206,7 @@ class SwarmCase:
     load_inputs: Callable[[], tuple[Scenario, Model]]
 
     def run_and_summarize(self, engine: str = "fast") -> RunSummary:
-        """Run the case and return the summary that is compared with the recording."""
+        """Run the case, and summarize its record."""
         return summarize_run(simulate(*self.load_inputs(), 3, 1, engine=engine, keep_requests=True))
 
 
@@ -336,21 +252,15 @@ def load_all_cases() -> dict[str, ScriptedCase | SwarmCase]:
     )
 
 
-def load_recorded_results() -> dict[str, RunSummary]:
-    summaries: dict[str, RunSummary] = json.loads(RESULTS_PATH.read_text(encoding="utf-8"))
-    return summaries
-
-
-def write_recorded_results(summaries: Mapping[str, RunSummary]) -> None:
-    """Write the results file with one line for each case."""
-    lines = (
-        f"{json.dumps(name)}: {json.dumps(summaries[name], separators=(',', ':'))}"
-        for name in summaries
-    )
-    RESULTS_PATH.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
+def print_summaries(patterns: Sequence[str]) -> None:
+    """Print a line of JSON for each case whose name matches one of the shell patterns."""
+    cases = load_all_cases()
+    if unknown := [pattern for pattern in patterns if not fnmatch.filter(cases, pattern)]:
+        sys.exit(f"no case matches {', '.join(unknown)}. The cases are: {', '.join(cases)}")
+    for name, case in cases.items():
+        if any(fnmatch.fnmatch(name, pattern) for pattern in patterns):
+            print(json.dumps([name, case.run_and_summarize()]), flush=True)
 
 
 if __name__ == "__main__":
-    write_recorded_results(
-        {name: case.run_and_summarize() for name, case in load_all_cases().items()}
-    )
+    print_summaries(sys.argv[1:])
