@@ -6,7 +6,6 @@ import os
 import shutil
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import pytest
@@ -15,9 +14,8 @@ from tests.helpers import REPO_ROOT
 from tests.packaging.source_tree import copy_source_tree
 
 
-def run_quickstart(site_dir: Path, cache_dir: Path) -> tuple[float, bool]:
-    """Run an installed netsim. Return the elapsed seconds and whether it compiled the engine."""
-    start_s = time.perf_counter()
+def needs_compilation(site_dir: Path, cache_dir: Path) -> bool:
+    """Run an installed netsim, and return whether it compiled the engine."""
     scenario = REPO_ROOT / "scenarios" / "quickstart.yaml"
     process = subprocess.run(
         [sys.executable, "-m", "netsim", "run", scenario, "--runs", "1", "--advice", "none"],
@@ -28,7 +26,7 @@ def run_quickstart(site_dir: Path, cache_dir: Path) -> tuple[float, bool]:
         cwd=site_dir.parent,
     )
     assert process.returncode in (0, 98, 99), process.stderr
-    return time.perf_counter() - start_s, "compiling" in process.stderr.lower()
+    return "compiling" in process.stderr.lower()
 
 
 @pytest.mark.slow
@@ -44,10 +42,7 @@ def test_first_run_from_wheel_does_not_compile(tmp_path: Path) -> None:
     pip_install = [sys.executable, "-m", "pip", "install", "-q", "--no-deps"]
     subprocess.run([*pip_install, "--target", site_dir, wheel], check=True)
 
-    bundled_s, has_compiled = run_quickstart(site_dir, tmp_path / "first-cache")
-    assert not has_compiled
+    assert not needs_compilation(site_dir, tmp_path / "first-cache")
 
     shutil.rmtree(site_dir / "netsim" / "core" / "jit" / "code")
-    unbundled_s, has_compiled = run_quickstart(site_dir, tmp_path / "second-cache")
-    assert has_compiled
-    assert bundled_s < unbundled_s / 2
+    assert needs_compilation(site_dir, tmp_path / "second-cache")

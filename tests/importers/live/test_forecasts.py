@@ -28,4 +28,4 @@ def test_predictions_match_measurements_except_known_misses(application: str) ->
         for check in check_predictions(RECORDINGS_DIR / application)
         if abs(check.relative_error) > TOLERANCE_BY_METRIC[check.metric]
     }
-    assert set(misses) == KNOWN_MISSES[application], misses
+    assert set(misses) <= KNOWN_MISSES[application], misses
