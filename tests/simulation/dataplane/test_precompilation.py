@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import os
+import pickle
 import re
 import shutil
 import subprocess
 import sys
-from multiprocessing import Pipe
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -205,14 +206,13 @@ def test_compile_workers_match_serial_output_and_exit_with_parent() -> None:
     ir_modules = [
         f"define i64 @entry(i64 %a) {{\n%b = mul i64 %a, {n}\nret i64 %b\n}}\n" for n in range(3, 8)
     ]
-    code_by_index = dict(llvm.compile_in_parallel(ir_modules))
+    with mock.patch.object(llvm, "compile_ir", side_effect=AssertionError("no helper started")):
+        code_by_index = dict(llvm.compile_in_parallel(ir_modules))
     assert [code_by_index[index] for index in range(5)] == [
         llvm.compile_ir(text) for text in ir_modules
     ]
-    ours, theirs = Pipe()
-    with subprocess.Popen(
-        [sys.executable, "-P", str(llvm.__file__)], stdin=theirs.fileno()
-    ) as worker:
-        ours.send([(0, ir_modules[0])] * 10_000)
-        ours.close()  # Simulate the death of the parent process.
-        assert worker.wait(60) != 0
+    command = [sys.executable, "-P", str(llvm.__file__)]
+    work = pickle.dumps([(0, ir_modules[0])] * 10_000)
+    # The input ends after the work, as it does when the parent process dies.
+    worker = subprocess.run(command, input=work, capture_output=True, timeout=60)
+    assert (worker.returncode, worker.stderr) == (1, b"")

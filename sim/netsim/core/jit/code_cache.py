@@ -21,8 +21,11 @@ from types import FunctionType
 
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.jit.backend import load_llvm
+from netsim.core.portability import (
+    normalize_newlines,
+)
 
-_IMPORT_PATTERN = re.compile(r"\n(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))")
+_IMPORT_PATTERN = re.compile(r"\n *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))")
 #: Finds the data files that a module reads. Their values can end up in compiled code as constants.
 _DATA_FILE_PATTERN = re.compile(r'\bload_data_table\("([\w.]+)"\)')
 _CHECKSUM_BYTES = 32
@@ -41,29 +44,45 @@ def describe_platform() -> str:
 
 
 @cache
+def _find_source(module: str) -> str | None:
+    """Return the source file of a module without importing it, or None if there is none."""
+    if module in sys.modules:
+        return getattr(sys.modules[module], "__file__", None)
+    package, *names = module.split(".")
+    for folder in getattr(sys.modules.get(package), "__path__", ()):
+        stem = os.path.join(folder, *names)
+        for path in (os.path.join(stem, "__init__.py"), f"{stem}.py"):
+            if os.path.isfile(path):
+                return path
+    return None
+
+
+@cache
 def _hash_source_and_list_imports(module: str) -> tuple[bytes, frozenset[str]]:
     """Return a hash of a module's source and data files, and the modules that it imports.
 
-    Only top-level imports of netsim or of the module's own package count. If the module creates
-    constants at run time, it must describe them in a global named `CODE_CACHE_KEY`.
+    Imports of netsim and of the module's own package count, including those in functions that have
+    not run yet. If the module creates constants at run time, it must describe them in a global
+    named `CODE_CACHE_KEY`.
     """
     try:
-        with open(str(sys.modules[module].__file__), "rb") as file:
+        with open(_find_source(module) or "", "rb") as file:
             content = file.read()
-    except (KeyError, OSError):
+    except OSError:
         return b"", frozenset()
     text = content.decode("utf-8", "replace")
     for name in _DATA_FILE_PATTERN.findall(text) if "table(" in text else ():
         content += (files("netsim") / "data" / name).read_bytes()
-    content += repr(vars(sys.modules[module]).get("CODE_CACHE_KEY")).encode()
+    content += repr(getattr(sys.modules.get(module), "CODE_CACHE_KEY", None)).encode()
     packages, candidates = {module.partition(".")[0], "netsim"}, set()
     for base, names, plain_import in _IMPORT_PATTERN.findall("\n" + text):
         if (imported := base or plain_import).partition(".")[0] in packages:
             candidates.add(imported)
-            if hasattr(sys.modules.get(base), "__path__"):  # The names may be submodules.
+            source = _find_source(imported)
+            if source is None or source.endswith("__init__.py"):  # The names may be submodules.
                 candidates.update(f"{base}.{name}" for name in re.findall(r"\w+", names))
-    imports = frozenset(name for name in candidates if name in sys.modules)
-    return hashlib.blake2b(content, digest_size=16).digest(), imports
+    imports = frozenset(filter(_find_source, candidates))
+    return hashlib.blake2b(normalize_newlines(content), digest_size=16).digest(), imports
 
 
 @cache

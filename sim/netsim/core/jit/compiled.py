@@ -190,11 +190,12 @@ class CompileJob(NamedTuple):
 
     @property
     def cache_key(self) -> str:
-        """The key of this job in the code cache: the function name, wrapper and argument types."""
+        """The job's key in the code cache: function, wrapper, argument types and compiler."""
+        compiler_modules = (__name__, self.function.emitter_class.__module__)
         type_names = " ".join(kind.name for kind in self.arg_types)
         return (
             f"{self.function.__wrapped__.__qualname__} {self.emit_entry_wrapper_ir.__name__} "
-            f"{type_names} {hash_module_and_imports(self.function.emitter_class.__module__)}"
+            f"{type_names} {' '.join(map(hash_module_and_imports, compiler_modules))}"
         )
 
     def read_cache(self) -> bytes | None:

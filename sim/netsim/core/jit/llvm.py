@@ -1,21 +1,22 @@
 """Compiles LLVM IR to object code, in parallel where possible, and loads it into the process.
 
-`compile_in_parallel` runs this file as a script in helper processes. A helper's standard input is a
-socket, on which it receives a list of modules and sends back the object code of each.
+`compile_in_parallel` runs this file as a script in helper processes. A helper reads a pickled list
+of modules from standard input, and writes the object code of each to standard output.
 """
 
 # mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
 import os
+import pickle
 import subprocess
 import sys
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
-from multiprocessing.connection import Connection, Pipe, wait
-from typing import Any, cast
+from queue import SimpleQueue
+from typing import IO, Any
 
 from llvmlite import binding as llvm
 
@@ -32,9 +33,13 @@ def create_target_machine() -> Any:
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     llvm.initialize_native_asmparser()
-    target = llvm.Target.from_triple(llvm.get_process_triple())
+    # Python and the C library can be loaded at any distance from the code that calls them. With the
+    # small code model, LLVM's linker bridges that distance reliably only for ELF objects.
+    triple = llvm.get_process_triple()
+    code_model = "large" if "apple" in triple else "small"
+    target = llvm.Target.from_triple(f"{triple}-elf" if "windows" in triple else triple)
     return target.create_target_machine(
-        cpu=get_cpu_feature_level(), opt=2, reloc="pic", codemodel="small", jit=True
+        cpu=get_cpu_feature_level(), opt=2, reloc="pic", codemodel=code_model, jit=True
     )
 
 
@@ -123,6 +128,7 @@ def compile_in_parallel(modules: Sequence[str]) -> Iterator[tuple[int, bytes]]:
     If a helper process dies, its remaining modules are left out.
     """
     groups = partition_modules_across_cores(modules)
+    finished: SimpleQueue[tuple[int, bytes] | None] = SimpleQueue()
     with ExitStack() as stack:
         try:
             helpers = [stack.enter_context(_run_helper()) for _ in groups] if groups[1:] else []
@@ -133,49 +139,59 @@ def compile_in_parallel(modules: Sequence[str]) -> Iterator[tuple[int, bytes]]:
             return
         for helper, group in zip(helpers, groups, strict=True):
             with suppress(OSError):
-                helper.send([(index, modules[index]) for index in group])
-        while helpers:
-            for helper in cast("list[Connection]", wait(helpers)):
-                try:
-                    yield helper.recv()
-                except (EOFError, OSError):
-                    helpers.remove(helper)
+                pickle.dump([(index, modules[index]) for index in group], helper.stdin)
+                helper.stdin.flush()
+            # Windows cannot wait for several anonymous pipes at once.
+            threading.Thread(target=_collect, args=(helper.stdout, finished), daemon=True).start()
+        for _ in helpers:
+            yield from iter(finished.get, None)
+
+
+def _collect(output: IO[bytes], finished: SimpleQueue[tuple[int, bytes] | None]) -> None:
+    """Put each result of a helper process into a queue, and None when its output ends."""
+    try:
+        with suppress(EOFError, OSError, ValueError, pickle.UnpicklingError):
+            while True:
+                finished.put(pickle.load(output))
+    finally:
+        finished.put(None)
 
 
 @contextmanager
 def _run_helper() -> Iterator[Any]:
-    """Run a subprocess that compiles LLVM modules, and yield the `Connection` to it.
+    """Run a subprocess that compiles LLVM modules, and yield its `Popen`.
 
     The subprocess has its own process group, so that Ctrl-C does not reach it.
     """
-    ours, theirs = Pipe()
-    with theirs:
-        process = subprocess.Popen(
-            [sys.executable, "-P", __file__],
-            stdin=theirs.fileno(),
-            stderr=subprocess.DEVNULL,
-            process_group=0,
-        )
-    with process, ours:  # Closing the connection makes the helper exit.
-        yield ours
+    with subprocess.Popen(
+        [sys.executable, "-P", __file__],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        process_group=0,
+        creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),
+    ) as process:
+        try:
+            yield process
+        finally:
+            assert process.stdin
+            with suppress(OSError):
+                process.stdin.close()  # This makes the helper exit.
 
 
-def _exit_when_closed(parent: Connection) -> None:
-    parent.poll(None)
+def _exit_when_input_ends() -> None:
+    os.read(sys.stdin.fileno(), 1)
     os._exit(1)
 
 
 def main() -> None:
-    """Run a compiler subprocess, which receives LLVM modules on standard input.
-
-    It exits early if the parent process closes the connection.
-    """
-    parent = Connection(sys.stdin.fileno())
-    modules = parent.recv()
-    threading.Thread(target=_exit_when_closed, args=(parent,), daemon=True).start()
+    """Run a compiler subprocess. It exits early if the parent process closes standard input."""
+    modules = pickle.load(sys.stdin.buffer)
+    threading.Thread(target=_exit_when_input_ends, daemon=True).start()
     for index, ir in modules:
-        parent.send((index, compile_ir(ir)))
-    os._exit(0)  # A normal exit would close the connection under the waiting thread.
+        pickle.dump((index, compile_ir(ir)), sys.stdout.buffer)
+        sys.stdout.buffer.flush()
+    os._exit(0)  # A normal exit would close standard input under the waiting thread.
 
 
 if __name__ == "__main__":
