@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -15,6 +14,10 @@ from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import convert_write_errors_to_usage_errors, print_result
 from netsim.cli.progress import CompileProgress, show_steps
 from netsim.core.atomic_write import write_files_atomically
+from netsim.core.portability import (
+    make_relative_path,
+    quote_arguments,
+)
 
 if TYPE_CHECKING:
     from netsim.api.fix import Fix
@@ -114,10 +117,10 @@ def _save_changes(result: Fix, patch_file: Path | None, *, write: bool) -> str:
         return ""
     if write:
         with convert_write_errors_to_usage_errors(Path(result.patch_folder)):
-            return f"Changed {', '.join(map(os.path.relpath, result.write()))}."
+            return f"Changed {', '.join(map(make_relative_path, result.write()))}."
     if patch_file is None:
         return "Apply it with --write, or save it with --patch FILE."
     command = ["git", "apply", os.fspath(patch_file)]
     if result.patch_folder != ".":
         command = ["git", "-C", result.patch_folder, "apply", os.path.abspath(patch_file)]
-    return f"Apply it with: {shlex.join(command)}"
+    return f"Apply it with: {quote_arguments(*command)}"

@@ -11,6 +11,9 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import UsageError
 from netsim.cli.output import write_output
+from netsim.core.portability import (
+    quote_arguments,
+)
 
 
 def read_starter_scenario() -> str:
@@ -43,4 +46,5 @@ def create_scenario(
         raise UsageError(f"{file} already exists; choose another file name")
     write_output(read_starter_scenario(), file)
     if not quiet:
-        typer.echo(f"Created {file}. Edit it, then simulate it:\n  netsim run {file} -o out")
+        command = quote_arguments("netsim", "run", file, "-o", "out")
+        typer.echo(f"Created {file}. Edit it, then simulate it:\n  {command}")

@@ -30,6 +30,9 @@ from netsim.cli.sweep import run_sweep
 from netsim.cli.trace import trace_request
 from netsim.cli.verify import verify_scenario
 from netsim.cli.warmup import compile_engine
+from netsim.core.portability import (
+    IS_WINDOWS,
+)
 from netsim.core.process_pool import GC_THRESHOLDS
 from netsim.core.watchdog import start_watchdog
 
@@ -131,6 +134,9 @@ def main(argv: list[str] | None = None) -> int:
         os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")
         for stream in (sys.stdout, sys.stderr):
             if isinstance(stream, io.TextIOWrapper):
+                if IS_WINDOWS and not stream.isatty() and "PYTHONIOENCODING" not in os.environ:
+                    # Redirected output would be in a legacy code page, which netsim cannot read.
+                    stream.reconfigure(encoding="utf-8", newline="\n")
                 stream.reconfigure(errors="replace")  # Some terminals cannot encode µ or ±.
     try:
         app(args=argv, prog_name="netsim")

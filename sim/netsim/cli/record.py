@@ -12,6 +12,9 @@ from netsim.cli.errors import UsageError
 from netsim.cli.options import OUTPUT_HELP_HEADING, declare_option
 from netsim.cli.output import convert_write_errors_to_usage_errors, create_output_directory
 from netsim.core.formatting import format_count
+from netsim.core.portability import (
+    quote_arguments,
+)
 
 
 def record_swarm(
@@ -69,5 +72,5 @@ def record_swarm(
         services = format_count(len(recording.swarm.services), "service")
         typer.echo(
             f"Recorded {nodes} and {services} in {directory}. To generate a scenario, run:\n"
-            f"  netsim import {directory} -o swarm.yaml"
+            f"  netsim import {quote_arguments(directory)} -o swarm.yaml"
         )

@@ -10,6 +10,9 @@ from difflib import unified_diff
 
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.errors import InputFileError
+from netsim.core.portability import (
+    make_relative_path,
+)
 from netsim.core.yaml_edit import parse_spans
 
 #: The value after a name that suggests a secret, and the password in a URL.
@@ -75,7 +78,7 @@ class FilePatch:
         write_files_atomically(contents, keep_mode=True)
 
     def _iter_lines(self, path: str, context: int) -> Iterator[str]:
-        name = os.path.relpath(path, self.folder).replace(os.sep, "/")
+        name = make_relative_path(path, self.folder)
         old, new = (re.findall(r"[^\n]*\n|[^\n]+", each[path]) for each in (self.old, self.new))
         for line in unified_diff(old, new, f"a/{name}", f"b/{name}", n=context):
             yield line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"

@@ -46,7 +46,7 @@ class FileScope(NamedTuple):
                 return True
             for root in map(os.path.realpath, filter(None, _iter_roots(self.folder or "."))):
                 if real.is_relative_to(root):
-                    return ".git" not in real.parts
+                    return ".git" not in map(str.lower, real.parts)  # macOS ignores case.
         return False
 
     def read(self, path: str, max_bytes: int = -1) -> bytes:
@@ -58,6 +58,8 @@ class FileScope(NamedTuple):
         """
         if not self.contains(path):
             raise OutsideRepositoryError(errno.EACCES, "the file is outside the repository", path)
+        if os.path.isdir(path):  # Windows would report a missing permission.
+            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
         with open(path, "rb") as stream:
             return stream.read(max_bytes)
 
@@ -73,8 +75,9 @@ def _iter_roots(folder: str) -> Iterator[str | None]:
 
 def is_shared_folder(folder: str) -> bool:
     """Return whether a directory holds unrelated things, as a home directory does."""
-    shared = (os.sep, os.path.expanduser("~"), tempfile.gettempdir())
-    return os.path.realpath(folder) in map(os.path.realpath, shared)
+    real = os.path.realpath(folder)
+    shared = (Path(real).anchor, os.path.expanduser("~"), tempfile.gettempdir())
+    return real in map(os.path.realpath, shared)
 
 
 def find_checkout(folder: str) -> str | None:

@@ -33,6 +33,9 @@ from netsim.analysis.search.goals import list_redundancy_caveats
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
 from netsim.core.messages import Message, message
+from netsim.core.portability import (
+    make_relative_path,
+)
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
@@ -99,7 +102,7 @@ def fix(
         changes=changes,
         manual_steps=tuple(manual_steps),
         patch=patch.format_diff(),
-        patch_folder=os.path.relpath(patch.folder),
+        patch_folder=make_relative_path(patch.folder),
         diff=patch.format_excerpt(),
         accepted=tuple(goals.accept),
         price_per_h=(old_price, new_price),

@@ -10,6 +10,9 @@ from fnmatch import fnmatchcase
 from itertools import islice
 from typing import NamedTuple
 
+from netsim.core.portability import (
+    make_relative_path,
+)
 from netsim.importers.repository.files import Repository, SourceFile
 
 #: The most files that are listed for one mount, `COPY` or pattern.
@@ -81,4 +84,4 @@ class ContainerFiles:
             if not os.path.isdir(each.source):
                 yield each.target
             for path in islice(self.repository.walk(each.source), MAX_LISTED_FILES):
-                yield posixpath.join(each.target, os.path.relpath(path, each.source))
+                yield posixpath.join(each.target, make_relative_path(path, each.source))

@@ -13,6 +13,9 @@ from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
+from netsim.core.portability import (
+    make_relative_path,
+)
 from netsim.scenario.file_scope import (
     FileScope,
     OutsideRepositoryError,
@@ -147,7 +150,7 @@ class Repository:
     def project(self) -> str:
         """The directory of the stack's application: `folder`, or the one above `deploy/prod`."""
         pattern = re.compile(load_conventions()["deployment_folders"], re.IGNORECASE)
-        parts = Path(os.path.relpath(self.folder, self.root)).parts
+        parts = Path(make_relative_path(self.folder, self.root)).parts
         if self._is_sample:
             return self.folder
         last_three = range(max(0, len(parts) - 3), len(parts))
@@ -157,7 +160,7 @@ class Repository:
     @cached_property
     def _is_sample(self) -> bool:
         """Whether the stack file is a test or an example, which the files above it are not for."""
-        parts = Path(os.path.relpath(self.folder, self.root)).parts
+        parts = Path(make_relative_path(self.folder, self.root)).parts
         pattern = load_conventions()["skipped_folders"]
         return any(re.fullmatch(pattern, part) and part[0] != "." for part in parts)
 

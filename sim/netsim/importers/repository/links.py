@@ -10,6 +10,9 @@ from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
 from netsim.core.messages import message
+from netsim.core.portability import (
+    make_relative_path,
+)
 from netsim.importers.repository.builds import Build, find_builds
 from netsim.importers.repository.dockerfile import read_instructions, split_paths
 from netsim.importers.repository.files import Location, Repository, load_conventions
@@ -125,7 +128,7 @@ class ImageLinker:
         labels = {}
         paths = self.repository.search(load_conventions()["dockerfiles"], everywhere=True)
         for path in paths[:MAX_DOCKERFILES]:
-            parts = Path(os.path.relpath(path, self.repository.project)).parts
+            parts = Path(make_relative_path(path, self.repository.project)).parts
             labels[path] = next(filter(None, map(_simplify, reversed(parts))), "")
         return labels
 
@@ -137,7 +140,7 @@ class ImageLinker:
         return self._dockerfiles.get(build.dockerfile) in image.names
 
     def _shorten(self, path: str) -> str:
-        return os.path.relpath(path, self.repository.folder)
+        return make_relative_path(path, self.repository.folder)
 
     def _is_official(self, image: StackImage) -> bool:
         owner, name, _ = _split_reference(image.reference)
@@ -172,14 +175,14 @@ class ImageLinker:
 
         Outside a checkout, it must be within `depth` directories, not counting `docker` or `src`.
         """
-        folders = Path(os.path.relpath(path, self.repository.project)).parts[:-1]
+        folders = Path(make_relative_path(path, self.repository.project)).parts[:-1]
         if os.pardir in folders:
             return self._is_named_after_project(image) or self._is_deployed_by_a_build(image)
         return self.repository.is_checkout or sum(map(bool, map(_simplify, folders))) <= depth
 
     def _is_deployed_by_a_build(self, image: StackImage) -> bool:
         """Return whether a workflow or script that builds an image also names the stack file."""
-        stack = os.path.relpath(image.location[0], self.repository.root)
+        stack = make_relative_path(image.location[0], self.repository.root)
         files = map(self.repository.read, {each.location[0] for each in self._builds})
         return any(file and stack in file.text for file in files)
 
@@ -242,7 +245,7 @@ class ImageLinker:
         def rate(build: Build) -> tuple[int, int, int]:
             label = self._dockerfiles[build.dockerfile]
             rating = _rate_name(label, names)
-            above = Path(os.path.relpath(build.dockerfile, self.repository.project)).parts[:-1]
+            above = Path(make_relative_path(build.dockerfile, self.repository.project)).parts[:-1]
             if rating[0] < 2 and any(_rate_name(_simplify(p), names)[0] == 3 for p in above):
                 return 2, -len(names), 0
             if not label and self._find_stage(image, build.dockerfile):

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from netsim.core.messages import Message, message
+from netsim.core.portability import (
+    make_relative_path,
+    quote_arguments,
+)
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
 from netsim.importers.stack.normalize import get_mapping_entries
@@ -53,7 +56,7 @@ def summarize_assumptions(
     if not inputs:
         return
     if os.path.abspath(source) in map(os.path.abspath, files):
-        names = shlex.join(os.path.relpath(f, os.path.dirname(source) or ".") for f in files)
+        names = quote_arguments(*(make_relative_path(f, os.path.dirname(source)) for f in files))
         fix = message("stack_fix.import_command", files=names, rate_per_s=rate_per_s or 50)
     else:
         fix = message("stack_fix.replace_assumptions", file=os.path.basename(source))

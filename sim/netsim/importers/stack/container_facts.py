@@ -7,6 +7,9 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.core.messages import message
+from netsim.core.portability import (
+    make_relative_path,
+)
 from netsim.importers.command_line import match_command
 from netsim.importers.repository.dockerfile import Setting
 from netsim.importers.repository.files import Location
@@ -78,7 +81,7 @@ def list_container_facts(stack: Stack, service: StackService) -> list[ContainerF
     """Return what is known about a service's container. Paths start at the stack file."""
     folder = service.files.repository.folder
     return [
-        ContainerFact(name, value, os.path.relpath(file or ".", folder), line)
+        ContainerFact(name, value, make_relative_path(file, folder), line)
         for name, value, (file, line) in _iter_facts(stack, service)
     ]
 
@@ -88,7 +91,7 @@ def _iter_facts(stack: Stack, service: StackService) -> Iterator[tuple[str, int 
     if service.build:
         yield (
             "dockerfile",
-            os.path.relpath(service.build.dockerfile, folder),
+            make_relative_path(service.build.dockerfile, folder),
             service.build.location,
         )
     if name := identify_service(service).name:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from netsim.core.messages import Message, message
+from netsim.core.portability import (
+    quote_arguments,
+)
 from netsim.importers.stack.interpolation import read_dotenv
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT
@@ -66,7 +68,7 @@ def _find_missing_images(stack: Stack) -> Iterator[Finding]:
     ]
     if names and stack.repository.is_file(stack.files[0]):
         base = _find_base_file(stack, names)
-        fix = message("stack_fix.add_base_file", files=base and shlex.join([base, *stack.files]))
+        fix = message("stack_fix.add_base_file", files=base and quote_arguments(base, *stack.files))
         detail = message("stack.missing_image", services=names)
         yield make_finding(
             FINDING_REFUSED_BY_DOCKER, stack.services[names[0]].location, detail, fix

@@ -8,6 +8,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from netsim.core.messages import MessageRenderer
+from netsim.core.portability import (
+    make_relative_path,
+)
 from netsim.importers.stack.call_graph import StackCall, infer_calls, list_proxies
 from netsim.importers.stack.container_facts import list_container_facts
 from netsim.importers.stack.draft import ScenarioDraft
@@ -88,11 +91,11 @@ class ImportedStack:
         """
         stacks = {} if self.is_standalone else self.stack.parts or {"": self.stack}
         files = {
-            name: [_make_relative_path(path, folder) for path in stack.files]
+            name: [make_relative_path(path, folder) for path in stack.files]
             for name, stack in stacks.items()
         }
         parts = format_draft_as_yaml_blocks(
-            self.draft, files, [_make_relative_path(path, folder) for path in self.env_files]
+            self.draft, files, [make_relative_path(path, folder) for path in self.env_files]
         )
         return (
             (join_yaml_blocks_with_checksums(parts), [])
@@ -227,8 +230,3 @@ def generate_scenario_yaml(paths: Sequence[str], nodes: str | None = None) -> st
     with four CPUs each. If it is None, the size is estimated too.
     """
     return import_stack(*paths, nodes=nodes).to_yaml(os.path.dirname(paths[0]))[0]
-
-
-def _make_relative_path(path: str, folder: str) -> str:
-    """Return a path relative to a directory, with forward slashes."""
-    return os.path.relpath(path, folder or ".").replace(os.sep, "/")

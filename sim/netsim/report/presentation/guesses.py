@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import shlex
-
+from netsim.core.portability import (
+    quote_arguments,
+)
 from netsim.results.schema.summary import GuessedFact
 
 #: For each kind: the start of a clause, and its end for some values and for any other.
@@ -31,7 +32,7 @@ def state_fact(fact: GuessedFact, value: str) -> str:
 def format_confirmation(fact: GuessedFact, value: str) -> str:
     """Return the options that give a fact one of its values."""
     values = next(each.set for each in fact.values if each.value == value)
-    return " ".join(f"--set {shlex.quote(f'{key}={text}')}" for key, text in values.items())
+    return " ".join(f"--set {quote_arguments(f'{key}={text}')}" for key, text in values.items())
 
 
 def describe_fact(fact: GuessedFact) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Iterator
 
 from netsim.core.formatting import (
@@ -11,6 +10,9 @@ from netsim.core.formatting import (
     format_number,
     format_percent,
     join_with_conjunction,
+)
+from netsim.core.portability import (
+    quote_arguments,
 )
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
@@ -74,7 +76,9 @@ def describe_recommendation(
         steps = join_with_conjunction([render(step) for step in recommendation.manual_steps])
         notes.append(f"Not in the diff: {steps}.")
     overrides = recommendation.set
-    flags = " ".join(f"--set {shlex.quote(f'{key}={value}')}" for key, value in overrides.items())
+    flags = " ".join(
+        f"--set {quote_arguments(f'{key}={value}')}" for key, value in overrides.items()
+    )
     command, shell_line = result.manifest.command, flags
     if command is not None and command.file:
         shell_line = command.model_copy(update={"set": command.set | overrides}).format_for_shell()

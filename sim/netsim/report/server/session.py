@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gc
 import os
-import shlex
 import threading
 from collections.abc import Callable
 from contextlib import suppress
@@ -24,6 +23,9 @@ from netsim.analysis.what_if.controls import build_overrides, list_adjustable_se
 from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation, simulate_preview
 from netsim.core.errors import Interrupted, NetsimError
 from netsim.core.interrupt import stop_simulations_on_event
+from netsim.core.portability import (
+    quote_arguments,
+)
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import load_template
@@ -209,8 +211,10 @@ class WhatIfSession:
             patcher = Patcher(self._load_unmodified_scenario())
             diff = patcher.build_patch(changes).format_excerpt()
             manual = [key for each in patcher.edit(changes).manual for key in each.cli_overrides]
-        files = shlex.join(self._files)
-        return _render("changes", file=files, flags=shlex.join(flags), diff=diff, manual=manual)
+        files = quote_arguments(*self._files)
+        return _render(
+            "changes", file=files, flags=quote_arguments(*flags), diff=diff, manual=manual
+        )
 
     def _render_min_node_count(self, question: Question, group: str) -> dict[str, str]:
         found = plan(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Mapping, Sequence
 
 from netsim.analysis.fix.result import (
@@ -22,6 +21,9 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
+from netsim.core.portability import (
+    quote_arguments,
+)
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.failure_matrix import (
@@ -90,7 +92,9 @@ def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:
             effect = f"{_format_figure(use.before)} -> {_format_figure(use.after)}"
             yield wrap(f"{_describe_goal(use.goal)}: {effect}", _DETAIL_INDENT)
         if isinstance(step, ManualStep) and not step.add:  # A whole service would fill the screen.
-            flags = (f"--set {shlex.quote(f'{key}={value}')}" for key, value in step.set.items())
+            flags = (
+                f"--set {quote_arguments(f'{key}={value}')}" for key, value in step.set.items()
+            )
             yield _DETAIL_INDENT + " ".join(flags)
 
 

@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from netsim.core.formatting import format_count, join_with_conjunction
+from netsim.core.portability import (
+    quote_arguments,
+)
 from netsim.importers.stack.importer import ImportedStack
 from netsim.report.text.check import render_findings, render_not_modeled
 from netsim.report.text.layout import format_section, wrap
@@ -44,7 +47,9 @@ def render_import(
     if verbose or imported.is_standalone or not problems:
         findings = render_findings(problems, {})
     else:
-        findings = f"  {format_count(len(problems), 'finding')}; see netsim check {file}"
+        findings = (
+            f"  {format_count(len(problems), 'finding')}; see netsim check {quote_arguments(file)}"
+        )
     services = format_count(len(imported.stack.services), "service")
     count = format_count(len(imported.assumptions), "assumed input")
     return format_command_output(
@@ -65,6 +70,6 @@ def render_import(
         format_section("FINDINGS", findings),
         render_not_modeled(not_modeled, verbose=verbose),
         wrap(f"Kept your edits to {join_with_conjunction(edited)}.", "") if edited else "",
-        f"Next: simulate the scenario.\n  netsim run {file}",
+        f"Next: simulate the scenario.\n  netsim run {quote_arguments(file)}",
         verdict=("DONE", f"Wrote {file} with {count}."),
     )

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-import shlex
 from typing import Any, Literal
 
+from netsim.core.portability import (
+    quote_arguments,
+)
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel
 
@@ -54,7 +56,7 @@ class RunCommand(ResultModel):
         return self.advice != "none" if self.failure_matrix is None else self.failure_matrix
 
     def format_for_shell(self) -> str:
-        """Return the complete command line, quoted for a POSIX shell."""
+        """Return the complete command line, quoted for the user's shell."""
         args = ["netsim", "run", self.file or "FILE", *self.merged_files]
         for flag, overrides in (("--add", self.add), ("--set", self.set)):
             for path, value in overrides.items():
@@ -70,7 +72,7 @@ class RunCommand(ResultModel):
             args.append("--failure-matrix")
         if self.ignore_limits:
             args.append("--ignore-limits")
-        return shlex.join(args)
+        return quote_arguments(*args)
 
 
 class PrecisionReport(ResultModel):

@@ -1,12 +1,14 @@
 """The root model of a scenario file."""
 
-import fnmatch
 import math
 import os
 from typing import Annotated, Any, Self
 
 from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_validator
 
+from netsim.core.portability import (
+    filter_names,
+)
 from netsim.core.prices import Price, sum_prices
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
@@ -450,9 +452,7 @@ class Scenario(SchemaModel):
     def match_nodes(self, pattern: str) -> list[str]:
         """Return the nodes that a node name, a node group or a pattern like `worker-*` selects."""
         names = self.node_names()
-        return fnmatch.filter(names, pattern) or [
-            x for x in names if x.rpartition("-")[0] == pattern
-        ]
+        return filter_names(names, pattern) or [x for x in names if x.rpartition("-")[0] == pattern]
 
     def release(self, group: str | None = None) -> str:
         """Return the Docker Engine version that the named node group runs.
@@ -474,7 +474,7 @@ class Scenario(SchemaModel):
         """Return the nodes that run the external key-value store (`cluster_store`), if any."""
         names = self.node_names()
         patterns = () if self.cluster_store is None else self.cluster_store.nodes
-        matches = (name for pattern in patterns for name in fnmatch.filter(names, pattern))
+        matches = (name for pattern in patterns for name in filter_names(names, pattern))
         return list(dict.fromkeys(matches))
 
     def map_nodes_to_hypervisors(self) -> dict[str, str]:
@@ -484,7 +484,7 @@ class Scenario(SchemaModel):
             node: hypervisor
             for hypervisor, spec in self.hypervisors.items()
             for pattern in spec.nodes
-            for node in fnmatch.filter(names, pattern)
+            for node in filter_names(names, pattern)
         }
 
     def list_container_networks(self, name: str) -> tuple[str, ...]:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import fnmatch
-
 from netsim.core.formatting import format_count
+from netsim.core.portability import (
+    filter_names,
+)
 from netsim.core.units import format_exact_duration
 from netsim.scenario.schema.nodes import ClusterStore
 from netsim.scenario.validation.collector import ProblemCollector
@@ -40,7 +41,7 @@ def _check_hypervisors(collector: ProblemCollector) -> None:
             text, help = f'"{name}" is {reason}', "choose another name"
             collector.report(("hypervisors", name), "RESERVED_NAME", text, help, of_key=True)
         for index, pattern in enumerate(hypervisor.nodes):
-            path, nodes = ("hypervisors", name, "nodes", index), fnmatch.filter(names, pattern)
+            path, nodes = ("hypervisors", name, "nodes", index), filter_names(names, pattern)
             if not nodes:
                 collector.check_reference(path, pattern, names, "node")
             for node in nodes:
@@ -100,7 +101,7 @@ def _check_cluster_store(collector: ProblemCollector, store: ClusterStore) -> No
                 f'the operation "{operation.verb}"', "operations", index, operation.verb
             )
     for index, pattern in enumerate(store.nodes):
-        if not fnmatch.filter(names, pattern):
+        if not filter_names(names, pattern):
             collector.check_reference(("cluster_store", "nodes", index), pattern, names, "node")
     if store.ttl <= store.heartbeat:
         expected = f'a time longer than "heartbeat" ({format_exact_duration(store.heartbeat)})'

@@ -14,6 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+import psutil
+
 from netsim.core.errors import EngineError
 from netsim.core.formatting import format_bytes, format_percent, join_with_conjunction
 from netsim.core.units import UnitError, parse_memory
@@ -147,9 +149,9 @@ def get_memory_limit_bytes() -> float:
             raise EngineError(
                 f'NETSIM_MEMORY must be an amount of memory such as 64GiB, not "{override}"'
             ) from None
-    limits = [math.inf]
-    with suppress(AttributeError, ValueError, OSError):
-        limits.append(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
+    limits: list[float] = [math.inf]
+    with suppress(OSError):
+        limits.append(psutil.virtual_memory().total)
     for file in CGROUP_MEMORY_LIMIT_FILES:
         with suppress(OSError, ValueError):  # Without a limit, the file contains "max".
             limits.append(int(Path(file).read_text(encoding="ascii")))

@@ -8,16 +8,20 @@ from functools import cache
 from importlib.resources import files
 from pathlib import Path
 
+from netsim.core.portability import (
+    normalize_newlines,
+)
 from netsim.scenario.schema.root import Scenario
 
 
 @cache
 def hash_installation() -> str:
-    """Return a hash of netsim's code and data files."""
+    """Return a hash of netsim's code and data files, which is the same on every system."""
     digest = hashlib.blake2b(digest_size=16)
     root = Path(str(files("netsim")))
-    for path in sorted(p for p in root.rglob("*") if p.suffix in (".py", ".yaml", ".json")):
-        digest.update(path.relative_to(root).as_posix().encode() + b"\0" + path.read_bytes())
+    paths = (path for path in root.rglob("*") if path.suffix in (".py", ".yaml", ".json"))
+    for name in sorted(path.relative_to(root).as_posix() for path in paths):
+        digest.update(name.encode() + b"\0" + normalize_newlines((root / name).read_bytes()))
     return digest.hexdigest()
 
 
@@ -28,5 +32,6 @@ def hash_profile_files(scenario: Scenario) -> str:
     for profile in sorted({group.profile for group in scenario.nodes.values()}):
         if (path := directory / profile).is_file():
             with suppress(OSError):  # Building the model reports it.
-                digest.update(profile.encode() + b"\0" + scenario.file_scope.read(str(path)))
+                content = normalize_newlines(scenario.file_scope.read(str(path)))
+                digest.update(profile.encode() + b"\0" + content)
     return digest.hexdigest()
