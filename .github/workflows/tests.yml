@@ -4,29 +4,25 @@ jobs:
   readme:
     # The README's two commands, the slow tests and the linters.
     runs-on: ubuntu-latest
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: ${{ matrix.python }}
+          python-version: "3.11"
       - run: .ci/run
-  lowest:
-    # The README's commands and a subset of the tests, with the lowest allowed dependencies.
+  versions:
+    # The README's commands and a subset of the tests. Python 3.11 also gets the lowest dependencies.
     runs-on: ubuntu-latest
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.12", "3.13"]
+        python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}
-      - run: DEPENDENCIES=lowest .ci/versions python3
+      - run: .ci/versions ${{ matrix.python }}
   platforms:
     # The compiler, and the recorded runs, which must match those from Linux x86-64 exactly.
     runs-on: ${{ matrix.os }}

@@ -142,7 +142,8 @@ def _solve(
 def _predict(measurement: Measurement, base: str, factors: Mapping[str, float]) -> float:
     """Predict a measurement from the same profile file that the user would get."""
     with TemporaryDirectory() as folder:
-        (profile := Path(folder, "profile.yaml")).write_text(format_profile(base, factors))
+        profile = Path(folder, "profile.yaml")
+        profile.write_text(format_profile(base, factors), encoding="utf-8")
         overrides = {
             "nodes.n.profile": str(profile),
             "nodes.n.nic.mtu": min(9000, max(1500, measurement.mss_bytes + TCP_IP_HEADER_BYTES)),

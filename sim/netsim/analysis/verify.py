@@ -17,6 +17,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
+from netsim.core.portability import quote_arguments
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.as_stack import strip_stack_prefixes
@@ -152,7 +153,7 @@ def verify(
     if not rows:
         raise ResultError(
             f"{scenario.name} and {recording_name} have no service or workload in common; "
-            f"generate a matching scenario with: netsim import {recording_name}"
+            f"generate a matching scenario with: netsim import {quote_arguments(recording_name)}"
         )
     mismatches = [row for row in rows if row.is_mismatch(tolerance)]
     explanations = {

@@ -14,10 +14,7 @@ from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import convert_write_errors_to_usage_errors, print_result
 from netsim.cli.progress import CompileProgress, show_steps
 from netsim.core.atomic_write import write_files_atomically
-from netsim.core.portability import (
-    make_relative_path,
-    quote_arguments,
-)
+from netsim.core.portability import make_relative_path, quote_arguments
 
 if TYPE_CHECKING:
     from netsim.api.fix import Fix

@@ -11,9 +11,7 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import UsageError
 from netsim.cli.output import write_output
-from netsim.core.portability import (
-    quote_arguments,
-)
+from netsim.core.portability import quote_arguments
 
 
 def read_starter_scenario() -> str:

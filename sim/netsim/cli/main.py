@@ -30,9 +30,7 @@ from netsim.cli.sweep import run_sweep
 from netsim.cli.trace import trace_request
 from netsim.cli.verify import verify_scenario
 from netsim.cli.warmup import compile_engine
-from netsim.core.portability import (
-    IS_WINDOWS,
-)
+from netsim.core.portability import IS_WINDOWS
 from netsim.core.process_pool import GC_THRESHOLDS
 from netsim.core.watchdog import start_watchdog
 

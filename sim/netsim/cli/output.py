@@ -16,6 +16,7 @@ import typer
 from netsim.cli.errors import UsageError, describe_write_error, print_warning
 from netsim.cli.options import OutputFormat
 from netsim.core.atomic_write import write_files_atomically
+from netsim.core.portability import IS_WINDOWS
 
 if TYPE_CHECKING:
     from netsim.core.messages import Message
@@ -53,7 +54,12 @@ def write_output(text: str, file: Path | None) -> None:
     """Write text with one final newline to a file, or to standard output if `file` is None."""
     text = text.removesuffix("\n") + "\n"
     if file is None:
-        typer.echo(text, nl=False)
+        try:
+            typer.echo(text, nl=False)
+        except OSError as error:
+            if IS_WINDOWS and error.errno == errno.EINVAL:  # The reader has closed the pipe.
+                raise BrokenPipeError(errno.EPIPE, error.strerror) from None
+            raise
         return
     with convert_write_errors_to_usage_errors(file):
         write_files_atomically({os.fspath(file): text.encode()})

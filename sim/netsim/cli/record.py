@@ -12,9 +12,7 @@ from netsim.cli.errors import UsageError
 from netsim.cli.options import OUTPUT_HELP_HEADING, declare_option
 from netsim.cli.output import convert_write_errors_to_usage_errors, create_output_directory
 from netsim.core.formatting import format_count
-from netsim.core.portability import (
-    quote_arguments,
-)
+from netsim.core.portability import quote_arguments
 
 
 def record_swarm(

@@ -8,10 +8,14 @@ import shutil
 import time
 from collections.abc import Mapping
 
+from netsim.core.portability import IS_WINDOWS
+
 #: A temporary file older than this was left behind by a killed process.
 STALE_TEMP_FILE_AGE_S = 600
 #: A path such as /dev/stdout is written directly, because a rename would replace the device.
 DEVICE_FOLDERS = ("/dev", "/dev/fd")
+#: How long to wait on Windows for a brief reader of a file, such as a virus scanner.
+OPEN_FILE_TIMEOUT_S = 2.0
 
 
 def write_files_atomically(
@@ -33,7 +37,7 @@ def write_files_atomically(
     try:
         for path, content in contents.items():
             folder, name = os.path.split(path)
-            if folder in DEVICE_FOLDERS:
+            if folder in DEVICE_FOLDERS or os.path.normcase(path) == os.devnull:
                 with open(path, "ab") as device:
                     device.write(content)
                 continue
@@ -47,6 +51,9 @@ def write_files_atomically(
                 if fsync:
                     file.flush()
                     os.fsync(file.fileno())
+        if IS_WINDOWS:
+            for path in filter(os.path.isfile, (*temp_paths, *temp_paths.values())):
+                _wait_until_closed(path)
         for path in list(temp_paths):
             os.replace(temp_paths[path], path)
             del temp_paths[path]
@@ -54,6 +61,19 @@ def write_files_atomically(
         for temp_path in temp_paths.values():
             if os.path.exists(temp_path):
                 os.unlink(temp_path)
+
+
+def _wait_until_closed(path: str) -> None:
+    """Wait until no program has a file open, because Windows cannot replace or rename it before."""
+    deadline_s = time.monotonic() + OPEN_FILE_TIMEOUT_S
+    while True:
+        try:
+            return os.rename(path, path)
+        except PermissionError as error:
+            if time.monotonic() > deadline_s:
+                reason = f"{os.path.basename(path)} is protected, or open in another program"
+                raise PermissionError(error.errno, reason, path) from None
+            time.sleep(OPEN_FILE_TIMEOUT_S / 40)
 
 
 def _remove_stale_temp_files(folder: str, name: str) -> None:

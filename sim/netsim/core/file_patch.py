@@ -10,9 +10,7 @@ from difflib import unified_diff
 
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.errors import InputFileError
-from netsim.core.portability import (
-    make_relative_path,
-)
+from netsim.core.portability import make_relative_path
 from netsim.core.yaml_edit import parse_spans
 
 #: The value after a name that suggests a secret, and the password in a URL.

@@ -12,12 +12,15 @@ from concurrent.futures import ProcessPoolExecutor
 from multiprocessing.context import SpawnContext, SpawnProcess
 from typing import Any
 
+from netsim.core.portability import IS_WINDOWS
 from netsim.core.watchdog import start_watchdog
 
 #: Arguments for `gc.set_threshold` in processes that netsim owns: the command and its workers. A
 #: large run allocates about a million long-lived objects, and with the default thresholds the
 #: garbage collector scans them again and again.
 GC_THRESHOLDS = (100_000, 20, 10)
+#: `ProcessPoolExecutor` refuses more on Windows.
+MAX_WINDOWS_WORKERS = 61
 
 
 def count_usable_cores() -> int:
@@ -57,6 +60,8 @@ def create_process_pool(
         initializer: Called once in each new process.
         *args: The arguments of `initializer`.
     """
+    if IS_WINDOWS:
+        max_workers = min(max_workers, MAX_WINDOWS_WORKERS)
     return ProcessPoolExecutor(max_workers, _WorkerContext(), _init_worker, (initializer, args))
 
 

@@ -177,7 +177,7 @@ def _list_problems(problems: Sequence[str]) -> str:
 def _read_json(file: Path) -> Any:
     try:
         return json.loads(
-            file.read_text(encoding="utf-8"),
+            file.read_bytes(),  # Windows PowerShell redirects output as UTF-16.
             object_hook=_fill_missing_message_text,
             parse_float=_parse_number,
             parse_constant=_parse_number,

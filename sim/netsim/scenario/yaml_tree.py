@@ -7,6 +7,7 @@ YAML 1.2: only `true` and `false` are booleans, and `8080:80` and `012` are stri
 
 from __future__ import annotations
 
+import codecs
 import os
 import re
 from collections.abc import Callable, Iterator, Mapping
@@ -287,6 +288,9 @@ def decode_text(raw: bytes, file: str) -> str:
         text = raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
         position = _get_end_position(raw[: error.start].decode("utf-8", "replace"))
+        if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            hint = "save it as UTF-8; in PowerShell, replace `>` with `| Out-File -Encoding utf8`"
+            _raise_scenario_error(file, "NOT_UTF8", "the file is in UTF-16", position, hint)
         if b"\0" in raw:
             _raise_scenario_error(
                 file, "BINARY", "the file contains binary data, not text", position

@@ -33,9 +33,7 @@ from netsim.analysis.search.goals import list_redundancy_caveats
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
 from netsim.core.messages import Message, message
-from netsim.core.portability import (
-    make_relative_path,
-)
+from netsim.core.portability import make_relative_path
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity

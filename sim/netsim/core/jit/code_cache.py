@@ -21,9 +21,7 @@ from types import FunctionType
 
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.jit.backend import load_llvm
-from netsim.core.portability import (
-    normalize_newlines,
-)
+from netsim.core.portability import normalize_newlines
 
 _IMPORT_PATTERN = re.compile(r"\n *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))")
 #: Finds the data files that a module reads. Their values can end up in compiled code as constants.

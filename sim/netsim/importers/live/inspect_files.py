@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import json
 import re
 from collections.abc import Iterator, Sequence
@@ -35,7 +36,8 @@ def is_inspect_file(path: Path) -> bool:
         if not path.is_file():
             return False
         with path.open("rb") as stream:
-            return _INSPECT_OUTPUT_PATTERN.match(stream.read(1024)) is not None
+            start = stream.read(1024).removeprefix(codecs.BOM_UTF8)
+        return _INSPECT_OUTPUT_PATTERN.match(start) is not None
     except OSError:
         return False
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import gc
 import gzip
 import json
@@ -17,6 +18,7 @@ from typing import Any, BinaryIO
 
 import numpy as np
 
+from netsim.core.portability import normalize_newlines
 from netsim.core.process_pool import count_usable_cores, create_process_pool
 from netsim.importers.logs.columns import LogFieldParser, RequestColumns
 from netsim.importers.logs.formats import (
@@ -85,7 +87,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
     try:
         with open_log(path) as file:
             blocks = _iter_blocks(file)
-            first = next(blocks, b"")
+            first = next(blocks, b"").removeprefix(codecs.BOM_UTF8)
             forms = (
                 _resolve_log_format(log_format, first)
                 if log_format
@@ -208,7 +210,7 @@ def _iter_blocks(file: Any) -> Iterator[bytes]:
         total, newline, tail = (rest + block).rpartition(b"\n")
         rest = tail if newline else rest + block
         if newline:
-            yield total + b"\n"
+            yield normalize_newlines(total + b"\n")
         elif len(rest) > 4 * READ_BLOCK_BYTES:
             raise LogReadError(
                 "the file has no line breaks: pass an access log with one request per line"

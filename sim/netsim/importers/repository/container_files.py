@@ -10,9 +10,7 @@ from fnmatch import fnmatchcase
 from itertools import islice
 from typing import NamedTuple
 
-from netsim.core.portability import (
-    make_relative_path,
-)
+from netsim.core.portability import make_relative_path
 from netsim.importers.repository.files import Repository, SourceFile
 
 #: The most files that are listed for one mount, `COPY` or pattern.

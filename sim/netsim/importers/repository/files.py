@@ -13,9 +13,7 @@ from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
-from netsim.core.portability import (
-    make_relative_path,
-)
+from netsim.core.portability import make_relative_path
 from netsim.scenario.file_scope import (
     FileScope,
     OutsideRepositoryError,

@@ -10,9 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
 from netsim.core.messages import message
-from netsim.core.portability import (
-    make_relative_path,
-)
+from netsim.core.portability import make_relative_path
 from netsim.importers.repository.builds import Build, find_builds
 from netsim.importers.repository.dockerfile import read_instructions, split_paths
 from netsim.importers.repository.files import Location, Repository, load_conventions

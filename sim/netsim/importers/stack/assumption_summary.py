@@ -8,10 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from netsim.core.messages import Message, message
-from netsim.core.portability import (
-    make_relative_path,
-    quote_arguments,
-)
+from netsim.core.portability import make_relative_path, quote_arguments
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration
 from netsim.importers.stack.normalize import get_mapping_entries

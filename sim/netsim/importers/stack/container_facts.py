@@ -7,9 +7,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.core.messages import message
-from netsim.core.portability import (
-    make_relative_path,
-)
+from netsim.core.portability import make_relative_path
 from netsim.importers.command_line import match_command
 from netsim.importers.repository.dockerfile import Setting
 from netsim.importers.repository.files import Location

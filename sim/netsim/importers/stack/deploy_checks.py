@@ -8,9 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from netsim.core.messages import Message, message
-from netsim.core.portability import (
-    quote_arguments,
-)
+from netsim.core.portability import quote_arguments
 from netsim.importers.stack.interpolation import read_dotenv
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT

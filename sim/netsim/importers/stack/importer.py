@@ -8,9 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from netsim.core.messages import MessageRenderer
-from netsim.core.portability import (
-    make_relative_path,
-)
+from netsim.core.portability import make_relative_path
 from netsim.importers.stack.call_graph import StackCall, infer_calls, list_proxies
 from netsim.importers.stack.container_facts import list_container_facts
 from netsim.importers.stack.draft import ScenarioDraft

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.portability import (
-    quote_arguments,
-)
+from netsim.core.portability import quote_arguments
 from netsim.results.schema.summary import GuessedFact
 
 #: For each kind: the start of a clause, and its end for some values and for any other.

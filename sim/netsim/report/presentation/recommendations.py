@@ -11,9 +11,7 @@ from netsim.core.formatting import (
     format_percent,
     join_with_conjunction,
 )
-from netsim.core.portability import (
-    quote_arguments,
-)
+from netsim.core.portability import quote_arguments
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits

@@ -23,9 +23,7 @@ from netsim.analysis.what_if.controls import build_overrides, list_adjustable_se
 from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation, simulate_preview
 from netsim.core.errors import Interrupted, NetsimError
 from netsim.core.interrupt import stop_simulations_on_event
-from netsim.core.portability import (
-    quote_arguments,
-)
+from netsim.core.portability import quote_arguments
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import load_template

@@ -21,9 +21,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
-from netsim.core.portability import (
-    quote_arguments,
-)
+from netsim.core.portability import quote_arguments
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.failure_matrix import (

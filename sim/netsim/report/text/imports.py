@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from netsim.core.formatting import format_count, join_with_conjunction
-from netsim.core.portability import (
-    quote_arguments,
-)
+from netsim.core.portability import quote_arguments
 from netsim.importers.stack.importer import ImportedStack
 from netsim.report.text.check import render_findings, render_not_modeled
 from netsim.report.text.layout import format_section, wrap

@@ -6,9 +6,7 @@ from typing import Annotated, Any, Self
 
 from pydantic import BeforeValidator, Field, PrivateAttr, WithJsonSchema, model_validator
 
-from netsim.core.portability import (
-    filter_names,
-)
+from netsim.core.portability import filter_names
 from netsim.core.prices import Price, sum_prices
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError

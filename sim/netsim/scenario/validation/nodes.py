@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.formatting import format_count
-from netsim.core.portability import (
-    filter_names,
-)
+from netsim.core.portability import filter_names
 from netsim.core.units import format_exact_duration
 from netsim.scenario.schema.nodes import ClusterStore
 from netsim.scenario.validation.collector import ProblemCollector

@@ -8,9 +8,7 @@ from functools import cache
 from importlib.resources import files
 from pathlib import Path
 
-from netsim.core.portability import (
-    normalize_newlines,
-)
+from netsim.core.portability import normalize_newlines
 from netsim.scenario.schema.root import Scenario
 
 

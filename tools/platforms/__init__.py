@@ -1,0 +1,1 @@
+"""Helpers of `.ci/platforms` and `.ci/versions`."""

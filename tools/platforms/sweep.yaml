@@ -1,0 +1,3 @@
+scenario: swarm.yaml
+vary:
+  services.web.replicas: [2, 3, 4]
