@@ -1,3 +1,4 @@
-scenario: swarm.yaml
-vary:
-  services.web.replicas: [2, 3, 4]
+sweep:
+  scenario: swarm.yaml
+  vary:
+    services.web.replicas: [2, 3, 4]
