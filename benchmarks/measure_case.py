@@ -13,7 +13,6 @@ Like the programs in `peers/`, it reports `work` (packet hops, requests or trans
 from __future__ import annotations
 
 import json
-import resource
 import sys
 import time
 from pathlib import Path
@@ -67,6 +66,8 @@ def time_transfers(host_count: int, count: int, end_times_path: str = "") -> dic
 
 def measure_case(case: str) -> dict[str, float]:
     """Return the work, CPU time and peak memory of a case. The module docstring lists them."""
+    import resource  # Windows lacks it, and tests import this module.
+
     match case.split(":"):
         case ["star"]:
             timing = time_packet_star()

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import os
-import resource
 import subprocess
 import sys
 import tempfile
@@ -48,6 +47,8 @@ def measure_process(scenario: Path | str, runs: int = 1) -> ProcessUsage:
 
 
 def _get_children_cpu_s() -> float:
+    import resource  # Windows lacks it, and tests import this module.
+
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
 

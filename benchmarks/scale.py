@@ -13,13 +13,14 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import resource
 import subprocess
 import sys
 import tempfile
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
+
+import psutil
 
 from benchmarks.realistic_swarms import generate_yaml
 from tools.examples import EXAMPLE_FILES
@@ -87,7 +88,7 @@ def time_command(arguments: list[str], folder: Path, settings: Settings) -> Figu
             command, cwd=folder, env=env, stdout=output, stderr=subprocess.PIPE, text=True
         ) as process,
     ):
-        resource.prlimit(process.pid, resource.RLIMIT_CPU, (settings.max_cpu_s,) * 2)
+        psutil.Process(process.pid).rlimit(psutil.RLIMIT_CPU, (settings.max_cpu_s,) * 2)
         log = process.stderr.read()
         _, status, usage = os.wait4(process.pid, 0)
     cpu_s = usage.ru_utime + usage.ru_stime

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import Any
 from unittest import mock
 
+import pytest
+
 import netsim
 from netsim.analysis.loading import load
+from netsim.core.portability import IS_WINDOWS
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import Scenario
@@ -54,6 +59,28 @@ PROFILE_YAML_BY_FILE = {
     # A low limit for TCP small queues.
     "narrow.yaml": "name: narrow\nbase: stock\nkernel: {tcp_limit_output_bytes: 20000}\n",
 }
+
+
+def skip_on_windows(reason: str) -> pytest.MarkDecorator:
+    """Mark a test that needs something which Windows does not have."""
+    return pytest.mark.skipif(IS_WINDOWS, reason=reason)
+
+
+def create_symlink(link: Path, target: Path | str) -> None:
+    """Create a symbolic link. On Windows, skip the test if that is not possible."""
+    with suppress(OSError) if IS_WINDOWS else nullcontext():
+        link.symlink_to(Path(target))
+    if not link.is_symlink():
+        pytest.skip("needs the privilege to create symbolic links")
+
+
+def split_command(command: str) -> list[str]:
+    """Split a command line into arguments, and keep the backslashes of Windows paths."""
+    lexer = shlex.shlex(command, posix=True)
+    lexer.whitespace_split, lexer.commenters = True, ""
+    if IS_WINDOWS:
+        lexer.escape = ""
+    return list(lexer)
 
 
 def load_scenario_text(

@@ -7,8 +7,8 @@ The pictures need Chromium or Google Chrome.
 
 from __future__ import annotations
 
+import os
 import re
-import resource
 import shutil
 import sys
 import tempfile
@@ -121,8 +121,8 @@ def update_readme(output: str, cpu_s: float) -> None:
 
 
 def _read_children_cpu_s() -> float:
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
+    usage = os.times()
+    return usage.children_user + usage.children_system
 
 
 def record_reports(names: Sequence[str] = ()) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import signal
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -38,7 +37,7 @@ class FakeEngine:
             on_progress(-scenario.warmup_ps)
             on_progress(scenario.duration)
         if len(self.calls) == self.interrupt_at_call:
-            os.kill(os.getpid(), signal.SIGINT)
+            signal.raise_signal(signal.SIGINT)
         self.calls.append((seed, replication))
         return replace(make_run_record(replication), complete=not (stop and stop()))
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from netsim.core.portability import IS_WINDOWS
 from netsim.simulation.runner import run as runner
 from tests.cli.helpers import FakeSimulator
 from tests.helpers import NETSIM_IMPORT_DIR
@@ -36,6 +37,8 @@ def simulator(monkeypatch: pytest.MonkeyPatch) -> FakeSimulator:
 @pytest.fixture
 def shell_environment(tmp_path: Path) -> dict[str, str]:
     """Return environment variables with which a shell finds a `netsim` command."""
+    if IS_WINDOWS:
+        pytest.skip("needs a POSIX shell")
     script = tmp_path / "bin" / "netsim"
     script.parent.mkdir()
     script.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m netsim "$@"\n')

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shlex
 import signal
 import subprocess
 from collections.abc import Mapping
@@ -16,6 +15,7 @@ from typer.testing import CliRunner, Result
 from netsim.cli.main import app
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
+from tests.helpers import split_command
 from tests.results.fake_results import SCENARIO_TEXT, make_run_record
 
 
@@ -47,7 +47,7 @@ class FakeSimulator:
 def invoke(command_line: str) -> Result:
     """Run `netsim` in this process with arguments that are split as in a shell."""
     return CliRunner().invoke(
-        app, shlex.split(command_line), prog_name="netsim", terminal_width=100
+        app, split_command(command_line), prog_name="netsim", terminal_width=100
     )
 
 

@@ -10,6 +10,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from tests.cli.helpers import invoke
+from tests.helpers import create_symlink
 
 SECRET = "hunter2" * 20
 NODES = "nodes: {n: {role: manager}}"
@@ -22,11 +23,12 @@ def repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path / "repo")
     for name in ("../secret.csv", ".git/secret.csv"):
         Path(name).write_text(f"VALUE={SECRET}\n")
-    Path("link.csv").symlink_to("../secret.csv")
     Path("stack.yml").write_text("services: {web: {image: a}}")
 
 
-@pytest.mark.parametrize("name", ["../secret.csv", "link.csv", ".git/secret.csv"])
+@pytest.mark.parametrize(
+    "name", ["../secret.csv", "link.csv", ".git/secret.csv", ".GIT/secret.csv"]
+)
 @pytest.mark.parametrize(
     "keys",
     [
@@ -37,6 +39,8 @@ def repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     ],
 )
 def test_scenario_cannot_name_a_file_outside_its_repository(keys: str, name: str) -> None:
+    if name == "link.csv":
+        create_symlink(Path(name), "../secret.csv")
     Path("s.yaml").write_text(f"{{netsim: 1, {keys % name}}}")
 
     with pytest.raises(netsim.ScenarioError) as caught:
@@ -50,6 +54,8 @@ def test_scenario_cannot_name_a_file_outside_its_repository(keys: str, name: str
     ["scenario: ../secret.csv, vary: {seed: [1]}", "scenario: s.yaml, vary: {stack: [link.csv]}"],
 )
 def test_sweep_cannot_either(keys: str) -> None:
+    if "link.csv" in keys:
+        create_symlink(Path("link.csv"), "../secret.csv")
     Path("s.yaml").write_text(f"{{netsim: 1, {NODES}}}")
     Path("sweep.yaml").write_text(f"sweep: {{{keys}}}")
 
@@ -60,7 +66,7 @@ def test_sweep_cannot_either(keys: str) -> None:
 
 def test_name_is_checked_in_the_form_in_which_it_is_opened() -> None:
     """Validation turns a line break in a name into a space."""
-    Path("a b.yaml").symlink_to("../secret.csv")
+    create_symlink(Path("a b.yaml"), "../secret.csv")
     Path("s.yaml").write_text('{netsim: 1, nodes: {n: {role: manager, profile: "a\\nb.yaml"}}}')
 
     result = invoke("check s.yaml")
@@ -77,7 +83,7 @@ def test_profile_on_the_command_line_can_be_anywhere() -> None:
 
 
 def test_command_line_can_allow_more() -> None:
-    Path("s.yaml").write_text(f"{{netsim: 1, {NODES}, stack: stack.yml, env_file: link.csv}}")
+    Path("s.yaml").write_text(f"{{netsim: 1, {NODES}, stack: stack.yml, env_file: ../secret.csv}}")
 
     assert invoke("--allow-read .. check s.yaml").exit_code == 0
     assert invoke("check s.yaml --set env_file=../secret.csv").exit_code == 0

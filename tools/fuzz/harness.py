@@ -10,15 +10,16 @@ from __future__ import annotations
 import json
 import math
 import multiprocessing
-import resource
+import signal
 import tempfile
 import traceback
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from multiprocessing.connection import Connection
 from pathlib import Path
-from signal import SIGXCPU
 from typing import Any
+
+import psutil
 
 import netsim
 from netsim.analysis.loading import loads
@@ -96,7 +97,7 @@ def run_isolated(kind: str, text: str, folder: Path) -> FuzzOutcome:
         return outcome
     except EOFError:
         process.join()
-        if process.exitcode == -SIGXCPU:
+        if process.exitcode == -signal.SIGXCPU:
             return FuzzOutcome("failure", "hang", f"still running after {MAX_CPU_S} s of CPU time")
         return FuzzOutcome("failure", f"exited with code {process.exitcode}")
     finally:
@@ -105,10 +106,13 @@ def run_isolated(kind: str, text: str, folder: Path) -> FuzzOutcome:
 
 
 def _run_target_in_child(sender: Connection, kind: str, text: str, folder: Path) -> None:
+    import resource  # Windows lacks it, and tests import this module.
+
     resource.setrlimit(resource.RLIMIT_CPU, (MAX_CPU_S, resource.getrlimit(resource.RLIMIT_CPU)[1]))
     hard_limit = resource.getrlimit(resource.RLIMIT_AS)[1]
     resource.setrlimit(
-        resource.RLIMIT_AS, (_read_mapped_bytes() + MAX_EXTRA_MEMORY_BYTES, hard_limit)
+        resource.RLIMIT_AS,
+        (psutil.Process().memory_info().vms + MAX_EXTRA_MEMORY_BYTES, hard_limit),
     )
     try:
         outcome = FUZZ_TARGETS[kind](text, folder)
@@ -127,10 +131,6 @@ def _run_target_in_child(sender: Connection, kind: str, text: str, folder: Path)
             "failure", f"{type(error).__name__} in {location}", traceback.format_exc(limit=-6)
         )
     sender.send(outcome)
-
-
-def _read_mapped_bytes() -> int:
-    return int(Path("/proc/self/statm").read_text().split()[0]) * resource.getpagesize()
 
 
 def _load_scenario_and_model(text: str, folder: Path) -> tuple[Scenario, Model]:

@@ -6,7 +6,6 @@ The scenario is read as plain YAML, so that a mistake in netsim's model cannot r
 from __future__ import annotations
 
 import ctypes
-import fcntl
 import os
 import re
 import struct
@@ -117,6 +116,8 @@ class Topology:
 
     def add_node(self, name: str) -> tuple[float, ...]:
         """Create a node with a tap device, and return its port's settings for `switch.c`."""
+        import fcntl  # Windows lacks it, and tests import this module.
+
         nic = self.nodes[name].get("nic", {})
         self.add_namespace(name, name)
         tap = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)

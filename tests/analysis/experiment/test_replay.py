@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shlex
 from pathlib import Path
 from unittest import mock
 
@@ -18,6 +17,7 @@ from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.cli.main import main
 from netsim.results.thresholds.judge import select_reported
 from tests.analysis.failure_matrix.scenarios import SHOP
+from tests.helpers import split_command
 from tools.consistency.sizing import CATALOG
 from tools.consistency.verdicts import COARSE_SEARCH
 
@@ -70,7 +70,7 @@ def test_plain_run_repeats_each_kind_of_evidence(
     assert len(by_kind) >= 3
     for evidence in by_kind.values():
         command = list_commands(evidence)[0].format_for_shell()
-        main([*shlex.split(command)[1:], "--format", "json"])
+        main([*split_command(command)[1:], "--format", "json"])
         output = capsys.readouterr()
         assert output.out, (command, output.err)
         result = json.loads(output.out)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-import shlex
 from pathlib import Path
 
 import pytest
 
 from netsim.cli.main import main
 from tests.analysis.failure_matrix.scenarios import SHOP
+from tests.helpers import split_command
 
 STACK = """services:
   web:
@@ -34,9 +34,9 @@ def test_printed_commands_repeat_each_row(
 ) -> None:
     (file := tmp_path / "my app.yml").write_text(text)
     flags = ["--advice", "quick", "--jobs", "1", "-v", "-o", str(tmp_path)]
-    main(["run", str(file), *shlex.split(options), *flags])
+    main(["run", str(file), *split_command(options), *flags])
     lines = capsys.readouterr().out.splitlines()
-    commands = [shlex.split(line) for line in lines if line.lstrip().startswith("netsim run ")]
+    commands = [split_command(line) for line in lines if line.lstrip().startswith("netsim run ")]
     rows = json.loads((tmp_path / "result.json").read_text())["summary"]["failure_matrix"]
 
     # The terminal leaves out the leader's crash if it is no worse than a follower's.

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import math
-import shlex
 from pathlib import Path
 
 import pytest
 
 import netsim
 from netsim.cli.main import main
-from tests.helpers import REPO_ROOT
+from tests.helpers import REPO_ROOT, split_command
 
 #: Both workloads together need 0.8 of the two CPUs, so the threshold fails at 1.75x.
 STORE = """netsim: 1
@@ -101,7 +100,7 @@ def test_shop_with_a_daily_peak() -> None:
     assert forecast.today.node_down.months.value < 2
     assert forecast.steps[-1].last_month == 12
     for step in forecast.stages:
-        assert main([*shlex.split(step.command)[1:], "--advice", "none"]) == 0
+        assert main([*split_command(step.command)[1:], "--advice", "none"]) == 0
     later = netsim.load(shop, netsim.Overrides(load=1.08 ** (forecast.months_left + 1)))
     assert netsim.run(later, advice="none").status == "fail"
 

@@ -127,3 +127,21 @@ def test_compiled_function_outlives_binding_module() -> None:
         text=True,
     )
     assert process.returncode == 0, process.stderr
+
+
+def test_key_covers_a_lazy_import_whether_or_not_it_has_run(tmp_path: Path) -> None:
+    package = tmp_path / "shop"
+    package.mkdir()
+    (package / "__init__.py").write_text("def load():\n    from shop import lazy\n")
+
+    def compute_key(lazy_source: str, statement: str = "") -> bytes:
+        (package / "lazy.py").write_text(lazy_source)
+        program = (
+            "from netsim.core.jit.code_cache import hash_module_and_imports\n"
+            f"import shop\n{statement}\nprint(hash_module_and_imports('shop'))"
+        )
+        return subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path)
+
+    key = compute_key("A = 1")
+    assert compute_key("A = 1", "shop.load()") == key
+    assert compute_key("A = 2") != key

@@ -1,10 +1,12 @@
-"""Fake Docker daemons that replay recorded API responses on a Unix socket."""
+"""Fake Docker daemons that replay recorded API responses on a local socket."""
 
 from __future__ import annotations
 
 import json
 import re
+import socket
 import socketserver
+import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -17,16 +19,22 @@ from tests.helpers import REPO_ROOT
 VERSIONS = ("20.10.24", "28.5.2", "29.7.2")
 
 
-class FakeDaemon(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
+class FakeDaemon(socketserver.ThreadingTCPServer):
     """A daemon that replays responses, logs requests, and fails after `max_requests`."""
 
     daemon_threads = True
 
     def __init__(self, path: Path, responses: dict[str, list[Any]], until: int = 10**9) -> None:
-        super().__init__(str(path), ReplayHandler)
+        if sys.platform == "linux":
+            self.address_family = socket.AF_UNIX
+            super().__init__(str(path), ReplayHandler)
+            self.url = f"unix://{path}"
+        else:  # Windows has no Unix sockets, and temporary paths on macOS are too long for them.
+            super().__init__(("127.0.0.1", 0), ReplayHandler)
+            self.url = f"tcp://127.0.0.1:{self.server_address[1]}"
         self.responses, self.max_requests, self.requests = responses, until, list[str]()
         self.times: dict[str, int] = {}
-        self.url = f"unix://{path}"
+        self.name = path.stem
 
 
 class ReplayHandler(BaseHTTPRequestHandler):

@@ -90,9 +90,10 @@ def test_daemon_is_reached_over_tls(
 
 
 def get_manager_url(servers: list[FakeDaemon]) -> str:
-    return next(item.url for item in servers if "manager-1" in item.url)
+    return next(item.url for item in servers if item.name == "manager-1")
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="needs a fake daemon on a Unix socket")
 def test_daemon_is_reached_over_ssh(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, wanted: list[str]
 ) -> None:

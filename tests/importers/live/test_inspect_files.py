@@ -67,3 +67,10 @@ def test_k6_script_gets_a_hint_about_its_results(command: str) -> None:
 
     assert result.exit_code in (2, 3)
     assert "k6 run --out json=" in result.stderr
+
+
+def test_output_that_powershell_saved_as_utf8_is_read() -> None:
+    file = Path("services.json")
+    file.write_text(file.read_text(), encoding="utf-8-sig", newline="\r\n")
+
+    assert import_scenario("services.json").services["web"].replicas == 3

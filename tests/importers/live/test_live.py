@@ -160,11 +160,11 @@ def test_failing_daemon_is_reported_and_others_are_used(
             == 0
         )
     output = capsys.readouterr()
-    assert "worker-2 (unix://" in output.err
+    assert "worker-2 (" in output.err
     usage = json.loads(output.out)["measured"]["services"]["api"]
     assert usage["containers"] == 1
     assert usage["cores"] == pytest.approx(0.4, rel=0.02)
-    assert "# worker-2 (unix://" in out.read_text()
+    assert "# worker-2 (" in out.read_text()
 
 
 def test_without_a_manager_nothing_is_written(
@@ -178,7 +178,7 @@ def test_without_a_manager_nothing_is_written(
             )
             == 2
         )
-    assert "worker-1 (unix://" in capsys.readouterr().err
+    assert "worker-1 (" in capsys.readouterr().err
     assert not out.exists()
 
 

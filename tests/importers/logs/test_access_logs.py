@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
+from dataclasses import astuple
 from pathlib import Path
 from typing import Any
 
@@ -173,3 +174,14 @@ def test_parallel_reading_equals_serial_reading(
     )
     for name in ("arrival_s", "route", "status"):
         assert getattr(several.columns, name).tolist() == getattr(alone.columns, name).tolist()
+
+
+@pytest.mark.parametrize("name", FORMAT_NAMES)
+def test_log_that_was_saved_on_windows_has_the_same_requests(name: str, tmp_path: Path) -> None:
+    expected, _ = read_recorded_log(name, tmp_path)
+    file = tmp_path / "access.log"
+    file.write_text(file.read_text("utf-8"), encoding="utf-8-sig", newline="\r\n")
+
+    log = read_log(file, get_format_option(name))
+
+    np.testing.assert_equal(astuple(log.columns), astuple(expected.columns))

@@ -13,6 +13,7 @@ from netsim.importers.repository import files
 from netsim.importers.stack.importer import import_parsed_stack
 from netsim.importers.stack.programs import identify_service
 from netsim.report.messages import render
+from tests.helpers import skip_on_windows
 from tests.importers.repository.helpers import read_repository
 
 IMAGE = {"Dockerfile": 'FROM debian\nCOPY . .\nCMD ["sh", "run.sh"]'}
@@ -35,6 +36,7 @@ def test_nothing_is_executed_and_no_secret_is_shown(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("settings", [{}, {"build": ".."}, {"volumes": ["../run.sh:/run.sh"]}])
+@skip_on_windows("needs symbolic links and a FIFO")
 def test_files_outside_are_not_read(settings: dict, tmp_path: Path) -> None:
     read_repository(tmp_path, IMAGE | {"run.sh": "puma", "repo/.git/HEAD": ""})
     (tmp_path / "repo/run.sh").symlink_to(tmp_path / "run.sh")

@@ -14,6 +14,7 @@ import pytest
 from netsim.analysis.loading import load
 from netsim.network.build import build_model
 from netsim.scenario import ScenarioError
+from tests.helpers import skip_on_windows
 from tests.scenario.helpers import (
     CORPUS,
     collect_problems,
@@ -44,7 +45,8 @@ def test_directory_is_reported(tmp_path: Path) -> None:
     assert load_invalid(tmp_path).problems[0].code == "IS_DIRECTORY"
 
 
-@pytest.mark.skipif(os.geteuid() == 0, reason="root can read every file")
+@pytest.mark.skipif(hasattr(os, "geteuid") and os.geteuid() == 0, reason="root can read every file")
+@skip_on_windows("needs POSIX permissions")
 def test_unreadable_file_is_reported(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").touch(mode=0o200)
 

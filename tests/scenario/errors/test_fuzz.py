@@ -22,6 +22,8 @@ from tools.fuzz.shrinking import shrink_input
 
 ROOT = Path(__file__).parents[3]
 
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs fork and resource limits")
+
 
 def run_planted_failure(text: str, folder: Path) -> FuzzOutcome:
     document = json.loads(text)

@@ -31,6 +31,7 @@ from netsim.simulation.dataplane.handlers import (
 )
 from netsim.simulation.dataplane.handlers.dispatch import UNITS
 from netsim.simulation.runner.precompile import _create_compile_job, precompile_engine
+from tests.helpers import skip_on_windows
 from tools.minimal_scenario import MINIMAL_SCENARIO
 
 
@@ -120,6 +121,7 @@ def test_cache_is_disabled_if_directory_cannot_be_created(
 
 
 @pytest.mark.parametrize("folder", [".", "netsim", "netsim/code"])
+@skip_on_windows("needs POSIX permissions")
 def test_cache_is_disabled_if_other_users_can_write_to_it(
     folder: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -173,6 +175,7 @@ def test_cache_key_covers_only_imported_modules() -> None:
         "netsim.simulation.dataplane.handlers.opcodes",
         "netsim.simulation.dataplane.tables",
         "netsim.core.jit.records",
+        "netsim.core.jit.llvm",
     } <= needed
     assert not [name for name in needed if name.startswith("netsim.simulation.analytic")]
 

@@ -57,7 +57,7 @@ def test_result_does_not_depend_on_number_of_jobs(engine: str) -> None:
 def test_pool_reports_killed_worker_and_can_be_used_again() -> None:
     with Executor(2, is_isolated=True) as pool:
         with pytest.raises(WorkerDiedError):
-            pool.call(signal.raise_signal, signal.SIGKILL)
+            pool.call(signal.raise_signal, signal.SIGTERM)
         assert pool.call(abs, -7) == 7
 
 
