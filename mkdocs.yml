@@ -87,6 +87,7 @@ nav:
       - how-it-works.md
       - statistics.md
       - limitations.md
+      - platforms.md
       - Validation:
           - Summary: validation.md
           - validation/network.md

@@ -43,7 +43,10 @@ def test_summary_is_written_to_the_file_and_appended_to_the_job_summary(
     result = invoke(f"{command} --summary summary.md")
 
     assert result.stdout == ""
-    assert Path("job.md").read_text() == f"earlier step\n{Path('summary.md').read_text()}\n"
+    assert (
+        Path("job.md").read_text("utf-8")
+        == f"earlier step\n{Path('summary.md').read_text('utf-8')}\n"
+    )
 
 
 def test_unwritable_job_summary_is_only_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -99,7 +99,7 @@ def test_plan_saves_the_answer() -> None:
 
 
 def test_compare_accepts_a_saved_result_and_saves_a_report() -> None:
-    Path("before.json").write_text(invoke("run one.yaml --format json").stdout)
+    Path("before.json").write_bytes(invoke("run one.yaml --format json").stdout_bytes)
 
     comparison = invoke_json(f"compare before.json one.yaml {SLOWER} -o out")
 

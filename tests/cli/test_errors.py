@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import tomllib
 from pathlib import Path
@@ -73,7 +74,7 @@ def test_usage_error_exits_2_before_simulating(
 
     assert result.exit_code == 2
     assert not simulator.calls
-    assert result.stderr.strip() == snapshot
+    assert result.stderr.strip().replace(os.sep, "/") == snapshot
 
 
 @pytest.mark.parametrize("option", ["--runs 0", "--seed -1", "--format xml", "--color"])

@@ -99,7 +99,7 @@ def test_ctrl_c_during_the_first_run_saves_nothing(simulator: FakeSimulator) -> 
 def test_report_regenerates_and_opens_the_page(
     monkeypatch: pytest.MonkeyPatch, *, has_browser: bool
 ) -> None:
-    Path("result.json").write_text(invoke("run tiny.yaml --format json").stdout)
+    Path("result.json").write_bytes(invoke("run tiny.yaml --format json").stdout_bytes)
     open_browser = Mock(return_value=has_browser)
     monkeypatch.setattr("webbrowser.open", open_browser)
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.helpers import skip_on_windows
 from tools.pages import PAGES, follow_page, read_code_blocks
 from tools.record_outputs import update_excerpts
 
@@ -21,6 +22,7 @@ FAST_PAGES = {"commands.md", "result.md"}
         if any(block.is_executable for block in read_code_blocks(page))
     ],
 )
+@skip_on_windows("the examples are for a POSIX shell")
 def test_examples_give_the_documented_exit_code_and_output(page: str, tmp_path: Path) -> None:
     for block, stdout in follow_page(page, tmp_path):
         for excerpt in block.text.split("...\n"):

@@ -98,4 +98,7 @@ def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
 
 def describe_write_error(target: object, error: OSError) -> str:
     """Say why a file, directory or stream cannot be written."""
-    return f"cannot write to {target}: {(error.strerror or str(error)).lower()}"
+    reason = error.strerror or str(error)
+    if error.errno and getattr(error, "winerror", None):  # Its text is in the system's language.
+        reason = os.strerror(error.errno)
+    return f"cannot write to {target}: {reason.lower()}"

@@ -118,5 +118,7 @@ def test_daemon_is_reached_through_context(
     (tmp_path / "config.json").write_text(json.dumps({}))
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
     with serve_daemons(tmp_path, load_api_recording("29.7.2")) as servers:
-        docker.context.ContextAPI.create_context("shop", host=get_manager_url(servers))
+        docker.context.ContextAPI.create_context(
+            "shop", host=get_manager_url(servers), skip_tls_verify=True
+        )
         assert list_services("shop") == wanted

@@ -7,6 +7,8 @@ of modules from standard input, and writes the object code of each to standard o
 # mypy: disable-error-code="no-untyped-call"
 from __future__ import annotations
 
+import ctypes
+import math
 import os
 import pickle
 import subprocess
@@ -88,11 +90,25 @@ def check_code_can_run() -> None:
             raise OSError(f"the process does not export the symbol {symbol}")
 
 
+@cache
+def _bind_math_functions() -> None:
+    """Make compiled code call the same math functions as Python.
+
+    A Windows process has several C libraries, and LLVM may find the obsolete `msvcrt.dll` first.
+    """
+    if sys.platform == "win32":
+        library = ctypes.CDLL("ucrtbase")
+        for name in dir(math):
+            if name.isalnum() and hasattr(library, name):
+                llvm.add_symbol(name, ctypes.cast(library[name], ctypes.c_void_p).value)
+
+
 def _create_execution_engine() -> Any:
     """Create the LLVM execution engine (MCJIT) that loads object code into this process.
 
     llvmlite's memory manager keeps the sections close enough together for the small code model.
     """
+    _bind_math_functions()
     return llvm.create_mcjit_compiler(
         llvm.parse_assembly(""), create_target_machine(), use_lmm=True
     )
