@@ -7,7 +7,6 @@ services that have no other caller, and exporters next to Prometheus.
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
@@ -238,7 +237,7 @@ class HostResolver:
         if found := [n for network in networks for n in self.owners.get((network, plain), ())]:
             return sorted(
                 dict.fromkeys(found),
-                key=lambda n: (n.lower() != plain, -len(os.path.commonprefix([n, source]))),
+                key=lambda n: (n.lower() != plain, -_count_shared_prefix(n, source)),
             )
         if plain in self.names:
             # The short name of another stack's service means nothing without a common network.
@@ -492,7 +491,7 @@ def _add_calls_from_variable_names(graph: CallCollector, service: StackService) 
             and graph.stack.list_shared_networks(name, service.name)
         ]
         if product and stores and product not in used:
-            target = max(stores, key=lambda name: len(os.path.commonprefix([name, service.name])))
+            target = max(stores, key=lambda name: _count_shared_prefix(name, service.name))
             graph.add(service.name, target, node, f"{key} is set", CONFIDENCE_INFERRED)
 
 
@@ -534,3 +533,8 @@ def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
             graph.add(
                 proxy, name, node, f"{proxy} is the only proxy for {name}", CONFIDENCE_INFERRED
             )
+
+
+def _count_shared_prefix(first: str, second: str) -> int:
+    """Return the number of leading characters that two names have in common."""
+    return sum(first.startswith(second[: end + 1]) for end in range(len(second)))
