@@ -65,9 +65,7 @@ def time_transfers(host_count: int, count: int, end_times_path: str = "") -> dic
 
 
 def measure_case(case: str) -> dict[str, float]:
-    """Return the work, CPU time and peak memory of a case. The module docstring lists them."""
-    import resource  # Windows lacks it, and tests import this module.
-
+    """Return the work and the CPU time of a case. The module docstring lists them."""
     match case.split(":"):
         case ["star"]:
             timing = time_packet_star()
@@ -81,8 +79,12 @@ def measure_case(case: str) -> dict[str, float]:
             timing = time_transfers(int(host_count), int(transfer_count), *end_times_path)
         case _:
             raise SystemExit(f"Unknown case {case!r}.\n\n{__doc__}")
-    return timing | {"peak_bytes": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024}
+    return timing
 
 
 if __name__ == "__main__":
-    print(json.dumps(measure_case(sys.argv[1])))
+    import resource  # Windows lacks it, and tests import this module.
+
+    measured = measure_case(sys.argv[1])
+    measured["peak_bytes"] = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
+    print(json.dumps(measured))

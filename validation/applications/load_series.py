@@ -26,7 +26,6 @@ import itertools
 import json
 import os
 import random
-import resource
 import socket
 import time
 from collections import defaultdict
@@ -34,6 +33,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import psutil
 
 from validation.applications.program_costs import (
     FILES,
@@ -159,7 +159,7 @@ def main() -> None:
     parser.add_argument("out", type=argparse.FileType("w"))
     parser.add_argument("--wait", action="store_true", help="wait for Enter after the warm-up")
     options = parser.parse_args()
-    resource.setrlimit(resource.RLIMIT_NOFILE, (16384, 16384))
+    psutil.Process().rlimit(psutil.RLIMIT_NOFILE, (16384, 16384))
     os.sched_setaffinity(0, {SERVER_CPU})  # The servers inherit this.
     with (
         run_program(options.name, options.folder.resolve()) as (program, cgroups),

@@ -17,7 +17,7 @@ from typing import Any
 import yaml
 
 Spec = dict[str, Any]
-LIBC = ctypes.CDLL(None, use_errno=True)
+LIBC = ctypes.CDLL(None, use_errno=True) if os.name == "posix" else None
 TUNSETIFF, IFF_TAP_NO_PI = 0x400454CA, 0x1002
 NICENESS = -20
 FACTOR_BY_UNIT = {

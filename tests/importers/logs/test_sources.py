@@ -131,7 +131,7 @@ def test_har_skips_cached_and_third_party_requests(tmp_path: Path) -> None:
     elsewhere = json.loads(json.dumps(entries[1]))
     elsewhere["request"]["url"] = f"https://cdn.example/{SECRET}.js"
     entries += [elsewhere, {**entries[1], "_fromCache": "memory"}]
-    (tmp_path / "x.har").write_text("\ufeff" + json.dumps(data, indent=2))
+    (tmp_path / "x.har").write_text(json.dumps(data, indent=2), encoding="utf-8-sig")
     actual, plain = read_traffic(tmp_path / "x.har"), read_traffic(FILES / "browser.har")
     assert actual.requests == plain.requests
     assert actual.hints[-1].endswith(": 2")

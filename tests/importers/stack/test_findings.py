@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import pytest
@@ -205,7 +206,7 @@ def test_wording_of_findings_in_real_stack_files(
     for file in sorted((REPO_ROOT / "tests/data/stack/files").glob("*.yml")):
         for finding in netsim.import_stack(file).findings:
             for part in filter(None, (finding.detail, finding.remedy)):
-                texts.setdefault(part.code, render(part).replace(f"{file.parent}/", ""))
+                texts.setdefault(part.code, render(part).replace(f"{file.parent}{os.sep}", ""))
     assert texts == snapshot
 
 

@@ -93,7 +93,7 @@ def test_saving_the_stack_changes_the_revision_and_shows_its_error(
     revision = client.get("/revision").text
 
     stack.write_text("services: [")
-    os.utime(stack, ns=(0, int(revision) + 1))
+    os.utime(stack, ns=(0, int(revision) + 10**9))
     page = BeautifulSoup(client.get("/").text, "html.parser")
 
     assert client.get("/revision").text != revision
