@@ -83,7 +83,7 @@ def find_quantiles_bounding_quantile_ci(
         return message(
             "estimate.few_independent",
             requests=int(batches.sum()),
-            independent=reference_size,
+            independent=round(reference_size, 3),  # Further digits depend on the library versions.
             needed=needed,
         )
     from scipy.special import betaincinv
