@@ -24,7 +24,7 @@ CONNECTIONS, SAMPLE_INTERVAL = 12_000, 25 * NODES
 #: `shared` takes the nodes in turn, also for a second port. `one-address` reuses its source ports.
 CASES = ("round-robin", "random", "shared", "one-address")
 VIP, CLONE_NEWNET = "10.0.0.1", 0x40000000
-LIBC = ctypes.CDLL(None)
+LIBC = ctypes.CDLL(None) if os.name == "posix" else None
 
 
 def create_node() -> tuple[int, socket.socket]:

@@ -18,7 +18,7 @@ import netsim
 from netsim.core.process_pool import create_process_pool
 from netsim.simulation.runner.cluster import WorkerDiedError
 from netsim.simulation.runner.executor import Executor
-from tests.helpers import REPO_ROOT, SECOND_PS
+from tests.helpers import REPO_ROOT, SECOND_PS, skip_on_windows
 from tools.examples import EXAMPLE_FILES
 
 SCENARIO = EXAMPLE_FILES["single-host-bridge"]
@@ -113,6 +113,7 @@ def test_ctrl_c_exits_with_130_and_leaves_no_processes(tmp_path: Path) -> None:
     assert not is_group_alive(process.pid)
 
 
+@skip_on_windows("os.kill cannot send Ctrl-C to a single process")
 def test_starting_worker_ignores_sigint() -> None:
     others = set(multiprocessing.active_children())
     with create_process_pool(1) as pool:
