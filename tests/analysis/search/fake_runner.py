@@ -12,9 +12,13 @@ from netsim.analysis.experiment.ramp import Step
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
+from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.thresholds.verdict import judge_estimate_against_threshold
+from netsim.results.thresholds.verdict import (
+    build_condition_verdict,
+    judge_estimate_against_threshold,
+)
 from netsim.scenario.thresholds import Threshold
 
 TEXT = """netsim: 1
@@ -35,15 +39,17 @@ def _measure_idle_swarm() -> RunMetrics:
 def make_evidence(
     experiment: Experiment, runs: int, value: float, half_width: float = 0, metric: str = "latency"
 ) -> Evidence:
-    """Return evidence with one check, whose limit is 1."""
-    detail = "p99" if metric == "latency" else ""
-    threshold = Threshold(metric, "workload", "users", metric, detail, "<", 1)
-    estimate = Estimate(value, value - half_width, value + half_width)
+    """Return evidence with one check, whose limit is 1: a workload's metric, or "healthy"."""
+    if metric == "healthy":
+        condition = message("implicit.healthy")
+        check = build_condition_verdict(metric, condition, condition if value >= 1 else None)
+    else:
+        detail = "p99" if metric == "latency" else ""
+        threshold = Threshold(metric, "workload", "users", metric, detail, "<", 1)
+        estimate = Estimate(value, value - half_width, value + half_width)
+        check = judge_estimate_against_threshold(threshold, estimate, runs)
     idle = _measure_idle_swarm()
-    metrics = replace(idle, records=[*idle.records] * runs)
-    return Evidence(
-        experiment, [judge_estimate_against_threshold(threshold, estimate, runs)], metrics
-    )
+    return Evidence(experiment, [check], replace(idle, records=[*idle.records] * runs))
 
 
 class FakeRunner(Runner):

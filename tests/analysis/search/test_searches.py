@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
+from unittest import mock
 
 import numpy as np
 import pytest
@@ -15,6 +17,7 @@ from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.fix.fixer import Fixer
 from netsim.analysis.fix.goals import FixGoals
 from netsim.analysis.plan.planner import CapacityPlanner
+from netsim.analysis.search import root_cause
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
 from netsim.analysis.search.goals import NPlus
 from netsim.results.metrics.backlog import measure_backlog_growth
@@ -49,6 +52,28 @@ def test_interval_allows_for_a_rare_collapse(metric: str, allowance: float) -> N
     half_tolerance_below = found.factor.value / 1.1**0.5
     low = min(allowance * found.bracket.passing_bound, half_tolerance_below)
     assert found.factor.low == pytest.approx(low)
+
+
+def test_cause_of_a_rare_failure_is_sought_in_the_runs_that_had_it() -> None:
+    found = find_max_load(FakeRunner(lambda each: each.load_factor / 5))
+    failed_at = 1.01 * found.factor.value
+    passes = {load: each for load, each in found.evidence.items() if each.status == "pass"}
+    failure = make_evidence(BASE.at_load(failed_at), 4, 2, metric="healthy")
+    lucky = FakeRunner(lambda _: 0.5)
+
+    with mock.patch.object(root_cause, "find_cause_of_failure") as find_cause:
+        root_cause.find_root_cause(lucky, replace(found, evidence=passes | {failed_at: failure}))
+
+    _, examined = find_cause.call_args.args
+    assert (examined.experiment.load_factor, examined.status) == (failed_at, "fail")
+
+
+@pytest.mark.parametrize(("metric", "has_safe_load"), [("latency", True), ("healthy", False)])
+def test_no_load_is_safe_if_an_idle_task_fails_its_health_check(
+    metric: str, *, has_safe_load: bool
+) -> None:
+    found = find_max_load(FakeRunner(lambda each: each.load_factor / 5, metric=metric))
+    assert (found.factor.low > 0) == has_safe_load
 
 
 @pytest.mark.parametrize("needed", [1, 3, 11])
