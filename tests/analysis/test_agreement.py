@@ -34,6 +34,7 @@ def run_plain(file: str, load: float = 1, **values: object) -> netsim.Result:
     return netsim.run(netsim.load(file, netsim.Overrides(set=values, load=load)), advice="none")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("file", "group"), [("uplink.yaml", "office"), ("autoscale.yaml", "node")])
 def test_plan_has_the_verdict_of_run_at_the_current_size(file: str, group: str) -> None:
     plan = netsim.plan(file, min_nodes=group)
@@ -41,6 +42,7 @@ def test_plan_has_the_verdict_of_run_at_the_current_size(file: str, group: str) 
     assert point.status == run_plain(file).status == "fail"
 
 
+@pytest.mark.full
 def test_plan_meets_the_thresholds_on_the_matrix() -> None:
     assert netsim.plan("matrix-threshold.yaml", min_nodes="worker").summary.value == 2
 
@@ -69,6 +71,7 @@ def test_sweep_judges_the_peak_of_a_day_that_is_replayed_in_a_minute() -> None:
     assert [each.result for each in points] == ["fail", "pass"]
 
 
+@pytest.mark.full
 def test_sweep_varies_the_load() -> None:
     """The peak needs 57% of the CPUs."""
     Path("s.yaml").write_text("sweep: {scenario: growth.yaml, vary: {load: [1x, 1.8x, 80/s]}}")
@@ -81,6 +84,7 @@ def test_max_load_is_measured_on_a_warm_pool() -> None:
     assert 3200 < search("cold-pool.yaml").summary.capacity.rps.value < 3920
 
 
+@pytest.mark.full
 def test_autoscaler_stays_at_the_replicas_of_the_tested_load() -> None:
     """Two replicas are 70% busy with 28 req/s of 50 ms, and the rule adds none."""
     capacity = search("autoscale.yaml").summary.capacity
@@ -135,6 +139,7 @@ def test_crash_that_takes_idle_clients_down_has_no_figures() -> None:
     assert (row.errors_for.value, row.failed_requests.value, row.tone) == ("-", "-", "bad")
 
 
+@pytest.mark.full
 def test_fix_keeps_a_minimum_throughput_after_a_crash() -> None:
     """Two CPUs serve 40 req/s, and the threshold is 50."""
     fix = netsim.fix("throughput.yaml", n_plus=1)
@@ -149,6 +154,7 @@ def test_zero_downtime_counts_asynchronous_calls() -> None:
     ]
 
 
+@pytest.mark.full
 def test_fix_waits_for_an_update_as_run_does() -> None:
     fix = netsim.fix("slow-update.yaml", zero_downtime=True, accept=["web"])
     assert (fix.status, fix.changes) == ("pass", ())

@@ -64,7 +64,7 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
     assert list(iter_failures_in_counts(run_plain(overloaded.scenario, 1), is_steady=True))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("claims", "seeds"),
     [

@@ -33,6 +33,7 @@ load: {users: {from: outside, to: "web:80", rate: 10/s}}
 
 
 @pytest.mark.slow
+@pytest.mark.sample("external")
 @pytest.mark.parametrize(
     ("text", "component", "cause", "changes"),
     [

@@ -44,6 +44,7 @@ def test_max_load_is_half_of_the_resolvers_queries() -> None:
     assert summary.capacity.rps.value == pytest.approx(100, rel=0.05)
 
 
+@pytest.mark.full
 def test_bursts_above_the_resolvers_limit_are_not_blamed_on_the_timeout() -> None:
     overrides = {"nodes.node.resolver.qps": 20, "load.users.rate": "9/s", "duration": "60s"}
     scenario = load(
@@ -55,6 +56,7 @@ def test_bursts_above_the_resolvers_limit_are_not_blamed_on_the_timeout() -> Non
     assert {each.code for each in (summary.capacity.cause, *summary.causes)} == {"dns"}
 
 
+@pytest.mark.full
 def test_recommended_max_load_stays_within_the_ports() -> None:
     """A port is open for 3.03 s and in TIME_WAIT for 60 s."""
     call, bank = "{to: bank, connection: new}", "{rtt: 30ms, response_time: {constant: 3s}}"

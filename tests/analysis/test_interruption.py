@@ -39,6 +39,7 @@ def interrupt(folder: Path, stage: str, command: str, *options: str) -> int:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("search")
 @pytest.mark.parametrize("stage", ["search", "update"])
 def test_run_keeps_its_finished_sections(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], stage: str

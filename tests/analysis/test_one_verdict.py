@@ -24,6 +24,7 @@ def run(*, runs: int | None = None, **overrides: object) -> netsim.Result:
     return netsim.run(scenario, runs=runs, advice="quick", failure_matrix=False)
 
 
+@pytest.mark.full
 def test_load_that_has_only_just_risen_above_the_capacity_does_not_pass() -> None:
     """The worker serves 20 req/s, and the last second of the run has 30."""
     rate = "{poisson: [[0s, 5/s], [59s, 5/s], [60s, 30/s]]}"
@@ -33,6 +34,7 @@ def test_load_that_has_only_just_risen_above_the_capacity_does_not_pass() -> Non
     assert [each.metric for each in result.thresholds if each.status != "pass"] == ["peak"]
 
 
+@pytest.mark.full
 def test_retry_storm_that_only_longer_runs_show_does_not_pass() -> None:
     """One retry turns 70% utilization into 140%, so a burst of timeouts never ends."""
     web = "{ports: ['80:80'], calls: [{to: api, wait: false, timeout: 800ms, retries: 1}]}"
@@ -62,6 +64,7 @@ def test_burst_that_a_queue_absorbs_passes() -> None:
     assert (result.status, result.summary.load_status) == ("pass", "ok")
 
 
+@pytest.mark.full
 def test_runs_are_added_until_a_close_threshold_is_decided() -> None:
     """The response time of M/M/1 is exponential, here with a mean of 100 ms, plus two RTTs."""
     thresholds = f"['users.latency.p95 < {1.2 * 100 * math.log(20) + 40:.0f}ms']"

@@ -15,6 +15,7 @@ SCENARIO = FOLDER / "scenario.yaml"
 MIN_LARGEST_LOSS = 2400
 
 
+@pytest.mark.full
 def test_threshold_sees_every_leader_and_a_drain_is_followed_to_its_end() -> None:
     changes = {
         "thresholds": ["users.latency.p99 < 400ms", "failure_matrix.node.failed_requests < 4000"],
@@ -30,6 +31,7 @@ def test_threshold_sees_every_leader_and_a_drain_is_followed_to_its_end() -> Non
     assert [(x.outcome, x.is_ongoing) for x in rows if x.kind == "drain"] == [("recovered", False)]
 
 
+@pytest.mark.full
 def test_sweep_shows_the_largest_loss(tmp_path: Path) -> None:
     strict = "{thresholds: [users.latency.p99 < 330ms]}"  # Without node-1, it is about 400 ms.
     (file := tmp_path / "sweep.yaml").write_text(
@@ -43,6 +45,7 @@ def test_sweep_shows_the_largest_loss(tmp_path: Path) -> None:
     assert point.metrics["failure_matrix.outcome"] == "degraded"
 
 
+@pytest.mark.full
 def test_manual_steps_also_remove_the_losses_that_one_run_misses(tmp_path: Path) -> None:
     lines = (FOLDER / "stack.yml").read_text().splitlines(keepends=True)
     (tmp_path / "stack.yml").write_text("".join(x for x in lines if "healthcheck" not in x))

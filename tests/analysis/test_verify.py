@@ -45,7 +45,7 @@ def test_imported_scenario_matches_its_recording(
     assert abs(rows["latency p90"].error) < 0.2
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_mismatches_are_traced_to_a_wrong_assumption(
     imported_yaml: str, recording: SwarmRecording
 ) -> None:

@@ -54,6 +54,7 @@ def outputs(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
     return json.loads(subprocess.check_output(command, cwd=REPO_ROOT, text=True))
 
 
+@pytest.mark.full
 def test_new_percentile_is_measured(outputs: dict[str, Any]) -> None:
     latency_s = outputs["result"]["workloads"]["users"]["latency_s"]
 

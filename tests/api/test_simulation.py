@@ -148,6 +148,7 @@ SLOW_CASES = [
 ]
 
 
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("key", "entry", "action"),
     [
@@ -386,6 +387,7 @@ def autoscale(sim: netsim.Simulation, name: str, target: float, low: int, high: 
 
 
 @pytest.mark.slow
+@pytest.mark.sample("1")
 @pytest.mark.parametrize("seed", [1, 2, 3])
 @pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaler_process_makes_the_decisions_of_the_built_in_rule(seed: int) -> None:

@@ -79,7 +79,7 @@ def test_written_profile_reproduces_its_measurements_in_a_run(tmp_path: Path) ->
         assert predicted == pytest.approx(each.value, rel=0.1)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_three_quarters_of_other_figures_are_within_a_factor_of_1_5() -> None:
     ratios = host_costs.compare().values()
     assert sum(1 / 1.5 <= ratio <= 1.5 for ratio in ratios) >= 0.75 * len(ratios)

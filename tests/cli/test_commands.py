@@ -115,6 +115,7 @@ def test_sweep_json_has_the_text_of_each_reason() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("1%-99")
 @pytest.mark.parametrize(("tolerance", "exit_code"), [("50%", 0), ("1%", 99)])
 def test_verify_exits_99_on_a_mismatch(tolerance: str, exit_code: int) -> None:
     recording = REPO_ROOT / "tests" / "data" / "lab" / "forecasts" / "forum"

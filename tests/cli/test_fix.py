@@ -58,7 +58,7 @@ def files(workspace: None) -> None:
     Path("swarm.yaml").write_text(SCENARIO)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_restart_policy_that_drains_use_up_is_corrected() -> None:
     policy = "      restart_policy: {max_attempts: 3}\n      resources:"
     Path("stack.yml").write_text(STACK.replace("      resources:", policy))
@@ -71,7 +71,7 @@ def test_invalid_options_exit_2(options: str) -> None:
     assert invoke(f"fix swarm.yaml {options}").exit_code == 2
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_write_repairs_an_overload_and_keeps_the_rest_of_the_file() -> None:
     result = invoke("fix swarm.yaml --load 4x --n-plus 1 --accept db --write")
 
@@ -81,7 +81,7 @@ def test_write_repairs_an_overload_and_keeps_the_rest_of_the_file() -> None:
     assert invoke("run swarm.yaml --load 4x --advice none --seed 77").exit_code == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_pinned_database_stays_pinned_and_gets_a_standby_as_a_manual_step() -> None:
     result = invoke("fix swarm.yaml --n-plus 1 --format json")
 
@@ -112,7 +112,7 @@ def test_plan_names_the_risk_to_accept_and_then_passes() -> None:
     assert invoke("plan swarm.yaml --n-plus 1 --accept db").exit_code == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_planted_defect_is_repaired(tmp_path: Path) -> None:
     summaries = summarize([check_seed(1, ["fix"], tmp_path)])
 
@@ -142,7 +142,7 @@ thresholds: [users.latency.p95 < 2s]
     assert netsim.plan("two.yaml", cheapest="node", catalog="types.yaml", margin=0).count == 3
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("cpu_ms", "has_note"), [(30, True), (10, False)])
 def test_placement_that_overloads_a_node_gets_a_note(cpu_ms: int, *, has_note: bool) -> None:
     # In a third of the placements, a and b share one CPU, of which they need 1.2 or 0.4.
@@ -179,7 +179,7 @@ load: {users: {from: outside, to: "proxy:80", rate: 10/s, connection: new, timeo
 """
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_loss_that_depends_on_a_timer_is_found_and_gets_a_remedy() -> None:
     Path("polled.yaml").write_text(POLLED)
 
@@ -225,7 +225,7 @@ def test_lossless_update_without_a_health_check_gets_a_note(*, has_check: bool) 
     assert (note and note.params["services"]) == (None if has_check else ("web",))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_update_of_overloaded_original_files_has_no_figures() -> None:
     """At 80 req/s, web needs 1.6 CPUs and has 1."""
     overrides = {"load.users.rate": "80/s"}
@@ -237,7 +237,7 @@ def test_update_of_overloaded_original_files_has_no_figures() -> None:
     assert update.after.failed_requests is not None
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_figures_before_the_patch_exclude_the_changes_for_the_thresholds() -> None:
     """The threshold needs more replicas, but the original files still have only one to update."""
     Path("stack.yml").write_text(STACK.replace("replicas: 2", "replicas: 1"))
@@ -306,6 +306,7 @@ load: {{u: {{from: outside, to: "w:80", rate: 20/s, connection: new}}}}
 
 
 @pytest.mark.slow
+@pytest.mark.sample("only-the-client-is-open")
 @pytest.mark.parametrize(
     ("command", "lossless_events", "combinations"),
     [

@@ -44,6 +44,7 @@ def run_action(
     return run_bash(f"set -o pipefail\n{step['run']}", environment | variables | inputs)
 
 
+@pytest.mark.sample("1us--99")
 @pytest.mark.parametrize(
     ("limit", "arguments", "exit_code"),
     [("1s", "", 0), ("1us", "", 99), ("1s", "--runs 1 --set duration=30ms", 98)],
@@ -62,6 +63,7 @@ def test_action_reports_the_result_of_the_run(
     assert ("::error file=my shop.yaml,line=11" in result.stderr) == (exit_code == 99)
 
 
+@pytest.mark.sample("all-0")
 @pytest.mark.parametrize(("fail_on", "exit_code"), [("any", 99), ("all", 0)])
 def test_action_gates_on_a_sweep(
     shell_environment: dict[str, str], fail_on: str, exit_code: int
@@ -79,6 +81,7 @@ def test_action_gates_on_a_sweep(
     assert "users.latency.p50" in Path("job.md").read_text()
 
 
+@pytest.mark.full
 def test_action_fails_on_a_regression_from_the_base(shell_environment: dict[str, str]) -> None:
     Path("my shop.yaml").write_text(SCENARIO)
     git = "git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false"

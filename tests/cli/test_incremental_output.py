@@ -73,7 +73,7 @@ def test_ctrl_c_keeps_the_capacity_that_was_already_shown() -> None:
     assert {row.method for row in result.summary.failure_matrix} <= {"screened"}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_nothing_is_printed_while_a_threshold_waits_for_the_failure_matrix() -> None:
     scenario = loads(SMALL, overrides={"thresholds": "['failure_matrix.update.errors_for < 1h']"})
 
@@ -81,6 +81,7 @@ def test_nothing_is_printed_while_a_threshold_waits_for_the_failure_matrix() -> 
 
 
 @pytest.mark.slow
+@pytest.mark.sample("fault")
 @pytest.mark.parametrize(
     "overrides",
     [
@@ -94,7 +95,7 @@ def test_pieces_of_a_troubled_scenario_add_up(overrides: dict[str, str]) -> None
     render_pieces(loads(SMALL, overrides=overrides))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     "file", ["benchmarks/scenarios/first-stack.yml", "scenarios/quickstart.yaml"]
 )

@@ -149,6 +149,7 @@ def assert_file_is_complete(path: Path) -> None:
         assert hashlib.blake2b(content[32:], digest_size=32).digest() == content[:32]
 
 
+@pytest.mark.full
 @pytest.mark.timeout(0)
 @pytest.mark.parametrize("command", ARGUMENTS)
 def test_killed_command_leaves_a_state_to_restart_from(command: str, tmp_path: Path) -> None:

@@ -14,6 +14,7 @@ from tools.record_outputs import update_excerpts
 FAST_PAGES = {"commands.md", "result.md"}
 
 
+@pytest.mark.sample("tutorial.md")
 @pytest.mark.parametrize(
     "page",
     [

@@ -35,7 +35,7 @@ def user_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", NETSIM_IMPORT_DIR, prepend=os.pathsep)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.timeout(900)
 def test_sample_output_is_current(tmp_path: Path) -> None:
     output = shorten_output(run_example(README_EXAMPLE, tmp_path))
@@ -49,7 +49,7 @@ def test_python_example_prints_the_output_shown() -> None:
     assert read_blocks("text")[-1] == output
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_stack_file_steps_succeed(tmp_path: Path) -> None:
     stack, edits, sweep = read_blocks("yaml")
     generate, *questions = read_blocks("bash")

@@ -125,6 +125,7 @@ def predict_cubic_packets_per_s(rtt_s: float, loss: float) -> float:
     return packets / time
 
 
+@pytest.mark.sample("0.4-0.0001")
 @pytest.mark.parametrize(
     ("rtt_s", "loss"),
     [
@@ -160,6 +161,7 @@ BACKGROUND_REQUESTS = (
 )
 
 
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("control", ["cubic", "reno", "bbr"])
 @pytest.mark.parametrize("flows", [2, 5, 16])
 def test_flows_with_equal_rtt_share_link_fairly(control: str, flows: int, tmp_path: Path) -> None:
@@ -185,6 +187,7 @@ def test_flows_with_equal_rtt_share_link_fairly(control: str, flows: int, tmp_pa
     assert sum(shares) * 8 > 0.92 * rate * MSS / FRAME_BYTES
 
 
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(("rtt_s", "duration_s"), [(0.02, 120), (0.1, 1000)])
 @pytest.mark.parametrize("share", [0.25, 0.5, 1, 2])
 def test_reno_link_utilization_depends_on_buffer_size(

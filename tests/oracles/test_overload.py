@@ -80,7 +80,7 @@ def test_many_processes_under_a_limit_answer_nothing_until_the_backlog_is_gone(c
     assert np.count_nonzero((completed_s > 6) & (completed_s < 30)) <= (0 if cores == 2 else 3)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_throttled_latency_matches_the_real_kernel() -> None:
     errors = []
     for row in MEASURED["throttling"]:

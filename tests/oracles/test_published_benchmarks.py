@@ -22,6 +22,7 @@ def comparisons() -> list[PublishedComparison]:
     return compare_with_published()
 
 
+@pytest.mark.full
 def test_27_of_40_predictions_are_within_tolerance(comparisons: list[PublishedComparison]) -> None:
     assert len(comparisons) == 40
     assert sum(row.is_within_tolerance for row in comparisons) >= 27

@@ -97,6 +97,7 @@ def compute_ratios_to_ns3(delays_s: npt.NDArray[np.float64], row: dict[str, floa
 
 
 @pytest.mark.slow
+@pytest.mark.sample("cubic-1-0.04s-200000B")
 @pytest.mark.parametrize("case", CASES)
 def test_queueing_delay_matches_ns3_with_two_packet_skbs(case: str, tmp_path: Path) -> None:
     """Two packets per skb resemble ns-3, which sends whatever each ACK permits."""

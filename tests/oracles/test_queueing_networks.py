@@ -37,6 +37,7 @@ def make_pinned_service(service: str, host: int, extra_keys: str) -> str:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("0.5")
 @pytest.mark.parametrize("load", [0.5, 0.8, 0.95])
 def test_tandem_response_time_matches_jackson_network(tmp_path: Path, load: float) -> None:
     """Services a and b are processor-sharing queues in series; each takes 1 / (mu - lambda).

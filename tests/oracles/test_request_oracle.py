@@ -319,6 +319,7 @@ def is_statistically_equal(engine: np.ndarray, oracle: np.ndarray) -> bool:
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=7)
 @pytest.mark.parametrize(
     "number",
     [

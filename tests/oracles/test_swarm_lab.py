@@ -81,7 +81,7 @@ def test_published_tables_show_every_recorded_trial() -> None:
     assert tables.format_fixes(tables.STACKS) in page
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("stacks", [tables.STACKS, tables.LATER_STACKS], ids=["first", "later"])
 def test_failure_matrices_agree_with_the_real_swarm(stacks: list[Path]) -> None:
     pairs = {
@@ -112,7 +112,7 @@ def test_haproxy_learns_of_a_crash_from_dns() -> None:
     assert 10 * 5 < event.failed_requests < 10 * 9
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_fix_writes_the_patch_that_was_deployed(tmp_path: Path) -> None:
     folder = tables.PATCHED_STACKS[-1]
     stack = shutil.copytree(folder, tmp_path / "copy") / "stack.yml"

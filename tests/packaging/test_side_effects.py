@@ -51,7 +51,7 @@ def run_python(code: str) -> str:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_import_and_run_change_no_global_state() -> None:
     before, after, newly_frozen, special_names = json.loads(run_python(PROGRAM))
     assert after == before

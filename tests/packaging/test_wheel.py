@@ -29,7 +29,7 @@ def needs_compilation(site_dir: Path, cache_dir: Path) -> bool:
     return "compiling" in process.stderr.lower()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_first_run_from_wheel_does_not_compile(tmp_path: Path) -> None:
     source = copy_source_tree(tmp_path / "source")
     subprocess.run(

@@ -203,6 +203,7 @@ def test_sampled_traces_import_back_to_the_full_rate(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("fast")
 @pytest.mark.parametrize("engine", ["fast", "reference"])
 def test_tracing_through_a_crash_changes_no_request(engine: str) -> None:
     faults = "faults: [{at: 500ms, crash: node-2}]\n"

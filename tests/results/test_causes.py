@@ -172,7 +172,7 @@ def test_errors_from_before_an_event_are_not_its_causes() -> None:
     assert get_shares(result.summary.causes)["rate_limit web"] == pytest.approx(2 / 3, abs=0.02)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("name", "rate", "expected", "key"),
     [

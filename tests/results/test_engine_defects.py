@@ -81,7 +81,7 @@ def test_unencrypted_overlay_works_between_incompatible_releases() -> None:
     assert "engine_defect" not in list_defect_codes(scenario)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_recommendation_for_incompatible_releases_is_the_first_fixed_one() -> None:
     summary = netsim.run(load_with_releases("29.1.3", "28.5.2"), advice="quick").summary
 

@@ -192,6 +192,7 @@ def test_stable_system_passes(tmp_path: Path, text: str, settings: dict[str, obj
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("bottleneck", BOTTLENECKS)
 @pytest.mark.parametrize(
     ("rps", "statuses"), [(90, {"pass"}), (102, {"inconclusive", "fail"}), (110, {"fail"})]

@@ -154,7 +154,7 @@ def test_election_in_an_update_counts_from_the_loss_of_the_primary() -> None:
     assert event.longest_phase.duration_s == pytest.approx(1)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_default_output_names_the_pull_of_a_large_image() -> None:
     result = netsim.run(PULL_FILE, advice="quick")
 

@@ -20,7 +20,7 @@ NIC_RATE_BPS = 450 / 3 * RESPONSE_BITS * (1538 / 1448 + 2 / 3 * 1538 / 1398)
 EXHAUSTED_AT_S = 6e9 * 8 / (NIC_RATE_BPS - BASELINE_BPS) - 5
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_burst_credit_runs_out_at_the_calculated_time() -> None:
     senders = [nic for nic in get_first_run("cloud-burst").burst_credit if ".tx" in nic.resource]
 

@@ -27,6 +27,7 @@ def test_expired_ipvs_entries_give_one_warning() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("conntrack-full-conntrack_full-65536")
 @pytest.mark.parametrize(
     ("name", "error", "table_size"),
     [
@@ -48,6 +49,7 @@ def test_time_wait_caps_throughput_at_table_size_per_timeout(
 
 
 @pytest.mark.slow
+@pytest.mark.sample("time-wait-ceiling-fix1")
 @pytest.mark.parametrize(
     ("name", "fix"),
     [

@@ -49,7 +49,7 @@ def test_responses_between_racks_fill_half_of_each_uplink() -> None:
     assert sum(down) == pytest.approx(2 * expected, rel=0.05)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_uplinks_cap_the_throughput_under_overload() -> None:
     max_rps = UPLINKS_BPS / RESPONSE_WIRE_BITS  # 8,669 req/s
     overload = {

@@ -74,7 +74,7 @@ def test_one_minute_matches_the_calculation_within_sampling_noise() -> None:
     assert busy_s == pytest.approx(BUSY_PER_REQUEST_S, rel=0.12)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_half_an_hour_matches_the_calculation_within_two_percent() -> None:
     """The rarest calls happen 27,000 times, which gives a standard deviation of 0.6%."""
     record, requests = simulate_shop("30m"), LOAD_RPS * 1800

@@ -188,6 +188,7 @@ def test_node_without_ipvs_refuses_vips_and_mesh_ports(text: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("settings2-faults[0]")
 @pytest.mark.parametrize(
     ("settings", "key"),
     [

@@ -82,6 +82,7 @@ def test_generated_scenarios_are_valid_and_reproducible() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=5)
 @pytest.mark.parametrize("seed", [*range(100), 94015])  # That one ends during a startup.
 def test_generated_scenario_has_no_leak(seed: int) -> None:
     assert find_leaks(generate_scenario(seed)) == []

@@ -87,7 +87,7 @@ def test_data_plane_fails_if_its_clock_stands_still(monkeypatch: pytest.MonkeyPa
         SimulationRun(build_model(loads(PACKET_LOSS_YAML)), 1, 0).run()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("action", "exit_code", "text"),
     [

@@ -48,7 +48,7 @@ def test_capacity_and_bottleneck_match_the_calculation(name: str, tmp_path: Path
     assert describe_mismatch(case, tmp_path) is None
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("list_cases", [list_steady_cases, list_fault_cases])
 def test_at_least_95_percent_of_cases_match_the_calculation(list_cases, tmp_path: Path) -> None:

@@ -29,6 +29,7 @@ def search(document: dict[str, Any], folder: Path) -> Capacity:
     return summary.capacity
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("name", QUEUES)
 def test_interval_covers_the_exact_max_load(name: str, tmp_path: Path) -> None:
     rps = search(QUEUES[name].build_scenario(), tmp_path).rps
@@ -55,6 +56,7 @@ def test_smallest_node_is_named_and_limits_the_load(tmp_path: Path) -> None:
     assert (capacity.cause.code, capacity.cause.where) == ("cpu", "small")
 
 
+@pytest.mark.full
 def test_interval_of_a_saturating_cpu_is_within_15_percent(tmp_path: Path) -> None:
     """Eight CPUs are 98% busy at 0.98 x 8 / 4 ms."""
     document = {

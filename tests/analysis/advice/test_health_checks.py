@@ -72,7 +72,7 @@ def test_tight_check_kills_the_task_at_a_peak_and_a_loose_one_does_not() -> None
     assert loose["workloads"]["uploads"]["failed"] == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_more_tolerant_check_and_more_workers_are_recommended() -> None:
     summary = netsim.run(loads(UPLOAD_PEAK % TIGHT), advice="quick").to_dict()["summary"]
     check, workers, *_ = summary["recommendations"]
@@ -83,7 +83,7 @@ def test_a_more_tolerant_check_and_more_workers_are_recommended() -> None:
     assert list(workers["set"]) == ["services.main.work.workers"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_check_is_the_bottleneck_if_it_fails_before_the_workers_are_full() -> None:
     summary = netsim.run(loads(SLOW_REQUESTS), advice="full", failure_matrix=False).to_dict()[
         "summary"

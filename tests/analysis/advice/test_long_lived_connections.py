@@ -74,7 +74,7 @@ def test_one_channel_between_services_carries_concurrent_calls() -> None:
     assert result.services["api"].busiest_task_share == 1
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_round_robin_is_recommended_for_an_overloaded_task() -> None:
     summary = netsim.run(load_shipped("grpc-channel"), advice="quick").summary
     # One CPU serves at most 125 of the 200 calls per second.
@@ -103,7 +103,7 @@ def test_ipvs_ends_the_dead_connections_of_a_pool_behind_a_vip() -> None:
     assert crash.outcome == "recovered"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("client", "option"), [("grpcio", "keepalive_time"), ("sqlalchemy", "tcp_user_timeout")]
 )

@@ -24,6 +24,7 @@ def run_long(name: str, factor: float) -> netsim.Result:
     return netsim.run(netsim.load(CASES / f"{name}.yaml", overrides=overrides), seed=99)
 
 
+@pytest.mark.sample("saturation-50.0", "async-call-20.0")
 @pytest.mark.parametrize(
     ("name", "service_rps"),
     [("saturation", 1 / 0.02), ("peak", 1 / 0.01), ("async-call", 2 / 0.1), ("queue-db", 2 / 0.1)],
@@ -42,6 +43,7 @@ def test_headroom_threshold_limits_the_load() -> None:
     assert 45 < rps.low < 50 < rps.high < 55
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("name", ["retries", "health", "other-workload"])
 def test_long_run_passes_at_the_lower_end_and_fails_well_above(name: str) -> None:
     factor = search(name).factor
@@ -51,6 +53,7 @@ def test_long_run_passes_at_the_lower_end_and_fails_well_above(name: str) -> Non
     assert run_long(name, 1.25 * factor.high).status == "fail"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("seed", [1, 2])
 def test_collapse_is_not_blamed_on_its_symptoms(seed: int) -> None:
     """The backlog fills only after the collapse. Without retries, 72 req/s time out in 0.02%."""
@@ -70,6 +73,7 @@ def test_plan_follows_littles_law_for_slow_requests() -> None:
     assert 0.9 * 800 / 10 < summary.low < 800 / 10
 
 
+@pytest.mark.full
 def test_memory_limits_the_load_at_the_peak_of_concurrent_requests() -> None:
     """At 70 req/s, a 21st concurrent request comes every 8 minutes and costs about 5 s, or 1%."""
     capacity = search("memory")
@@ -78,6 +82,7 @@ def test_memory_limits_the_load_at_the_peak_of_concurrent_requests() -> None:
     assert capacity.cause.code == "memory"
 
 
+@pytest.mark.full
 def test_intervals_overlap_if_a_threshold_is_barely_met_without_load() -> None:
     threshold = "[users.latency.p99 < 275ms]"
 

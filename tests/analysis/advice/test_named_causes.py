@@ -142,7 +142,7 @@ def test_single_replica_that_stops_first_is_fixed_by_start_first() -> None:
     assert summary.recommendations[0].set == {"services.web.update_config.order": "start-first"}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_throttling_at_low_utilization_is_blamed_on_the_cpu_limit() -> None:
     summary = summarize(THROTTLED)
 
@@ -153,6 +153,7 @@ def test_throttling_at_low_utilization_is_blamed_on_the_cpu_limit() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("32-2")
 @pytest.mark.parametrize(("cores", "max_limit"), [(1, 1), (32, 2)])
 def test_recommended_cpu_limit_fits_the_node_and_the_demand(cores: int, max_limit: int) -> None:
     """The demand is 0.23 CPUs, but throttling breaks the threshold at almost any load."""
@@ -164,7 +165,7 @@ def test_recommended_cpu_limit_fits_the_node_and_the_demand(cores: int, max_limi
     assert fix.after.p99_s < 0.2
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("retries", [0, 3])
 def test_overload_that_outlasts_the_peak_is_a_retry_storm(retries: int) -> None:
     summary = summarize(PEAK, **{"load.users.retries": retries})
@@ -185,7 +186,7 @@ def test_two_limits_that_are_reached_together_are_both_named_and_raised() -> Non
     assert fix.after.rps.value > 1.3 * fix.before.rps.value
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_open_file_limit_caps_the_number_of_users() -> None:
     summary = summarize(MANY_USERS, **{"swarm.engine": '"29.3"'})
 
@@ -195,7 +196,7 @@ def test_open_file_limit_caps_the_number_of_users() -> None:
     assert summary.recommendations[0].after.error_rate == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_default_connection_limit_of_a_database_is_the_cause() -> None:
     summary = summarize(DATABASE)
 
@@ -204,7 +205,7 @@ def test_default_connection_limit_of_a_database_is_the_cause() -> None:
     assert summary.recommendations[0].after.error_rate == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_capacity_for_users_with_a_fixed_think_time_is_that_of_the_cpus() -> None:
     factor = summarize(MANY_USERS).capacity.factor
 

@@ -37,6 +37,7 @@ ADVICE_LEVELS = {
 
 
 @pytest.mark.slow
+@pytest.mark.sample("quickstart")
 @pytest.mark.parametrize("name", ADVICE_LEVELS)
 def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
     file = EXAMPLE_FILES[name]

@@ -33,6 +33,7 @@ load:
 """
 
 
+@pytest.mark.sample("10000")
 @pytest.mark.parametrize("workers", [1, 10_000])
 def test_event_loop_needs_replicas_or_processes_and_not_cores(workers: int) -> None:
     scenario = loads(EVENT_LOOP, overrides={"services.web.work.workers": workers})
@@ -48,6 +49,7 @@ def test_event_loop_needs_replicas_or_processes_and_not_cores(workers: int) -> N
     }
 
 
+@pytest.mark.full
 def test_churning_pool_overloads_its_database_and_needs_more_idle_connections() -> None:
     summary = netsim.run(loads(CHURN), advice="quick", failure_matrix=False).summary
 

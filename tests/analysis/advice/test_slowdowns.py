@@ -129,7 +129,7 @@ def test_latency_is_not_blamed_on_jobs_and_celery_has_processes() -> None:
     assert [note.code for note in change.notes] == ["change.processes_need_memory"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_plan_names_the_latency_limit_before_that_of_the_jobs() -> None:
     """The p99 reaches its limit at about 160 req/s, and the jobs saturate at 8 / 48 ms = 167."""
     options = netsim.SearchOptions(tolerance=0.1)

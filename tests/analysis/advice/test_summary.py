@@ -209,6 +209,7 @@ class TestLoadGeneratorPool:
         assert summary.capacity.cause.code == "client_pool"
         assert list(summary.recommendations[0].set) == ["load.users.connection"]
 
+    @pytest.mark.full
     def test_only_the_swarm_is_changed_if_it_has_a_bottleneck_too(self) -> None:
         overrides = {
             "load.users.rate": "{poisson: 700/s}",
@@ -223,6 +224,7 @@ class TestLoadGeneratorPool:
         assert [list(each.set) for each in summary.recommendations] == [["nodes.worker.cores"]]
 
 
+@pytest.mark.full
 def test_replicas_are_not_recommended_for_a_global_service() -> None:
     # Trials last until the rarest workload has enough requests, so jobs are frequent and small.
     overrides = {
@@ -282,6 +284,7 @@ load:
     }
 
 
+@pytest.mark.full
 def test_recommendation_is_large_enough_for_a_threefold_overload() -> None:
     summary = summarize_at(2400)
 
@@ -290,6 +293,7 @@ def test_recommendation_is_large_enough_for_a_threefold_overload() -> None:
     assert summary.recommendations[0].after.factor.value >= 1
 
 
+@pytest.mark.full
 def test_growing_backlog_does_not_distort_capacity_or_node_count() -> None:
     """The load needs 3 CPUs and the only task has one, so latency grows for the whole run."""
     summary = run("""
@@ -364,6 +368,7 @@ def test_users_without_think_time_report_whether_a_resource_is_saturated(users, 
     assert (note.params["resource"] is not None) == is_saturated
 
 
+@pytest.mark.full
 def test_recommended_timeout_is_above_the_response_time() -> None:
     """A response takes 45 ms, so 4 or 16 times the timeout of 2 ms is not enough."""
     summary = run(SMALL, {"load.users.timeout": "2ms"}).summary

@@ -64,7 +64,7 @@ def test_overrides_cannot_change_a_result(baseline: netsim.Result) -> None:
         netsim.compare(baseline, baseline, overrides={"services.web.replicas": 2})
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_false_alarm_rate_is_within_the_significance_level(file: Path) -> None:
     """At a level of 1%, more than 4 alarms in 100 comparisons have a probability of 0.3%."""
     scenario = netsim.load(file, {"duration": "8s", "warmup": "1s"})

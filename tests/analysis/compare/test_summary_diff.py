@@ -154,7 +154,7 @@ def test_finding_is_new_unless_its_service_was_only_renamed(tmp_path: Path) -> N
     assert netsim.compare(one, renamed).new_findings == ()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_cutting_six_replicas_to_one_fails_for_files_and_for_saved_results(tmp_path: Path) -> None:
     before, after = write_stack(tmp_path, "web", 6), write_stack(tmp_path, "web", 1)
 
@@ -167,7 +167,7 @@ def test_cutting_six_replicas_to_one_fails_for_files_and_for_saved_results(tmp_p
         assert "capacity.rps" in {change.metric for change in comparison.regressions}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_gate_tells_harmful_changes_from_harmless_ones() -> None:
     """The campaign's claim `gate` tries all changes on ten deployments."""
     harmful = ["one replica fewer", "pinned to a node", "two managers", "no health check"]

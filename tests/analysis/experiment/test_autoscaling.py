@@ -76,7 +76,7 @@ def test_removed_tasks_are_not_an_imbalance() -> None:
     assert not netsim.run(scenario, runs=1, advice="none").summary.slowdowns
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_update_at_a_low_load_stops_the_only_task() -> None:
     scenario = loads(AUTOSCALED, overrides={"services.web.image.startup_time": "5s"})
 

@@ -64,6 +64,7 @@ def observe(kind: str, gating: Gating, values: dict[str, str], runs: int = 1) ->
 
 
 @pytest.mark.slow
+@pytest.mark.sample("pool-node", "health-check-update")
 @pytest.mark.parametrize("kind", ["node", "update"])
 @pytest.mark.parametrize("name", VARIANTS)
 def test_same_requests_fail_with_fewer_events(name: str, kind: str) -> None:

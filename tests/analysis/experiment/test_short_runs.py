@@ -148,7 +148,7 @@ def test_overload_fails_in_short_runs(run_queue: QueueRunner) -> None:
     assert (result.status, result.setup.duration_s) == ("fail", 1)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_intervals_keep_their_coverage_when_runs_stop_early(tmp_path: Path) -> None:
     # At a coverage of 93%, fewer than 50 of 60 cover the answer with a probability of 0.3%.
     covering, stopped_early = count_covering_intervals(tmp_path, range(60))

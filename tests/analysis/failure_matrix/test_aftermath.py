@@ -27,6 +27,7 @@ def simulate_rows(name: str) -> dict[str, FailureImpact]:
     return {row.target: row for row in result.summary.failure_matrix}
 
 
+@pytest.mark.full
 @SLOW
 def test_row_is_degraded_if_the_remaining_node_is_too_slow() -> None:
     """One core at 84% has a p99 of at least 20 ms x ln(100) / 0.16 = 576 ms."""
@@ -40,6 +41,7 @@ def test_row_is_degraded_if_the_remaining_node_is_too_slow() -> None:
     assert rows["manager-1"].outcome == "recovered"
 
 
+@pytest.mark.sample("104-fail")
 @SLOW
 @pytest.mark.parametrize(("rps", "status"), [(104, "fail"), (80, "pass")])
 def test_gate_fails_if_a_crash_leaves_a_slight_overload(rps: int, status: str) -> None:
@@ -68,6 +70,7 @@ def test_healthy_nodes_that_are_briefly_down_are_no_lasting_overload() -> None:
     assert not record.final_services
 
 
+@pytest.mark.full
 @SLOW
 def test_gate_fails_if_a_crash_leaves_too_few_pooled_connections() -> None:
     """Two pools of two connections serve 40 of 41 queries of 100 ms per second."""
@@ -89,6 +92,7 @@ def test_gate_fails_if_a_crash_leaves_too_few_pooled_connections() -> None:
     assert row.screening.utilization == pytest.approx(41 / 40, rel=0.02)
 
 
+@pytest.mark.full
 @SLOW
 def test_crash_that_leaves_too_few_consumers_misses_the_thresholds() -> None:
     """Two tasks with four workers of 200 ms process 40 of 42 jobs per second."""
@@ -98,6 +102,7 @@ def test_crash_that_leaves_too_few_consumers_misses_the_thresholds() -> None:
     assert (row.is_ongoing, row.may_be_overloaded) == (False, False)  # No request waits for a job.
 
 
+@pytest.mark.full
 @SLOW
 def test_crash_hits_the_only_channel_in_some_runs() -> None:
     """The channel goes to any of four tasks. Its loss fails 30 req/s until Swarm detects it."""
@@ -113,6 +118,7 @@ def test_crash_hits_the_only_channel_in_some_runs() -> None:
     assert any(f" {worst_run} " in row.other_effects for row in shown)
 
 
+@pytest.mark.full
 @SLOW
 def test_crash_that_can_hang_asynchronous_calls_is_degraded() -> None:
     """The only connection goes to one of three tasks, and no user waits for its calls."""
@@ -160,12 +166,14 @@ def test_kills_during_the_outage_do_not_count_against_the_time_after_it() -> Non
     assert list_unhealthy_services([after]) == []
 
 
+@pytest.mark.full
 @SLOW
 def test_crash_loses_the_jobs_of_the_steady_state() -> None:
     """By Little's law, a task has 0.25/s x 90 s jobs. The mean of three runs varies by 2.7."""
     assert simulate_rows("matrix-long-jobs")["worker-1"].jobs.lost == pytest.approx(22.5, abs=7)
 
 
+@pytest.mark.sample("n-plus-dns-fail")
 @pytest.mark.parametrize(
     ("name", "status"),
     [
@@ -196,6 +204,7 @@ def test_replica_set_of_three_does_not_survive_two_crashes() -> None:
     assert [node[:4] for node in plan.limited_by.nodes_down] == ["data", "data"]
 
 
+@pytest.mark.full
 @SLOW
 def test_max_load_is_that_of_the_remaining_node() -> None:
     """One core with processor sharing has a mean latency of 20 ms / (1 - rate x 20 ms)."""

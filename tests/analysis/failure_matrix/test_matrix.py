@@ -157,7 +157,7 @@ def test_single_replica_recovers_later_if_its_node_is_the_leader() -> None:
 GRACEFUL_WEB = {"services.web.image.shutdown_time": "500ms"}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_further_runs_go_to_the_rows_that_matter(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
     threshold = {"thresholds": "['failure_matrix.update.errors_for < 1h']"}
@@ -171,7 +171,7 @@ def test_further_runs_go_to_the_rows_that_matter(monkeypatch: pytest.MonkeyPatch
     assert {len(row.failed_requests.samples) for row in thorough.failure_matrix} == {3}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_only_the_worst_leader_crash_is_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
     # Only the crash of manager-1 takes the database down, so the managers are not equivalent.
@@ -200,7 +200,7 @@ def test_only_node_takes_everything_down() -> None:
     assert len(summary.failure_matrix) == 3
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_faults_of_the_scenario_are_no_part_of_the_matrix() -> None:
     faulty = simulate_matrix(PINNED_DB | {"faults": "[{at: 1s, crash: worker-2}]"})
 
@@ -253,7 +253,7 @@ def test_users_who_wait_forever_have_not_recovered() -> None:
     assert (result.outcome, result.is_ongoing) == ("not_recovered", True)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_result_does_not_depend_on_the_number_of_threads() -> None:
     scenario = loads(SHOP, overrides={"thresholds": "['failure_matrix.update.errors_for < 1h']"})
 
@@ -266,7 +266,7 @@ def test_result_does_not_depend_on_the_number_of_threads() -> None:
     assert (one.thresholds[0].status, one.summary.result) == ("pass", "pass")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux can fork safely")
 @pytest.mark.parametrize(
     "workload",
@@ -286,7 +286,7 @@ def test_result_does_not_depend_on_the_number_of_jobs(workload: str) -> None:
     assert serial.summary == threaded.summary
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
     file = REPO_ROOT / "scenarios" / "quickstart.yaml"

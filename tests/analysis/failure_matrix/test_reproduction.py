@@ -23,7 +23,7 @@ SHOP_OPTIONS = """--load 0.5x --seed 7 --set 'faults=[{at: 2s, kill_task: db}]'
 --set 'services.web.autoscale={min: 1, max: 3, target: {requests: 50/s}}'"""
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("text", "options"),
     [(SHOP, SHOP_OPTIONS), (STACK, "--nodes 3x1 --load 7/s --cpu web=20ms --runs 1")],

@@ -110,7 +110,7 @@ def test_start_first_update_is_observed_until_the_last_old_task_is_killed() -> N
     assert run.impact.failed_requests > 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_update_behind_a_polling_proxy_is_not_called_harmless_after_one_lucky_run() -> None:
     """The old task serves for 3 s + 5 s after it leaves a list that is polled every 15 s."""
     (row,) = (x for x in simulate_matrix(POLLED_DB).failure_matrix if x.target == "db")

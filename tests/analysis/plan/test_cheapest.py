@@ -148,7 +148,7 @@ def test_cheapest_is_impossible_if_no_hardware_meets_the_threshold(tmp_path: Pat
     assert [each.status for each in plan.candidates] == ["fail"] * 4
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("seed", [0, 1])
 def test_cheapest_equals_exhaustive_search_with_a_fifth_of_the_candidates(
     tmp_path: Path, seed: int
@@ -179,7 +179,7 @@ def test_burstable_instance_must_stay_within_its_baseline(rate: int, status: str
     assert credits.status == status
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_capacity_of_burstable_instance_is_its_baseline() -> None:
     result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", 60)), advice="quick")
 

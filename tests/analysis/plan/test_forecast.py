@@ -42,21 +42,21 @@ def test_all_workloads_grow_and_a_store_gets_a_larger_machine(file: Path) -> Non
     assert step.single_points == ("box-1",)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_slow_growth_is_followed_up_to_the_first_limit(file: Path) -> None:
     forecast = netsim.plan(file, growth=(0.2, "year")).forecast
 
     assert forecast.months >= forecast.months_left == pytest.approx(12 * math.log(1.75, 1.2), abs=2)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_swarm_that_fails_today_gets_a_step_now(file: Path) -> None:
     plan = netsim.plan(file, growth=(0.02, "month"), overrides=netsim.Overrides(load=2))
 
     assert (plan.status, plan.forecast.months_left, plan.forecast.steps[0].month) == ("fail", 0, 0)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_store_that_outgrows_its_machine_family_gets_cpus_without_a_price(file: Path) -> None:
     """Month 12 needs 0.8 * 1.13^12 / 70% = 5 CPUs, and the family's largest type has 4."""
     plan = netsim.plan(file, growth=(0.13, "month"))
@@ -73,7 +73,7 @@ def test_plan_that_runs_out_of_changes_does_not_pass(file: Path) -> None:
     assert (plan.status, plan.forecast.stages[-1].last_month) == ("inconclusive", 6)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_own_fault_that_fails_a_plain_run_leaves_no_time(file: Path) -> None:
     overrides = {"faults": "[{at: 1s, link_down: box-1, for: 5s}]", "load.reads.timeout": "1s"}
 
@@ -89,7 +89,7 @@ def test_cheapest_machine_is_sized_for_the_last_month(file: Path) -> None:
     assert netsim.plan(file, cheapest="box", growth=(0.08, "month")).machine == "hetzner/cx33"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_shop_with_a_daily_peak() -> None:
     """The peak needs 57% of the app nodes' CPUs and 38% of the database's."""
     shop = REPO_ROOT / "tests/data/agreement/growth.yaml"
@@ -126,7 +126,7 @@ def test_limit_that_runs_only_warn_of_is_a_risk(file: Path) -> None:
     assert note.params["problem"].code == "limit.open_files"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_worst_crash_is_the_one_that_fails_the_thresholds_first(file: Path) -> None:
     """Without a node, web is full at 2.5x and db at 5x, but db exceeds its threshold at 1.5x."""
     file.write_text("""netsim: 1
@@ -169,7 +169,7 @@ def test_undecided_last_month_buys_only_what_its_plain_run_needs(file: Path) -> 
     assert [list(x.set) for x in plan.forecast.steps] == [["services.db.work.workers"]]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_uneven_pools_are_balanced_before_hardware_is_bought(file: Path) -> None:
     """Four connections give one of three CPUs half the calls: it is full at 1.67x, not 2.5x."""
     file.write_text("""netsim: 1
@@ -193,7 +193,7 @@ thresholds: [users.errors < 1%]
     assert [y.code for x in plan.forecast.steps for y in x.changes] == ["change.max_age"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_full_links_of_edge_nodes_get_more_nodes_at_a_known_price(file: Path) -> None:
     """Month 1 sends 22 Mbit/s, which needs four links of 10 Mbit/s to stay below 70%."""
     file.write_text("""netsim: 1

@@ -59,6 +59,7 @@ def test_pending_replica_fails_if_the_others_are_overloaded(tmp_path: Path) -> N
 
 
 @pytest.mark.slow
+@pytest.mark.sample("services.web.placement.constraints")
 @pytest.mark.parametrize(
     "values",
     [

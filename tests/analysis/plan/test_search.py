@@ -72,7 +72,7 @@ def global_service(write_scenario: WriteScenario) -> Path:
     return write_scenario(GLOBAL_SERVICE)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_max_load_matches_p99_of_mm1_queue(write_scenario: WriteScenario) -> None:
     """The response time is exponential with rate mu - lambda."""
     file = write_scenario(
@@ -122,7 +122,7 @@ load: {jobs: {from: src, to: a, rate: {constant: 40/s}, connection: {pool: 400}}
     assert plan.limited_by.bottleneck == "host-3/cpu"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_answer_never_rests_on_a_quick_pass(write_scenario: WriteScenario) -> None:
     """The CPU is only 25% utilized at 5 req/s, so one run predicts a much higher max load."""
     file = write_scenario(
@@ -150,7 +150,7 @@ def compute_mva_response_time_s(users: int, think_s: float, service_s: float) ->
     return response_s
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_max_users_matches_mean_value_analysis(write_scenario: WriteScenario) -> None:
     file = write_scenario(
         IDEAL_HOSTS
@@ -180,7 +180,7 @@ def test_min_nodes_matches_utilization_and_is_priced(global_service: Path) -> No
     assert (plan.price.per_h, plan.price.current_per_h) == pytest.approx((1.05, 1.80))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_n_plus_one_needs_one_more_node(global_service: Path) -> None:
     plan = netsim.plan(global_service, min_nodes="worker", n_plus=1, thresholds=CPU_BELOW_75)
 
@@ -288,7 +288,7 @@ def test_plan_does_not_depend_on_number_of_processes(global_service: Path) -> No
     assert serial == parallel
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_long_run_sustains_the_max_load_found_with_short_runs() -> None:
     """At 200 req/s manager-1 is 14.5% busy, so it saturates at about 1,380 req/s."""
     file = Path(__file__).parents[1] / "advice" / "shop.yaml"
@@ -312,7 +312,7 @@ def test_long_run_sustains_the_max_load_found_with_short_runs() -> None:
     assert summary.capacity.factor.value >= 1
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_no_load_is_safe_if_one_slow_request_can_fail_a_health_check(tmp_path: Path) -> None:
     """At any load, about 1 in 40,000 requests blocks the only thread for more than 3 s."""
     (file := tmp_path / "scenario.yaml").write_text("""\

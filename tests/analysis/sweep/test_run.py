@@ -218,6 +218,7 @@ def test_csv_escapes_spreadsheet_formulas_but_not_quantities() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("2")
 @pytest.mark.parametrize("jobs", [2, 3])
 def test_table_does_not_depend_on_number_of_processes(write_sweep: WriteSweep, jobs: int) -> None:
     file = write_sweep(GRID)
@@ -227,7 +228,7 @@ def test_table_does_not_depend_on_number_of_processes(write_sweep: WriteSweep, j
     assert parallel.to_csv() == netsim.sweep(file, cache=False).to_csv()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_dask_cluster_that_loses_a_worker_gives_the_same_table(write_sweep: WriteSweep) -> None:
     distributed = pytest.importorskip("distributed")
     file = write_sweep(GRID.replace("[1, 2]", "[1, 2, 3, 4]") + ", runs: 6")

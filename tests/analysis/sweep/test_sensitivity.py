@@ -116,7 +116,7 @@ def test_morris_ranks_cpu_time_first_for_p99(write_sweep: Callable[..., Path]) -
     assert first.effect - first.effect_half_width > 10 * second.effect
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_sobol_attributes_variance_of_p99_to_cpu_time(write_sweep: Callable[..., Path]) -> None:
     first, second, _ = rank_simulated(write_sweep(VARY, LIGHT_LOAD_SCENARIO), "sobol", 32).fields
 

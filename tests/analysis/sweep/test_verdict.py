@@ -15,6 +15,7 @@ CASES = Path(__file__).with_name("cases")
 
 
 @pytest.mark.slow
+@pytest.mark.sample("credits-statuses2")
 @pytest.mark.parametrize(
     ("name", "statuses"),
     [

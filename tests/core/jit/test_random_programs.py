@@ -13,6 +13,7 @@ from tools.fuzz_compiler import compare_programs
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.full
 def test_random_programs_agree_with_python() -> None:
     outcomes = Counter(outcome for _, outcome in compare_programs(250, seed=7))
     assert outcomes.keys() == {"agree", "stopped"}

@@ -71,6 +71,7 @@ def assert_coverage(result: Iterable[Estimate], truth: float) -> None:
     assert 0.93 <= covered <= 0.97, covered
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("process", PROCESSES)
 def test_single_run_intervals_cover_true_value(process: str) -> None:
     """Means use batch means, and quantiles use order statistics."""
@@ -103,6 +104,7 @@ def estimate_quantile_of_run(row: Runs, p: float) -> Estimate:
     )
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("process", PROCESSES)
 def test_intervals_across_replications_cover_true_value(process: str) -> None:
     """The t interval of 5 and of 20 replications covers the mean and the quantiles.

@@ -20,7 +20,7 @@ KNOWN_MISSES: dict[str, set[str]] = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("application", KNOWN_MISSES)
 def test_predictions_match_measurements_except_known_misses(application: str) -> None:
     misses = {

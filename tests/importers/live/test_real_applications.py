@@ -62,7 +62,7 @@ def test_connection_reuse_is_an_assumption_with_a_range() -> None:
     assert not any(call.connection.max_kept_connections for call in changed.services["web"].calls)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @by_folder([WORDPRESS, EXPRESS, GITEA])
 def test_breaking_load_lies_in_the_range_from_one_light_recording(case: Case) -> None:
     """Gitea broke somewhere between two loads, and the range must contain both."""
@@ -72,6 +72,7 @@ def test_breaking_load_lies_in_the_range_from_one_light_recording(case: Case) ->
 
 
 @pytest.mark.slow
+@pytest.mark.sample("case2-9.5")
 @pytest.mark.parametrize(
     ("case", "rps"), [(WORDPRESS, 7.2), (GITEA, 6.9), (GITEA, 9.5), (EXPRESS, 660)]
 )
@@ -81,7 +82,7 @@ def test_load_at_which_the_real_system_failed_does_not_pass(case: Case, rps: flo
     assert lab.forecast_load(case, lab.read_recordings(case)[0].compute_rps())[0] == "pass"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_two_recordings_give_the_breaking_load_of_wordpress() -> None:
     value, _, _ = lab.forecast_capacity(replace(WORDPRESS, second="2x"))
 
@@ -98,6 +99,7 @@ def test_two_recordings_remove_the_false_overload_of_express() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("express-light")
 @by_folder(lab.ONE_RECORDING)
 def test_scenario_passes_verification_against_its_own_recording(case: Case) -> None:
     scenario, (recording,) = loads(lab.import_case(case)), lab.read_recordings(case)
@@ -105,7 +107,7 @@ def test_scenario_passes_verification_against_its_own_recording(case: Case) -> N
     assert not verify(scenario, recording, case.folder, 0.2, partial(run, advice="none")).mismatches
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("folder", lab.SERIES_TITLES)
 def test_breaking_load_lies_in_the_range_from_two_recordings(folder: str) -> None:
     """The estimates for Django, Node-RED and Datasette are known to be more than 15% too low."""

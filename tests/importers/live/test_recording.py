@@ -79,7 +79,7 @@ def test_a_recording_has_no_secrets_and_gives_the_same_scenario(
     assert read_recording(folder).traffic.unparsed_lines == 1  # type: ignore[union-attr]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_verify_passes_imported_model_and_fails_wrong_one(
     folder: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -222,6 +222,7 @@ def test_nodes_option_is_rejected_for_a_scenario() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     "path", sorted((DATA / "stack" / "files").glob("*.yml")), ids=lambda p: p.stem
 )
@@ -240,6 +241,7 @@ def test_no_sample_stack_fails_because_of_an_assumption(
 
 
 @pytest.mark.slow
+@pytest.mark.sample("express-310-600")
 @pytest.mark.parametrize(
     ("name", "low_rps", "high_rps"),
     [("wordpress", 6.9, 6.9), ("express", 310, 600), ("gitea", 5.8, 9.5)],
@@ -269,7 +271,7 @@ def test_range_includes_the_interval_if_no_assumption_matters(tmp_path: Path) ->
     assert stated.low <= interval.low < interval.high <= stated.high
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_range_of_each_input_agrees_with_a_search_at_its_ends() -> None:
     """In this stack, the utilization law holds for the worst values but not for the best ones."""
     file = DATA / "stack" / "files" / "001.yml"

@@ -150,7 +150,7 @@ def test_no_probe_without_a_known_image_and_port(tmp_path: Path, settings: dict)
     assert find_health_probe(stack, stack.services["web"]) is None
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_patch_works_behind_any_proxy_and_with_a_slow_start(tmp_path: Path) -> None:
     fix = netsim.fix(write(tmp_path, ROUTED), zero_downtime=True, overrides=Overrides(**SMALL))
 
@@ -193,7 +193,7 @@ def test_outage_gets_the_setting_of_its_longest_phase(tmp_path: Path) -> None:
     assert fix.goals[1].after.failed_requests < 60 < 250 < fix.goals[1].before.failed_requests
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_missed_goal_gets_the_patch_and_the_fact_that_would_meet_it(tmp_path: Path) -> None:
     """A task that ignores SIGTERM is killed with the requests on Traefik's connections."""
     stack = write(tmp_path, ROUTED.replace("nginx:1.27", "node:22"))
@@ -217,7 +217,7 @@ def test_any_two_values_of_different_kinds_are_tried_together(tmp_path: Path) ->
             assert {(x[i], x[j]) for x in rows} == set(product(one.values, other.values))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_patch_also_holds_if_two_guesses_are_wrong(tmp_path: Path) -> None:
     """The restarts fail 12% of the requests, and each slow start 10% more."""
     service = "{image: acme/a, command: gunicorn a:app, ports: ['%d:8000']}"

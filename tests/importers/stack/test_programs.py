@@ -302,6 +302,7 @@ def test_health_check_labels_shorten_the_outage_after_a_crash(tmp_path: Path) ->
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("settings", "cpus"),
     [

@@ -68,7 +68,7 @@ def test_certificates_and_distributed_minio_need_no_replication(tmp_path: Path) 
     assert not fixes["single-replica"].params["stateful"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_matrix_promises_nothing_about_pinned_data_or_unreached_services(tmp_path: Path) -> None:
     stack = write_services(
         tmp_path,

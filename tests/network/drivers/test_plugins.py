@@ -71,7 +71,7 @@ def package(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_installed_driver_can_be_traced_and_simulated(package: Path) -> None:
     process = run_netsim(package, str(package / "s.yaml"), program=("-c", TRACE_AND_RUN_SCRIPT))
     assert process.returncode == 0, process.stderr

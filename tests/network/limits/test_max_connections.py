@@ -100,7 +100,7 @@ def test_run_fails_only_if_the_held_connections_exceed_the_limit(
     assert ("limits.connections" in failed) == (held > 20)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_long_runs_confirm_the_max_load_of_pools_that_open_on_demand() -> None:
     capacity = netsim.run(loads(ON_DEMAND), advice="quick", failure_matrix=False).summary.capacity
 
@@ -114,7 +114,7 @@ def test_long_runs_confirm_the_max_load_of_pools_that_open_on_demand() -> None:
     assert count_failures(3 * capacity.rps.value) > 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_fix_addresses_the_limit_of_the_server(tmp_path: Path) -> None:
     (path := tmp_path / "swarm.yaml").write_text(ON_DEMAND.replace("2/s", "40/s"))
 

@@ -115,7 +115,7 @@ def test_page_has_no_layout_or_script_problems(
     assert tab.list_console_problems() == []
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("name", REALISTIC_PAGES)
 def test_realistic_page_is_readable_and_small(tab: ChromiumTab, name: str) -> None:
     page = REALISTIC_PAGES[name]()
@@ -305,7 +305,7 @@ def test_service_map_shows_the_bottleneck_on_a_phone(tab: ChromiumTab) -> None:
     assert 0 <= box["left"] < box["right"] <= PHONE_SIZE[0]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_markup_in_a_result_creates_no_elements(tab: ChromiumTab, tmp_path: Path) -> None:
     tab.open(render_run(make_hostile(simulate("fault"), tmp_path)), DESKTOP_SIZE)
 

@@ -154,6 +154,7 @@ def test_load_ramp_counts_as_a_change_over_time() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("leaf-spine-#failure-domains tbody tr")
 @pytest.mark.parametrize(
     ("scenario", "selector"),
     [("cloud-burst", "#burst-credit tbody tr"), ("leaf-spine", "#failure-domains tbody tr")],

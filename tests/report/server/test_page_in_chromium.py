@@ -42,6 +42,7 @@ def copy(page: Page, label: str) -> str:
     return page.evaluate("navigator.clipboard.readText()")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("advice", ["quick"])
 def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_file: Path) -> None:
     # Everything is done with the keyboard.
@@ -87,6 +88,7 @@ def test_deployment_settings_become_flags(page: Page) -> None:
     assert page.evaluate("document.documentElement.scrollWidth") == 390
 
 
+@pytest.mark.full
 def test_only_the_last_of_many_rapid_changes_is_shown(page: Page) -> None:
     page.evaluate("""async () => {
       window.shown = [];
@@ -107,6 +109,7 @@ def test_only_the_last_of_many_rapid_changes_is_shown(page: Page) -> None:
     assert [(rps, text) for rps, text in shown if f"--load {rps}/s" not in text] == []
 
 
+@pytest.mark.full
 def test_page_finds_the_nodes_needed_with_one_down(page: Page) -> None:
     # 120 req/s at 20 ms need 2.4 CPUs, which is three nodes. The fourth may fail.
     page.get_by_label("Load in req/s").fill("120")
@@ -118,6 +121,7 @@ def test_page_finds_the_nodes_needed_with_one_down(page: Page) -> None:
     expect(page.get_by_label("Nodes of node")).to_have_value("4")
 
 
+@pytest.mark.full
 def test_page_fits_a_phone_and_follows_the_file(page: Page, scenario_file: Path) -> None:
     page.set_viewport_size({"width": 390, "height": 844})
     assert page.evaluate("document.documentElement.scrollWidth") == 390

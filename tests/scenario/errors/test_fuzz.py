@@ -87,7 +87,7 @@ def test_shrinking_removes_irrelevant_input() -> None:
     assert shrink_input(tree, lambda item: "x" in json.dumps(item)) == {"a": [{"x": 0}]}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_first_150_mutations_find_no_failure(tmp_path: Path) -> None:
     (tmp_path / "result.json").write_text(make_result().to_json())
     stacks = sorted((ROOT / "tests/data/stack/files").glob("*.yml"))

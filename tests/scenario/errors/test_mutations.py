@@ -54,7 +54,7 @@ def mutate(text: str, rng: random.Random) -> str:
 
 
 @pytest.mark.parametrize(
-    ("count", "seed"), [(300, 1), pytest.param(10_000, 2, marks=pytest.mark.slow)]
+    ("count", "seed"), [(300, 1), pytest.param(10_000, 2, marks=pytest.mark.full)]
 )
 def test_mutated_scenario_loads_or_reports_problems(count: int, seed: int) -> None:
     rng = random.Random(seed)

@@ -63,6 +63,7 @@ def test_all_defaults_together_change_no_result(sample: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("sample", SAMPLES)
 def test_one_default_changes_no_other_value(sample: str) -> None:
     """Written together, the defaults would hide one key that resets another."""

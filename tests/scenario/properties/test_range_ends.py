@@ -89,6 +89,7 @@ def iter_cases() -> Iterator[Any]:
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=20)
 @pytest.mark.parametrize(("key", "values"), list(iter_cases()))
 def test_engines_agree(key: Key, values: list[Any]) -> None:
     for value in values:

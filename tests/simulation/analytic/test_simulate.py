@@ -45,7 +45,7 @@ def test_goodput_matches_fast_engine(seed: int) -> None:
     assert not comparison.warned
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_every_large_error_comes_with_a_warning() -> None:
     comparisons = [compare_engines(seed) for seed in range(60)]
     assert not [each for each in comparisons if abs(each.error) > TOLERANCE and not each.warned]

@@ -218,6 +218,7 @@ def count_false_deaths(fault: str, episode_s: float = 100, seed: int = 1, **cons
 
 
 @pytest.mark.slow
+@pytest.mark.sample("loss")
 @pytest.mark.parametrize(
     ("fault", "episode_s", "min_factor"),
     [

@@ -55,7 +55,7 @@ def compare_with_leader(row: dict[str, Any]) -> dict[str, tuple[float, float]]:
     }
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_costs_are_within_factor_1_5_at_size_not_used_for_fitting() -> None:
     for name, (predicted, measured) in compare_with_leader(UNSEEN[0]).items():
         assert 1 / 1.5 < predicted / measured < 1.5, name

@@ -66,6 +66,7 @@ def test_link_failure_timings_match_measurement() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("five-nodes-2")
 @pytest.mark.parametrize("series", BACKGROUND_THREADS_BY_SERIES)
 def test_killed_task_timings_match_measurement(series: str) -> None:
     for field, milestone in (
@@ -84,6 +85,7 @@ def test_killed_task_timings_match_measurement(series: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("five-nodes-3")
 @pytest.mark.parametrize("series", BACKGROUND_THREADS_BY_SERIES)
 def test_drain_time_of_tasks_that_ignore_sigterm_matches_measurement(series: str) -> None:
     """The last task to stop removes the network from its node before it is reported."""
@@ -98,7 +100,7 @@ def test_drain_time_of_tasks_that_ignore_sigterm_matches_measurement(series: str
     )
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("series", BACKGROUND_THREADS_BY_SERIES)
 def test_scale_up_time_matches_measurement(series: str) -> None:
     """Twenty starts share two cores. The third series' provenance explains the skipped trial."""
@@ -167,6 +169,7 @@ def test_node_failure_timings_match_measurement_with_seven_nodes(case: str) -> N
 
 
 @pytest.mark.slow
+@pytest.mark.sample("seven")
 @pytest.mark.parametrize(
     ("nodes", "scenario", "background_threads"),
     [

@@ -113,7 +113,7 @@ def test_propagation_of_node_death_matches_measurement(nodes: int, trials: int) 
     assert spread.max() < 0.6
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_rack_failure_timings_match_measurement() -> None:
     """A task can move to a node that is not yet marked down, and then waits a second delay."""
     rows = load_trials("rack")

@@ -47,6 +47,7 @@ from tests.simulation.controlplane.swarms import (
 FAST_COMPARISONS = {"start", "check", "start period", "stop", "killed"}
 
 
+@pytest.mark.sample(every=8)
 @pytest.mark.parametrize(
     ("row", "engine"),
     [
@@ -97,6 +98,7 @@ def test_short_link_failure_leaves_stale_node_only_on_released_engines() -> None
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=8)
 @pytest.mark.parametrize("engine", [*MEASURED_RELEASES, "next"])
 @pytest.mark.parametrize(
     ("case", "fault", "outage_s"),
@@ -175,6 +177,7 @@ def test_switch_failure_of_10_s_removes_no_backends(engine: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("28.5")
 @pytest.mark.parametrize("engine", MEASURED_RELEASES)
 def test_node_and_leader_failure_timings_match_measurement_on_every_release(engine: str) -> None:
     link_down = release_scenario_yaml(engine, LINK_DOWN_YAML, "40s")

@@ -97,6 +97,7 @@ def test_election_time_with_five_managers_matches_measurement() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("scenario1-drain-milestone_by_field1")
 @pytest.mark.parametrize(
     ("scenario", "case", "milestone_by_field"),
     [

@@ -126,7 +126,7 @@ load: {users: {from: outside, to: "web:80",
 """
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_concurrent_requests_can_exceed_memory_limit() -> None:
     """By Little's law, a task holds 400 req/s / 2 * 0.52 s = 104 requests, or 308 MiB.
 

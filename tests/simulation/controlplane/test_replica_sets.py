@@ -266,7 +266,7 @@ def test_sentinels_promote_the_replica_and_a_shorter_detection_is_recommended() 
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_failure_matrix_of_an_imported_mongodb_set_survives_every_member() -> None:
     result = netsim.run(REPO_ROOT / "tests/data/replica_sets/mongo-replica-set.yml", advice="quick")
 

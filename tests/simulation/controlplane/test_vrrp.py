@@ -133,6 +133,7 @@ def test_takeover_after_link_failure_matches_measurement(version: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sample("v3")
 @pytest.mark.parametrize("version", ["v2", pytest.param("v3", marks=pytest.mark.slow)])
 def test_takeover_after_failed_track_script_matches_measurement(version: str) -> None:
     """The master advertises priority 0, so the backup waits only for its skew time."""

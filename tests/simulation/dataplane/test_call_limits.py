@@ -245,7 +245,7 @@ def test_pgbouncer_preset_depends_on_the_version(tag: str, *, is_new: bool) -> N
     assert pooler.calls[0].dns.cache == bool(pooler.image.shutdown_time) == is_new
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("call", "code", "low_rps", "high_rps"),
     [
@@ -283,6 +283,7 @@ def add_random_limits(scenario: Keys, seed: int) -> Keys:
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("seed", range(20))
 def test_limits_leak_nothing(seed: int) -> None:
     assert find_leaks(add_random_limits(generate_scenario(seed), seed), "checked") == []

@@ -128,7 +128,7 @@ def test_two_aws_nodes_resolve_names_for_1024_connections_per_second() -> None:
     assert 40 / get_utilization(scenario, "dns_queries") == pytest.approx(1024)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("rate", [900, 1000])
 def test_containers_of_a_node_share_its_nat_ports(rate: int) -> None:
     """Each of the four has enough ephemeral ports for 470 connections/s."""

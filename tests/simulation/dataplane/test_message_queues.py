@@ -70,7 +70,7 @@ def test_queue_depth_and_wait_match_erlang_c(tmp_path: Path) -> None:
     assert is_message_count_conserved(record)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_long_run_queue_depth_is_within_two_percent_of_erlang_c(tmp_path: Path) -> None:
     """Simulating 30 times as long reduces the standard deviation to 0.4%."""
     scenario = load_scenario_text(SCENARIO.replace("400s", "3000s"), tmp_path)

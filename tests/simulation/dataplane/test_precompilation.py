@@ -180,7 +180,7 @@ def test_cache_key_covers_only_imported_modules() -> None:
     assert not [name for name in needed if name.startswith("netsim.simulation.analytic")]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("is_writable", [True, False])
 def test_first_runs_with_empty_cache_compile_once_each(
     tmp_path: Path, *, is_writable: bool

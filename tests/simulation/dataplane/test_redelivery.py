@@ -129,7 +129,7 @@ def test_stack_file_gives_broker_acknowledgment_and_prefetch(
     assert "job-loss" in {each.code for each in scenario.findings}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_matrix_shows_lost_jobs_and_recommends_acks_late() -> None:
     thresholds = ["failure_matrix.node.w-1.jobs_lost < 0.1", "queues.jobs.lost < 1"]
 

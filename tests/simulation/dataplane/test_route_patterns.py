@@ -133,6 +133,7 @@ def test_routes_that_an_earlier_run_built_for_other_nodes_give_the_same_rows() -
 
 @pytest.mark.parametrize("scenario_name", [*SCENARIO_PATHS, "mixed"])
 @pytest.mark.slow
+@pytest.mark.sample(every=5)
 def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) -> None:
     scenario = (
         load(SCENARIO_PATHS[scenario_name])

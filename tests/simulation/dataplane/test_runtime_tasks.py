@@ -199,6 +199,7 @@ load: {users: {from: box, to: db, rate: {constant: 10/s}, connection: new, timeo
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("has_spare_space", [True, False])
 @pytest.mark.parametrize(
     "settings", [*ACCESS_METHODS.values(), {"web": "ipvs: {scheduler: lblcr}"}]

@@ -157,7 +157,7 @@ def test_checked_engine_agrees_with_the_fast_one() -> None:
     assert run(overrides, engine="checked").sessions == run(overrides).sessions
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_matrix_of_sessions_alone_has_rows_and_a_fix_that_reproduces() -> None:
     result = run({"duration": "20s"}, advice="quick")
 
@@ -171,7 +171,7 @@ def test_matrix_of_sessions_alone_has_rows_and_a_fix_that_reproduces() -> None:
     assert keepalive.interval + keepalive.timeout == 15 * 10**12
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_eventsource_stays_closed_after_a_gateway_error_unless_it_is_reopened() -> None:
     overrides = {"load.clients.client": "eventsource", "services.chat.replicas": 1}
     # Connects to a VIP without tasks hang, so nginx answers only after its timeout of 60 s.

@@ -163,7 +163,7 @@ LAB_CASES: dict[str, Settings] = {
 
 @pytest.mark.usefixtures("fixed_backend_order")  # As in the lab.
 @pytest.mark.parametrize("case", lab.CASES)
-@pytest.mark.parametrize("is_cold", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("is_cold", [False, pytest.param(True, marks=pytest.mark.full)])
 def test_round_robins_drift_apart_as_in_linux(case: str, tmp_path: Path, *, is_cold: bool) -> None:
     """Aligned, they reach 2 or 3 tasks. At independent positions, they reach 20.6 on average."""
     recorded = json.loads((REPO_ROOT / "tests" / "data" / "round_robins.json").read_text())

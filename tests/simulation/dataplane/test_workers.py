@@ -171,7 +171,7 @@ def test_late_tls_reply_to_external_client_uses_no_cpu_time() -> None:
     assert started_by_opcode[Event.finish_tls_handshake.opcode] == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_cpu_limit_throttles_thousands_of_threads_at_once() -> None:
     """All waiting threads wake when a CFS period starts, and the event pool must hold them all."""
     text = """

@@ -78,6 +78,7 @@ def file(tmp_path: Path) -> Path:
     return tmp_path / "swarm.yaml"
 
 
+@pytest.mark.full
 def test_every_experiment_runs_on_the_workers_with_the_local_result(
     dask: Processes, file: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -118,6 +119,7 @@ def test_worker_with_other_data_is_refused_and_nothing_is_cached(
     assert not list((tmp_path / "cache").rglob("*.json"))
 
 
+@pytest.mark.full
 def test_call_survives_a_stalled_and_then_restarted_scheduler(dask: Processes) -> None:
     dask.add_workers(1)
     cluster = Cluster(dask.address)

@@ -90,7 +90,7 @@ def test_replay_reports_first_mismatch() -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.skipif(
     bool(uml.describe_missing_tools()),
     reason=f"user-mode Linux needs: {uml.describe_missing_tools()}",
