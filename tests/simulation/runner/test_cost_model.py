@@ -41,7 +41,7 @@ BASELINES = [
     for path in sorted((REPO_ROOT / "tests/data/baselines").glob("*.json"))
     if path.stem not in UNPREDICTABLE
     and path.stem in EXAMPLE_FILES
-    and json.loads(path.read_text())["workloads"]
+    and any(key.startswith("requests.") for key in json.loads(path.read_text()))
 ]
 RACK_CRASH = "{at: 1s, crash: rack=b}"
 
