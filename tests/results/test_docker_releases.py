@@ -44,7 +44,7 @@ def list_changed_features(text: str, before: str, after: str) -> list[str]:
         item.subject: item.relevant_to for item in load_engine_behaviors().values()
     }
     differences = list_release_differences(describe(text, before), describe(text, after))
-    return [feature_by_subject[difference.params["subject"]] for difference in differences]
+    return [feature_by_subject[x.params["subject"]] for x in differences if "subject" in x.params]
 
 
 @pytest.mark.parametrize(
@@ -77,8 +77,36 @@ def test_open_file_limit_is_irrelevant_to_a_program_that_raises_it() -> None:
     assert "connections" not in list_changed_features(GO_PROXY, "20.10", "29.7")
 
 
+def test_upgrade_to_an_unknown_release_is_not_called_harmless() -> None:
+    (note,) = list_release_differences(describe(EMPTY, "29.10"), describe(EMPTY, "99.0"))
+
+    assert (note.code, note.params["release"]) == ("docker_release.newer", "99.0")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        ("29.10", "29.9", ["docker_release.added_defects"]),
+        ("29.9", "29.10", ["docker_release.fixed_defects"]),
+        (None, "29.10", ["docker_release.fixed_defects"]),
+        (None, "29.9", []),
+    ],
+)
+def test_change_of_release_lists_rare_defects(
+    old: str | None, new: str, expected: list[str]
+) -> None:
+    """The default release has this defect too, although `run` does not report it."""
+    text = EMPTY + "networks: {app: {}}\nservices: {web: {replicas: 3, networks: [app]}}"
+    before = describe(text, old) if old else describe_docker_setup(build_model(loads(text)))
+
+    notes = list_release_differences(before, describe(text, new))
+
+    codes = [x.code for x in notes if "engine-reused-addresses" in x.params.get("codes", ())]
+    assert codes == expected
+
+
 def test_upgrade_without_relevant_differences_says_so() -> None:
-    (note,) = list_release_differences(describe(EMPTY, "20.10"), describe(EMPTY, "29.7"))
+    (note,) = list_release_differences(describe(EMPTY, "29.7"), describe(EMPTY, "29.10"))
 
     assert note.code == "docker_release.no_difference"
 

@@ -6,7 +6,7 @@ The differences are listed in `data/engines.yaml`, and the defects in `data/engi
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from ipaddress import IPv4Network
 
 from netsim.core.grouping import group_by_key
@@ -196,8 +196,10 @@ def describe_docker_setup(model: Model) -> DockerSetup:
 
     A difference matters if the scenario uses the feature that it affects.
     """
+    releases = {group: model.scenario.release(group) for group in model.scenario.nodes}
+    present = _list_defects(releases.values())
     return DockerSetup(
-        releases={group: model.scenario.release(group) for group in model.scenario.nodes},
+        releases=releases,
         relevant_differences=[
             name
             for name, behavior in load_engine_behaviors().items()
@@ -206,9 +208,29 @@ def describe_docker_setup(model: Model) -> DockerSetup:
         + [
             defect.code
             for defect in load_engine_defects()
-            if defect.drops and USAGE_CHECK_BY_DOCKER_FEATURE[defect.condition](model)
+            if (defect.drops or defect.code in present)
+            and USAGE_CHECK_BY_DOCKER_FEATURE[defect.condition](model)
         ],
     )
+
+
+def _list_defects(releases: Collection[str]) -> list[str]:
+    """Return the codes of the defects of a swarm whose nodes run these releases."""
+    return [
+        defect.code
+        for defect in load_engine_defects()
+        if defect.affects_swarm_with_releases(releases)
+    ]
+
+
+def _describe_newer_release(release: str) -> Message:
+    return message("docker_release.newer", release=release, newest=get_newest_known_release())
+
+
+def list_newer_release_notes(releases: Iterable[str]) -> list[Message]:
+    """Return a note for each release that is simulated as the newest known one."""
+    newer = set(filter(is_newer_than_known, releases))
+    return [_describe_newer_release(release) for release in sort_releases(newer)]
 
 
 def list_docker_bug_findings(model: Model) -> Iterator[Finding]:
@@ -229,7 +251,7 @@ def list_docker_bug_findings(model: Model) -> Iterator[Finding]:
         yield make_finding(
             FINDING_NEWER_ENGINE,
             _locate_release(scenario, releases[release]),
-            message("docker_release.newer", release=release, newest=get_newest_known_release()),
+            _describe_newer_release(release),
         )
     for defect in load_engine_defects():
         fixes = {each: fixed for each in releases if (fixed := defect.find_release_with_fix(each))}
@@ -297,11 +319,13 @@ def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Me
         after: The same section of the result that is compared with it.
 
     Returns:
-        The most important differences, or one message saying that none is relevant. The list is
-        empty if the releases are the same.
+        The releases that are too new to be known, the most important differences in behavior, and
+        the defects that the change adds or fixes. If the releases differ without any of these, one
+        message says so.
     """
+    unknown = list_newer_release_notes([*before.releases.values(), *after.releases.values()])
     if before.releases == after.releases:
-        return []
+        return unknown
     differences = []
     for name, behavior in load_engine_behaviors().items():
         old, new = (
@@ -322,7 +346,19 @@ def list_release_differences(before: DockerSetup, after: DockerSetup) -> list[Me
                     old_releases=_describe_value_by_node_group(before.releases),
                 )
             )
-    return differences[:MAX_LISTED_RELEASE_DIFFERENCES] or [message("docker_release.no_difference")]
+    notes = unknown + differences[:MAX_LISTED_RELEASE_DIFFERENCES]
+    if added := _list_own_defects(after, before):
+        notes.append(message("docker_release.added_defects", codes=added))
+    if fixed := _list_own_defects(before, after):
+        notes.append(message("docker_release.fixed_defects", codes=fixed))
+    return notes or [message("docker_release.no_difference")]
+
+
+def _list_own_defects(side: DockerSetup, other: DockerSetup) -> list[str]:
+    """Return the defects that matter to one side, and that the other side's releases lack."""
+    shared = _list_defects(other.releases.values())
+    own = (code for code in _list_defects(side.releases.values()) if code not in shared)
+    return [code for code in own if code in side.relevant_differences]
 
 
 def list_bugs_fixed_in_later_releases(docker: DockerSetup) -> Iterator[Message]:

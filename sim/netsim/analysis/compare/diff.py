@@ -33,7 +33,6 @@ from netsim.core.stats.intervals import estimate_mean
 from netsim.results.docker_releases import list_release_differences
 from netsim.results.result import ResultData
 from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
-from netsim.scenario.engine_defects import load_engine_defects
 
 #: Metrics that are listed near the top even if they did not change.
 HEADLINE_METRIC_SUFFIXES = (
@@ -123,25 +122,13 @@ def compare_results(
         paired=paired,
         runs=(a.manifest.runs, b.manifest.runs),
         notes=tuple(_list_comparison_caveats(a, b)),
-        upgrade=_list_docker_engine_changes(a, b),
+        upgrade=tuple(list_release_differences(a.setup.docker, b.setup.docker)),
         inputs=inputs,
         differences=tuple(sorted(differences, key=_get_change_sort_key)),
         new_failures=tuple(list_new_failures(a, b)),
         new_findings=tuple(list_new_findings(a, b)),
         results=(a, b),
     )
-
-
-def _list_docker_engine_changes(a: ResultData, b: ResultData) -> tuple[Message, ...]:
-    """List the differences in behavior between the Docker Engine releases of two results.
-
-    If there are any, a last message names the known engine defects that affect `a` but not `b`.
-    """
-    changes = list_release_differences(a.setup.docker, b.setup.docker)
-    gone = {each.code for each in a.findings} - {each.code for each in b.findings}
-    if changes and (fixed := [each.code for each in load_engine_defects() if each.code in gone]):
-        changes.append(message("docker_release.fixed_defects", codes=fixed))
-    return tuple(changes)
 
 
 def _pair_workload_metrics_across_results(

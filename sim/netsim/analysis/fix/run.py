@@ -35,6 +35,7 @@ from netsim.core.file_patch import FilePatch
 from netsim.core.messages import Message, message
 from netsim.core.portability import make_relative_path
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
+from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import Summary
@@ -67,6 +68,7 @@ def fix(
     precompile_engine(progress.on_compile, scenario)
     first_seed, started_at_s = scenario.seed if seed is None else seed, time.perf_counter()
     results, manual_steps, notes = list[GoalResult](), list[ManualStep](), list[Message | None]()
+    notes += list_newer_release_notes(map(scenario.release, scenario.nodes))
     matrix, is_interrupted = Summary(), True
     with open_runner(execution, Effort(), first_seed, "fast") as runner, suppress(Interrupted):
         fixer = Fixer(patcher, goals, runner, on_step)

@@ -39,6 +39,7 @@ from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
 from netsim.core.prices import parse_price
 from netsim.network.build import build_model
+from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
@@ -67,6 +68,7 @@ def plan(
     group = question.min_nodes if question.cheapest is None else question.cheapest
     engine, original = resolve_engine(search.engine), load(file, overrides)
     question, original, notes = _apply_growth(question, original)
+    notes += list_newer_release_notes(map(original.release, original.nodes))
     if (
         re.fullmatch(r"all|\*|.*,.*", question.max_load or "")
         and question.max_load not in original.load

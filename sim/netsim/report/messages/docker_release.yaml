@@ -21,4 +21,5 @@ fails_during_upgrade: >-
   During the upgrade from Docker Engine {{ old | listed }} to {{ new | listed }}, {{ effect }}
   (affected: {{ affected | listed }}).
   {% if fixed %}Upgrade to {{ fixed }} or later instead.{% else %}Upgrade all nodes at the same time.{% endif %}
+added_defects: "The change adds these known defects: {{ codes | listed }}."
 fixed_defects: "The change fixes these known defects: {{ codes | listed }}."
