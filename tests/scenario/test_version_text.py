@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.spec import apply_point, read_sweep_file
 from netsim.network.build import build_model
 from netsim.scenario import ScenarioError
@@ -130,3 +132,44 @@ def test_sweep_has_one_row_for_each_release_and_notes_a_newer_one(tmp_path: Path
     codes = [{finding.code for finding in point.findings} for point in sweep.points]
     assert list(sweep.frame["swarm.engine"]) == ["29.1", "29.10", "99.0"]
     assert ["newer-engine" in each for each in codes] == [False, False, True]
+
+
+def test_variants_named_after_releases_have_no_size(tmp_path: Path) -> None:
+    variants = 'variants: {"29.9": {swarm.engine: 29.9}, "29.10": {swarm.engine: 29.10}}'
+
+    sweep = netsim.sweep(write_sweep(tmp_path, variants), runs=1)
+
+    assert find_cheapest_passing_point_per_load(sweep) == []
+
+
+@pytest.mark.parametrize(
+    ("settings", "suggested"),
+    [
+        ("engine: v29.1.0", "29.1.0"),
+        ("engine: v29.11", "29.11"),
+        ("engine: 26.1.5+dfsg1", "26.1.5"),
+        ("engine: 30", "30.0"),
+    ],
+)
+def test_hint_keeps_the_version(settings: str, suggested: str) -> None:
+    with pytest.raises(ScenarioError) as caught:
+        loads(BASE + f"  w: {{{settings}}}")
+
+    (problem,) = caught.value.problems
+    assert re.findall(r"[0-9.]+", problem.help) == [suggested]
+
+
+def test_error_quotes_a_number_as_it_is_written() -> None:
+    with pytest.raises(ScenarioError, match=r"29\.10"):
+        loads(BASE + "  w: {labels: {docker: 29.10}}")
+
+
+@pytest.mark.slow
+def test_plan_and_fix_note_a_newer_release(tmp_path: Path) -> None:
+    (file := tmp_path / "s.yaml").write_text(PLAIN + "swarm: {engine: 99.0}")
+
+    plan = netsim.plan(file, min_nodes="w")
+    fix = netsim.fix(file, zero_downtime=True, accept=["web"])
+
+    assert "docker_release.newer" in [note.code for note in plan.notes]
+    assert "docker_release.newer" in [note.code for note in fix.notes]

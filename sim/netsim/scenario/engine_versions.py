@@ -162,13 +162,19 @@ def parse_release(value: Any) -> str:
 
 
 def _suggest_known_release(value: str) -> str | None:
-    """Suggest a known Docker Engine release series in place of an unknown version.
+    """Suggest a valid Docker Engine version in place of an invalid one.
 
-    This is the newest series that is not newer than the version, or else the oldest series.
+    This is the version without a prefix or suffix, or else the newest series that is not newer than
+    it, or else the oldest series.
     """
-    parts = value.split(".")
-    if not all(part.isascii() and part.isdigit() for part in parts):
+    number = re.search(r"[0-9]{1,4}(\.[0-9]{1,4}){0,2}", value)
+    if number is None:
         return None
+    parts = number[0].split(".")
+    if is_valid_release(number[0]):
+        return f"write {number[0]}"
+    if is_newer_than_known(number[0]):
+        return f"write {number[0]}.0"
     wanted = (*map(int, parts), _LATEST_PATCH_SENTINEL)
     before = [name for name in list_releases()[:-1] if tuple(map(int, name.split("."))) <= wanted]
     return f"the closest known version is {(before or list_releases())[-1 if before else 0]}"

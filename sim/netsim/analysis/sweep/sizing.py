@@ -44,11 +44,13 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
         return []
     if not sweep.has_comparable_prices and any(PRICE_METRIC in p.metrics for p in sweep.points):
         return []
+    choice, *other_choices = choice_paths
+    is_size = not (other_choices or choice == VARIANT_PARAMETER or is_version_path(choice))
     costs, points_by_load = {}, defaultdict(list)
     for point in sweep.simulated_points:
         cost = point.get_number(PRICE_METRIC)
-        if cost is None and len(choice_paths) == 1 and not is_version_path(choice_paths[0]):
-            cost = to_base_unit(point.values[choice_paths[0]])
+        if cost is None and is_size:
+            cost = to_base_unit(point.values[choice])
         if cost is None:
             return []
         costs[point.point] = cost

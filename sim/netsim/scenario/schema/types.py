@@ -164,7 +164,8 @@ def wrap_in_list(value: Any) -> Any:
 def parse_text(value: Any) -> str:
     """Accept a string that is neither blank nor very long. Raises `UnitError` otherwise."""
     if not isinstance(value, str):
-        raise UnitError("WRONG_TYPE", "a string")
+        help = "put the number in quotes" if isinstance(value, float) else None
+        raise UnitError("WRONG_TYPE", "a string", help)
     if not value.strip() or len(value) > MAX_TEXT_CHARS:
         raise UnitError("BAD_VALUE", f"a string of 1 to {MAX_TEXT_CHARS} characters")
     return value

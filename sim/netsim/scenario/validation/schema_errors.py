@@ -77,5 +77,7 @@ def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTup
     context, node = error["ctx"], tree.find(path)
     value = error["input"] if node is None or of_key else node.to_python()
     found = context["found"] or format_yaml_value(value)
+    if isinstance(value, float) and node and node.text == f"{found}0":
+        found = node.text  # As a version, 29.10 is not 29.1.
     text = context["message"] or format_expected_vs_found_message(context["expected"], found)
     return tree.create_problem(path, context["code"], text, context["help"], of_key=of_key)
