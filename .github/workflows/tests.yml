@@ -1,15 +1,20 @@
 name: tests
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  workflow_dispatch:
+  schedule:
+    - cron: "0 3 * * 1"
 jobs:
   readme:
-    # The README's two commands, the slow tests and the linters.
+    # The linters, the README's two commands and the slow tests. A push gets only a part of those.
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
           python-version: "3.11"
-      - run: .ci/run
+      - run: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && '.ci/run' || '.ci/full' }}
   versions:
     # The README's commands and a subset of the tests. Python 3.11 also gets the lowest dependencies.
     runs-on: ubuntu-latest
@@ -24,7 +29,7 @@ jobs:
           python-version: ${{ matrix.python }}
       - run: .ci/versions ${{ matrix.python }}
   platforms:
-    # The compiler, and the recorded runs, which must match those from Linux x86-64 exactly.
+    # The compiler, and the examples, which must match their baselines from Linux x86-64.
     runs-on: ${{ matrix.os }}
     strategy:
       fail-fast: false
@@ -37,7 +42,7 @@ jobs:
           python-version: "3.13"
       - run: python -m pip install ".[test]"
       - run: netsim run scenarios/quickstart.yaml --out out/quickstart
-      - run: python -m pytest tests/core/jit tests/simulation/dataplane/test_recorded_runs.py
+      - run: python -m pytest tests/core/jit tests/scenarios
   compiler:
     # 5,000 well-defined random programs, and 1,250 that the checked build may stop.
     runs-on: ubuntu-latest
