@@ -29,7 +29,8 @@ def shell() -> Iterator[InteractiveShell]:
     sys.modules["__main__"] = main_module
 
 
-@pytest.mark.full
+@pytest.mark.slow
+@pytest.mark.sample("mesh-or-host-mode")
 @pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: path.stem)
 def test_notebook_runs_without_errors(
     path: Path, shell: InteractiveShell, monkeypatch: pytest.MonkeyPatch
