@@ -20,6 +20,7 @@ from netsim.scenario.thresholds import parse_threshold
 from tests.analysis.experiments import set_effort
 from tests.analysis.failure_matrix.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
 from tests.helpers import REPO_ROOT
+from tests.scenarios.shipped_runs import get_default_run
 from tools.consistency.failure_matrix import simulate_explicit
 from tools.examples import EXAMPLE_FILES
 
@@ -286,13 +287,13 @@ def test_result_does_not_depend_on_the_number_of_jobs(workload: str) -> None:
     assert serial.summary == threaded.summary
 
 
-@pytest.mark.full
+@pytest.mark.slow
 def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
     file = REPO_ROOT / "scenarios" / "quickstart.yaml"
     crash = {"duration": "60s", "faults": "[{at: 5s, crash: worker-1}]"}
 
-    row = get_row(netsim.run(file, advice="quick").summary, "worker-1")
+    row = get_row(get_default_run("quickstart").summary, "worker-1")
     (explicit,) = netsim.run(netsim.load(file, crash), seed=2, advice="none").failovers
 
     assert row.outcome == explicit.outcome == "recovered"

@@ -115,7 +115,8 @@ def test_page_has_no_layout_or_script_problems(
     assert tab.list_console_problems() == []
 
 
-@pytest.mark.full
+@pytest.mark.slow
+@pytest.mark.sample("quickstart")
 @pytest.mark.parametrize("name", REALISTIC_PAGES)
 def test_realistic_page_is_readable_and_small(tab: ChromiumTab, name: str) -> None:
     page = REALISTIC_PAGES[name]()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cache
 from pathlib import Path
 
 import netsim
@@ -17,6 +16,7 @@ from netsim.report.html.sweep_page import render_sweep
 from netsim.report.html.verify_page import render_verification
 from tests.analysis.sample_results import make_plan, make_sweep, make_verification
 from tests.report.simulated_results import simulate
+from tests.scenarios.shipped_runs import get_default_run
 
 ANALYSIS_PAGES: dict[str, Callable[[], str]] = {
     "plan": lambda: render_plan(make_plan()),
@@ -39,9 +39,7 @@ def _render_large_swarm() -> str:
 
 
 REALISTIC_PAGES: dict[str, Callable[[], str]] = {
-    "quickstart": cache(
-        lambda: render_run(netsim.run(_ROOT / "scenarios/quickstart.yaml", advice="quick"))
-    ),
+    "quickstart": lambda: render_run(get_default_run("quickstart")),
     "market": lambda: render_run(netsim.run(_STACKS / "market/swarm.yaml", advice="quick")),
     "forecast": lambda: render_plan(
         netsim.plan(_ROOT / "scenarios/capacity/growth.yaml", growth=(0.08, "month"))
