@@ -41,6 +41,8 @@ def export_commit(commit: str, directory: Path) -> None:
     shutil.unpack_archive(archive, directory)
     for name in INPUT_DIRECTORIES:
         shutil.copytree(ROOT / name, directory / name)
+    # A scenario may read a profile in another folder only if both are in one repository.
+    subprocess.run(["git", "init", "-q", directory], check=True)
 
 
 def run_cases(tree: Path, patterns: Sequence[str]) -> Iterator[tuple[str, RunSummary]]:

@@ -31,6 +31,6 @@ def test_changed_header_size_is_found_in_the_case_with_an_overlay(tmp_path: Path
         command = [sys.executable, "-m", "tests.compare_commit", tree, pattern]
         return subprocess.run(command, cwd=tmp_path).returncode
 
-    assert compare("shipped-quickstart") == 1
+    assert compare("shipped-conntrack-full") == 1
     assert compare("shipped-nat-egress") == 0
     assert compare("no-such-case") == 2
