@@ -1,4 +1,4 @@
-"""Quoting, paths, patterns and line endings, for which Windows has rules of its own."""
+"""Quoting, paths, patterns and line endings, for which Windows has its own rules."""
 
 from __future__ import annotations
 
