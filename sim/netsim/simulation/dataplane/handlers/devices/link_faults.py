@@ -1,5 +1,6 @@
 """Applies link faults, partitions, drop rules, client loss and VIP failover to skbs in transit."""
 
+from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at, tracked_flow_at
 from netsim.network.linux.flow_hash import HashInput
@@ -36,10 +37,11 @@ from netsim.simulation.dataplane.handlers.devices.wire_loss import forward_over_
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.engine.primitives import (
+    call_unit,
     count_arrival_at_resource,
     count_drop_at_resource,
 )
-from netsim.simulation.dataplane.handlers.engine.registry import event
+from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key, hash_name
 from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
 from netsim.simulation.dataplane.setup.route import BYTE_TRANSMIT_TIME_AT_1_BPS_PS
@@ -53,7 +55,7 @@ from netsim.simulation.dataplane.tables import (
 )
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.hosts import LinkTransmitQueue
-from netsim.simulation.dataplane.tables.ids import HopId, LinkId, NodeId, Ps, SkbId
+from netsim.simulation.dataplane.tables.ids import HopId, LinkId, NodeId, Ps, RouteId, SkbId
 from netsim.simulation.dataplane.tables.sockets import ConnectionRow
 
 REORDER_RANDOM_KEY = hash_name("late")
@@ -145,15 +147,56 @@ def find_link_obstacle(run: RunState, skb_id: SkbId) -> tuple[int, int]:
             return Reason.NODE_DOWN, link.node_id
         return Reason.LINK_DOWN, link_id
     origin = find_origin_node(run, skb_id) if link.has_partition_or_drop_rules else NULL_ROW_INDEX
-    if origin < 0:
-        return Reason.NONE, 0
-    traffic_kind = get_next_hop(run, run.skbs[skb_id]).traffic_kind
-    if is_traffic_blocked(run, origin, link.node_id, traffic_kind):
-        return Reason.BLOCKED, link.node_id
-    own_side = run.nodes[link.node_id].partition_index
+    return find_filter(run, origin, link, get_next_hop(run, run.skbs[skb_id])), link.node_id
+
+
+def find_filter(run: RunState, origin: NodeId, port: LinkTransmitQueue, hop: HopRow) -> int:
+    """Return the `Reason` why a node's port rejects the packets of `origin`, or `Reason.NONE`."""
+    if origin < 0 or not port.has_partition_or_drop_rules:
+        return Reason.NONE
+    if is_traffic_blocked(run, origin, port.node_id, hop.traffic_kind):
+        return Reason.BLOCKED
+    own_side = run.nodes[port.node_id].partition_index
     origin_side = run.nodes[origin].partition_index
     is_connected = own_side < 0 or origin_side < 0 or own_side == origin_side
-    return (Reason.NONE if is_connected else Reason.PARTITION), link.node_id
+    return Reason.NONE if is_connected else Reason.PARTITION
+
+
+@always_inline
+def is_route_impaired(run: RunState, route_id: RouteId, flow_hash: int) -> bool:
+    """Return whether `transmit_with_faults` may lose or delay the packets of a flow."""
+    return run.link_fault_count > 0 and call_unit(run, Event.meets_fault(route_id, flow_hash)) != 0
+
+
+@event(unit="link_faults")
+def meets_fault(run: RunState, route_id: RouteId, flow_hash: int) -> int:
+    """Return 1 if a flow passes a link that is impaired for it."""
+    route, origin = run.routes[route_id], NodeId(NULL_ROW_INDEX)
+    for index in range(route.hop_count):
+        hop = get_hop(run, route, index)
+        if hop.context == StageExecutionContext.LINK:
+            link_id = select_flow_link_id(run, flow_hash, route_id, hop)
+            if is_link_impaired(run, origin, link_id, hop):
+                return 1
+            link = run.links[link_id]
+            if not link.is_switch_port and link.node_id != NULL_ROW_INDEX:
+                origin = link.node_id
+    return 0
+
+
+def is_link_impaired(run: RunState, origin: NodeId, link_id: LinkId, hop: HopRow) -> bool:
+    """Return whether a link may lose or delay packets from a node or, without one, from outside."""
+    link = run.links[link_id]
+    if link.is_down or link.loss_probability or link.fault_delay_ps:
+        return True
+    if not link.is_switch_port or link.node_id == NULL_ROW_INDEX:
+        return link_id == run.outside.port_id and run.outside.has_impaired_links != 0
+    if origin == NULL_ROW_INDEX:
+        has_vip_moved = run.external_lb.floating_vip_node_id not in (NO_FLOATING_VIP, link.node_id)
+        return has_vip_moved or run.outside.has_impaired_links != 0
+    if find_filter(run, origin, link, hop):
+        return True
+    return find_impaired_wan_link(run, link) not in (NULL_ROW_INDEX, run.nodes[origin].wan_link_id)
 
 
 @event(unit="link_faults")
@@ -207,8 +250,9 @@ def transmit_over_impaired_link(
         first_out_ps = cross_client_link(run, skb, hop, first_out_ps, is_inbound=is_inbound)
         if first_out_ps == NEVER:
             return DropCause.RESOURCE
-    delay_ps, wan_id = link.fault_delay_ps, find_impaired_wan_link(run, skb_id, link)
-    if wan_id != NULL_ROW_INDEX:
+    delay_ps, wan_id = link.fault_delay_ps, find_impaired_wan_link(run, link)
+    origin = NULL_ROW_INDEX if wan_id < 0 else find_origin_node(run, skb_id)
+    if origin >= 0 and run.nodes[origin].wan_link_id != wan_id:
         wan, passing = run.links[wan_id], 1 - loss_probability / PROBABILITY_FIXED_POINT_SCALE
         delay_ps += wan.inbound_delay_ps
         link_id = link_id if loss_probability else wan_id
@@ -223,8 +267,8 @@ def transmit_over_impaired_link(
     return DropCause.SILENT
 
 
-def find_impaired_wan_link(run: RunState, skb_id: SkbId, port: LinkTransmitQueue) -> LinkId:
-    """Return the lossy or slow WAN link by which an skb has come to a node's port, if any."""
+def find_impaired_wan_link(run: RunState, port: LinkTransmitQueue) -> LinkId:
+    """Return the lossy or slow WAN link by which other sites reach a node's port, if any."""
     if not port.is_switch_port or port.node_id == NULL_ROW_INDEX:
         return NULL_ROW_INDEX
     wan_id = run.nodes[port.node_id].wan_link_id
@@ -232,8 +276,7 @@ def find_impaired_wan_link(run: RunState, skb_id: SkbId, port: LinkTransmitQueue
         run.links[wan_id].inbound_loss_probability or run.links[wan_id].inbound_delay_ps
     ):
         return NULL_ROW_INDEX
-    origin = find_origin_node(run, skb_id)
-    return wan_id if origin >= 0 and run.nodes[origin].wan_link_id != wan_id else NULL_ROW_INDEX
+    return wan_id
 
 
 def is_stuck_on_dead_path(run: RunState, conn: ConnectionRow) -> bool:

@@ -36,6 +36,7 @@ from netsim.simulation.dataplane.tables import (
     CpuCore,
     HopRow,
     ReceiveRing,
+    RouteRow,
     RunState,
     Skb,
 )
@@ -177,6 +178,53 @@ def select_ring(run: RunState, hop: HopRow, flow_hash: int) -> ReceiveRing:
     return run.rings[node.first_ring_id + flow_hash % node.rx_queue_count]
 
 
+@always_inline
+def compute_receive_costs(
+    run: RunState, skb: Skb, hop: HopRow, ring: ReceiveRing, core_index: int
+) -> tuple[Ps, Ps, int]:
+    """Return an skb's time in a hop's stages, that of interrupts and pieces, and the busy cores."""
+    node_id, payload_bytes = hop.link_or_node_id, skb.payload_bytes
+    merged_packets = skb.packet_count if payload_bytes else 1  # Empty ones are separate skbs.
+    cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, merged_packets)
+    extra_ps = Ps(1 if cost_ps == 0 else 0)
+    extra_ps += compute_unmerged_gro_extra_cost_ps(
+        run, skb, hop, ring, get_core(run, node_id, core_index)
+    )
+    if hop.interrupt_ps > 0:
+        extra_ps += raise_interrupt_and_get_cost_ps(
+            run, ring, node_id, core_index, hop.interrupt_ps
+        )
+    other_cores = 0
+    if hop.has_contention_cost:
+        other_cores = count_other_softirq_cores(run, node_id, core_index)
+        cost_ps += compute_hop_contention_ps(
+            run, hop, payload_bytes, merged_packets, extra_ps, other_cores
+        )
+    return cost_ps, extra_ps, other_cores
+
+
+def count_unpaid_acks(route: RouteRow, hop_index: int, count: int, prepaid_count: int) -> int:
+    """Return how many of `count` ACKs take CPU time at a hop of their route.
+
+    The stage `tcp.ack` of the data has already paid for sending `prepaid_count` of them to a NIC.
+    """
+    return count - (prepaid_count if hop_index == 0 and route.hop_count > 1 else 0)
+
+
+def compute_ack_cost_ps(run: RunState, hop: HopRow, core_index: int) -> Ps:
+    """Return the CPU time of one ACK at a hop, whether it is an skb or implied.
+
+    It has no interrupt. The softirq that received the data sends it (tcp_rcv_established), and a
+    busy ring receives it in a NAPI poll that is already running. The ACKs of a bulk flow cost as
+    much as other skbs instead, because the host profiles were fitted to bulk flows in that way.
+    """
+    cost_ps = compute_hop_processing_time_ps(run, hop, 0, 1)
+    if hop.has_contention_cost:
+        other_cores = count_other_softirq_cores(run, hop.link_or_node_id, core_index)
+        cost_ps += compute_hop_contention_ps(run, hop, 0, 1, Ps(0), other_cores)
+    return cost_ps
+
+
 def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
     """Receive an skb on a node: queue its softirq processing, then send it on to its next hop.
 
@@ -201,26 +249,16 @@ def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
     if ring.backlog_packets > 0 and ring.backlog_packets + ring_slots > ring.size_packets:
         count_drop_at_resource(run, resource_counters_id)
         return False
-    merged_packets = (
-        packets if payload_bytes else 1
-    )  # Each packet without payload is a separate skb.
-    cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, merged_packets)
-    extra_ps, core_index = Ps(1 if cost_ps == 0 else 0), ring.core_index
+    core_index = ring.core_index
     if node.uses_rfs:
         core_index = select_rfs_core(run, skb, node_id, core_index)
-    extra_ps += compute_unmerged_gro_extra_cost_ps(
-        run, skb, hop, ring, get_core(run, node_id, core_index)
-    )
-    if hop.interrupt_ps > 0:
-        extra_ps += raise_interrupt_and_get_cost_ps(
-            run, ring, node_id, core_index, hop.interrupt_ps
-        )
-    other_cores = 0
-    if hop.has_contention_cost:
-        other_cores = count_other_softirq_cores(run, node_id, core_index)
-        cost_ps += compute_hop_contention_ps(
-            run, hop, payload_bytes, merged_packets, extra_ps, other_cores
-        )
+    if skb.kind == PacketKind.ACK and not run.tcp_streams[skb.owner_id].is_bulk:
+        route = run.routes[skb.route_id]
+        count = count_unpaid_acks(route, skb.next_hop_index, packets, skb.transmission_id)
+        cost_ps = Ps(max(1, count * compute_ack_cost_ps(run, hop, core_index)))
+        extra_ps, other_cores = Ps(0), 0
+    else:
+        cost_ps, extra_ps, other_cores = compute_receive_costs(run, skb, hop, ring, core_index)
     cost_ps = compute_duration_with_steal_and_smt_ps(run, node_id, cost_ps + extra_ps)
     start_ps = add_softirq_work(run, node_id, core_index, cost_ps)
     append_queue_entry(
@@ -246,12 +284,11 @@ def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
 
 
 def occupy_core(run: RunState, hop: HopRow, flow_hash: int, packets: int) -> Ps:
-    """Keep the core of a flow busy with empty packets, and return the delay of one."""
-    node_id = hop.link_or_node_id
-    cost_ps = packets * compute_hop_processing_time_ps(run, hop, 0, 1)
+    """Keep the core of a flow busy with ACKs, and return the delay of one."""
+    node_id, ring = hop.link_or_node_id, select_ring(run, hop, flow_hash)
+    cost_ps = packets * compute_ack_cost_ps(run, hop, ring.core_index)
     if cost_ps == 0 or run.nodes[node_id].is_down:
         return Ps(0)
-    ring = select_ring(run, hop, flow_hash)
     cost_ps = compute_duration_with_steal_and_smt_ps(run, node_id, cost_ps)
     start_ps = add_softirq_work(run, node_id, ring.core_index, cost_ps)
     record_busy_time(run, ring.resource_counters_id, start_ps, start_ps + cost_ps)
