@@ -20,6 +20,7 @@ from netsim.simulation.dataplane.handlers.devices.skb import (
     add_skb_to_hop_traffic_counters,
     compute_hop_contention_ps,
     compute_hop_processing_time_ps,
+    count_train_parts,
     forward_skb,
 )
 from netsim.simulation.dataplane.handlers.engine.opcodes import PacketKind
@@ -144,9 +145,9 @@ def compute_unmerged_gro_extra_cost_ps(
     """
     if skb.payload_bytes == 0:
         return (skb.packet_count - 1) * compute_hop_processing_time_ps(run, hop, 0, 1)
-    per_skb_ps = hop.cost_per_extra_skb_ps
+    per_skb_ps, parts = hop.cost_per_extra_skb_ps, count_train_parts(skb)
     if not hop.rps_mode:
-        skb.skb_count_after_gro = 1
+        skb.skb_count_after_gro = parts
         if per_skb_ps > 0 and hop.interrupt_ps > 0 and skb.interleaving > 0:
             backlog_ps = max(0, core.softirq_until_ps - run.now_ps)
             flows = 1
@@ -163,8 +164,22 @@ def compute_unmerged_gro_extra_cost_ps(
                 merge_window_ps,
                 flows,
             )
-            skb.skb_count_after_gro = -(-skb.packet_count // packets_per_skb)
-    return (skb.skb_count_after_gro - 1) * per_skb_ps
+            skb.skb_count_after_gro = parts * -(-skb.packet_count // (parts * packets_per_skb))
+    train_ps = (parts - 1) * compute_train_part_cost_ps(run, skb, hop, ring) if parts > 1 else 0
+    return train_ps + max(0, skb.skb_count_after_gro - parts) * per_skb_ps
+
+
+def compute_train_part_cost_ps(run: RunState, skb: Skb, hop: HopRow, ring: ReceiveRing) -> Ps:
+    """Return the fixed costs of each further skb of a train, with its share of an interrupt."""
+    packets = skb.packets_per_part
+    size_bytes = packets * run.routes[skb.route_id].mss_bytes
+    one_ps = compute_hop_processing_time_ps(run, hop, size_bytes, packets)
+    fixed_ps = 2 * one_ps - compute_hop_processing_time_ps(run, hop, 2 * size_bytes, 2 * packets)
+    idle_ps = skb.part_gap_ps - one_ps
+    if idle_ps <= 0 or ring.backlog_packets > 0:  # NAPI keeps polling.
+        return fixed_ps
+    parts_per_interrupt = 1 + ring.interrupt_moderation_ps // skb.part_gap_ps
+    return fixed_ps + min(idle_ps, hop.interrupt_ps // parts_per_interrupt)
 
 
 @always_inline

@@ -45,6 +45,12 @@ def count_packets(payload_bytes: int, mss_bytes: int) -> int:
     return 1 if payload_bytes <= mss_bytes else -(-payload_bytes // mss_bytes)
 
 
+def count_train_parts(skb: Skb) -> int:
+    """Return how many of the kernel's skbs an skb stands for, which is 1 unless it is a train."""
+    is_train = skb.packet_count > 2 and skb.packets_per_part > 0
+    return count_packets(skb.packet_count, skb.packets_per_part) if is_train else 1
+
+
 def create_skb(
     run: RunState,
     route_id: RouteId,

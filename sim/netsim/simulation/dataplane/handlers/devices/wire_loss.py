@@ -96,6 +96,7 @@ def forward_part(
     part.last_packet_arrival_ps = first_packet_at_ps + (end - 1) * gap_ps
     part.next_hop_index, part.sent_at_ps = skb.next_hop_index, skb.sent_at_ps + first
     part.accounting, part.interleaving = skb.accounting, skb.interleaving
+    part.packets_per_part, part.part_gap_ps = skb.packets_per_part, skb.part_gap_ps
     part.latency_recorded_until_ps = skb.latency_recorded_until_ps
     copy_ints(run.skb_breakdowns[part_id], run.skb_breakdowns[skb_id], COMPONENT_COUNT)
     part.acked_stream_id = skb.acked_stream_id

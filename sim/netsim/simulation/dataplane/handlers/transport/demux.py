@@ -4,7 +4,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.devices import nat_gateway
 from netsim.simulation.dataplane.handlers.devices.conntrack import track_server_reset
-from netsim.simulation.dataplane.handlers.devices.skb import free_skb
+from netsim.simulation.dataplane.handlers.devices.skb import count_train_parts, free_skb
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import (
     CLIENT_FIN,
@@ -56,7 +56,8 @@ def handle_arrived_skb(run: RunState, skb_id: SkbId) -> None:
         if is_taken and run.tcp_streams[owner_id].is_bulk:
             upcalls.readable(run, skb_id)
         elif is_taken:
-            receive_segment(run, owner_id, skb.transmission_id, skb.payload_bytes, skb.sent_at_ps)
+            segment_id, parts = skb.transmission_id, count_train_parts(skb)
+            receive_segment(run, owner_id, segment_id, skb.payload_bytes, skb.sent_at_ps, parts)
             if skb.acked_stream_id != NULL_ROW_INDEX:
                 handle_ack(run, skb.acked_stream_id, skb.sent_at_ps)
             deliver_messages(run, skb_id)
