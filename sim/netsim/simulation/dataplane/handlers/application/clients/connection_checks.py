@@ -12,6 +12,7 @@ from netsim.simulation.dataplane.handlers.application.attempt import (
 from netsim.simulation.dataplane.handlers.application.clients.connect import (
     try_forward_on_open_connection,
 )
+from netsim.simulation.dataplane.handlers.application.clients.idle_timer import has_idled_out
 from netsim.simulation.dataplane.handlers.application.clients.subchannels import (
     CHANNEL_RANDOM_KEY,
     make_channel_random_key,
@@ -143,14 +144,11 @@ def check_pooled_connection(run: RunState, attempt_id: AttemptId) -> bool:
     pool = get_connection_manager(run, attempt.client_id)
     conn_id = run.pool_slots[attempt.slot_id].connection_id
     if conn_id != NULL_ROW_INDEX:
-        conn, idle_ps = (
-            run.connections[conn_id],
-            get_sending_client(run, attempt_id).pool.idle_timeout_ps,
-        )
+        conn = run.connections[conn_id]
         if (
             conn.app.opened_at_ps <= pool.connections_discarded_at_ps
             or run.now_ps >= conn.app.expires_at_ps
-            or 0 <= idle_ps < run.now_ps - conn.last_used_ps
+            or has_idled_out(run, attempt.client_id, conn_id)
         ):
             close_gracefully(run, conn_id)
         elif conn.is_closed and pool.detects_close_on_use:

@@ -2,7 +2,10 @@
 
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.simulation.dataplane.handlers.application.attempt import release_attempt, retain_attempt
-from netsim.simulation.dataplane.handlers.application.clients.idle_timer import start_idle_timer
+from netsim.simulation.dataplane.handlers.application.clients.idle_timer import (
+    has_idled_out,
+    start_idle_timer,
+)
 from netsim.simulation.dataplane.handlers.application.connections import (
     ServerRequestPhase,
     close_connection,
@@ -77,7 +80,7 @@ def close_expired_connections(run: RunState, client_id: ClientId) -> None:
     while pool.idle_connection_count > max(1, pool.min_connections):
         slot_id = pool.first_idle_pool_slot_id
         slot = run.pool_slots[slot_id]
-        if run.now_ps - run.connections[slot.connection_id].last_used_ps <= pool.idle_timeout_ps:
+        if not has_idled_out(run, client_id, slot.connection_id):
             return
         pool.first_idle_pool_slot_id = slot.next_free_id
         pool.idle_connection_count -= 1

@@ -21,6 +21,12 @@ from netsim.simulation.dataplane.tables.ids import ClientId, ConnectionId, Ps, S
 MIN_RECHECK_PS = PS_PER_S // 100
 
 
+def has_idled_out(run: RunState, client_id: ClientId, conn_id: ConnectionId) -> bool:
+    """Return whether a connection has been unused for longer than its client's pool allows."""
+    idle_ps = run.now_ps - run.connections[conn_id].last_used_ps
+    return 0 <= run.clients[client_id].pool.idle_timeout_ps < idle_ps
+
+
 def start_idle_timer(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
     """Watch the new connection of a slot until it closes, if it needs a timer."""
     pool, slot = run.clients[client_id].pool, run.pool_slots[slot_id]
@@ -49,7 +55,7 @@ def handle_idle_timer(run: RunState, conn_id: ConnectionId) -> None:
         timeout_ps = run.clients[conn.app.client_id].pool.idle_timeout_ps
         if conn.app.attempt_id != NULL_ROW_INDEX:
             set_idle_timer(run, conn_id, run.now_ps + max(timeout_ps, MIN_RECHECK_PS))
-        elif run.now_ps - conn.last_used_ps > timeout_ps:
+        elif has_idled_out(run, conn.app.client_id, conn_id):
             close_gracefully(run, conn_id)
         else:
             set_idle_timer(run, conn_id, conn.last_used_ps + timeout_ps)
