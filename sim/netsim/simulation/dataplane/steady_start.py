@@ -65,6 +65,8 @@ MIN_RECORDS, MIN_RECORDS_PER_HOST = 2048, 32
 BATCH_SIZE = 1 << 14
 #: Past connections are numbered from here, so that their random draws differ from those of the run.
 FIRST_PAST_NUMBER = 1 << 40
+#: The IPVS schedulers whose choice does not depend on which closed connections are still tracked.
+MEMORYLESS_SCHEDULERS = (*ROUND_ROBINS, "sh", "dh", "mh", "fo", "ovf", "sed", "nq")
 
 #: Rows of `PastConnection`.
 _Rows = npt.NDArray[np.void]
@@ -409,7 +411,10 @@ class _Past:
             group.load.peak_table_usage > (1 if is_large else NEAR_LIMIT_USAGE_FRACTION)
             or reuses_tracked_ports(per_s, reach.ephemeral_port_count)
             or (
-                service and (service.ipvs.scheduler not in ROUND_ROBINS or service.ipvs.persistence)
+                service
+                and (
+                    service.ipvs.scheduler not in MEMORYLESS_SCHEDULERS or service.ipvs.persistence
+                )
             )
         ):
             return 1
