@@ -23,7 +23,7 @@ services:
     replicas: 9
     networks: [app]
     ports: ['80:80']
-    calls: [{to: db}, {to: tasks.db, connection: new}]
+    calls: [{to: db}, {to: tasks.db, connection: new}, {to: tasks.db, discovery: 15s}]
   db: {replicas: 9, networks: [app]}
 load:
   users: {from: outside, to: 'web:80', rate: 100/s}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import create_autospec
 
 import numpy as np
 import pytest
@@ -215,3 +216,17 @@ load: {users: {from: outside, to: "web:80", rate: 3500/s, connection: new}}
     users = netsim.run(loads(text), runs=3).workload_metrics["users"]
 
     assert users.latency_s["max"].value < 0.5  # A dropped SYN is repeated after a second.
+
+
+@pytest.mark.parametrize(("scheduler", "is_sampled"), [("rr", True), ("mh", True), ("lc", False)])
+def test_closed_connections_are_sampled_unless_the_scheduler_counts_them(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, scheduler: str, *, is_sampled: bool
+) -> None:
+    replay = create_autospec(steady_start._Past._replay, side_effect=steady_start._Past._replay)
+    monkeypatch.setattr(steady_start._Past, "_replay", replay)
+
+    warm_up(tmp_path, {CONNECTION: "new", "services.web.ipvs.scheduler": scheduler})
+
+    counts = np.concatenate([call.args[1]["entry_count"] for call in replay.call_args_list])
+    assert counts.sum() == pytest.approx(60 * 120, abs=counts.max())  # The rate times TIME_WAIT.
+    assert (counts.max() > 1) == is_sampled
