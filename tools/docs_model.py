@@ -138,8 +138,11 @@ SIMPLIFICATIONS = """\
   the receiver answers promptly. Only these are sent for each packet by a receiver without GRO,
   which external hosts are taken to be.
 - An ACK passes each hop as a packet only if the sender waits for it, and then only in a bulk flow,
-  during a link fault or after a drop. Other ACKs load all links and cores on their route at once,
-  raise no interrupt and are never lost. A delayed one is charged when the connection is next used.
+  on a route with a fault or after a drop. Other ACKs load all links and cores on their route at
+  once, and are never lost. A delayed one is charged when the connection is next used.
+- Both kinds of ACK take the same CPU time, and raise no interrupt. That holds for a busy receive
+  queue, and is too cheap for an idle one. Only in a bulk flow does an ACK cost as much as any other
+  packet, in addition to `tcp.ack`, because the host profiles were fitted in that way.
 - Congestion control follows Linux's arithmetic, with windows in whole packets and a 4 ms jiffy.
   It includes SACK, RACK, proportional rate reduction and `tcp_slow_start_after_idle`. Packets are
   never reordered, and a delay alone causes no retransmission.
@@ -149,6 +152,11 @@ SIMPLIFICATIONS = """\
 - Messages of up to 45 packets are sent in skbs as large as the window allows. For larger messages,
   an skb holds about one millisecond of data, or more if the round trip is below 2 ms (TSO
   autosizing). It holds at least two packets and 1/64 of the window, and at most 64 KiB.
+- Small skbs that a window releases together travel as one train of up to 64 KiB and 1/32 of a round
+  trip, each with its own CPU costs and ACK. There are no trains in bulk flows, with BBR, after the
+  first slow start or a drop, or on a route with a fault, a port buffer below 512 KiB, or a queue
+  above 5 ms or 1/8 of the round trip. In four setups with responses of 300 kB, trains added up to
+  3% to the median latency and 5% to the p95, and lowered the softirq time by up to 12%.
 - A switch port with a dedicated buffer accepts as many packets of an skb as fit. Shared buffers and
   NIC rings accept all packets of an skb or none.
 - TCP Small Queues limits a sender's data in its own host's queues to one millisecond at its pacing

@@ -183,7 +183,8 @@ def test_lossy_link_delivers_each_message_once_and_in_order(established: Socket)
     for owner in owners:
         established.write(10_000, owner)
     assert {name for name, _ in established.advance(100)} == {"received"}
-    assert established.conn.dropped_at_ps > 0
+    window = established.run.congestion_states[established.conn.client_socket.congestion_id]
+    assert window.prior_cwnd > 0  # It has recovered from a loss.
     assert [arguments[0] for arguments in established.arguments] == owners
     assert not any(established.references.values())
 

@@ -228,5 +228,5 @@ def test_closed_connections_are_sampled_unless_the_scheduler_counts_them(
     warm_up(tmp_path, {CONNECTION: "new", "services.web.ipvs.scheduler": scheduler})
 
     counts = np.concatenate([call.args[1]["entry_count"] for call in replay.call_args_list])
-    assert counts.sum() == pytest.approx(60 * 120, abs=counts.max())  # The rate times TIME_WAIT.
+    assert counts.sum() == pytest.approx(60 * 120, abs=3)  # The rate times TIME_WAIT.
     assert (counts.max() > 1) == is_sampled
