@@ -113,7 +113,7 @@ def sweep(
         runs: The exact number of runs per point. By default, a point starts with the runs of the
             sweep file or the scenario, and gets more if it is inconclusive.
         engine: The simulation engine, as for `netsim.run`.
-        cache: Whether to store the results of points on disk and reuse them.
+        cache: Whether to keep the runs on disk and reuse them.
         sensitivity: A sensitivity analysis to perform instead of the file's design.
         execution: The number of processes or a Dask address. By default, all points are simulated
             in the calling process. This does not affect the results.

@@ -126,8 +126,6 @@ def main(argv: list[str] | None = None) -> int:
     if argv is None:
         start_watchdog()
         gc.set_threshold(*GC_THRESHOLDS)
-        # A thread that returns from the event loop needs the GIL only briefly before it goes on.
-        sys.setswitchinterval(0.001)
         # OpenBLAS threads otherwise spin for a long time after NumPy is imported.
         os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")
         for stream in (sys.stdout, sys.stderr):

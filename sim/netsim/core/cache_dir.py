@@ -1,4 +1,4 @@
-"""The cache directory for compiled code, compiled templates and sweep results."""
+"""The cache directory for compiled code, compiled templates and finished runs."""
 
 from __future__ import annotations
 

@@ -271,3 +271,17 @@ def test_invalid_point_names_the_next_step(write_sweep: WriteSweep) -> None:
     (point,) = netsim.sweep(file).points
 
     assert "ingress: true" in point.reason.params["problem"]
+
+
+def test_sweep_starts_no_workers_that_do_not_fit_in_memory(
+    write_sweep: Callable[..., Path], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("NETSIM_JOBS", "8")
+    monkeypatch.setenv("NETSIM_MEMORY", "400MiB")
+    monkeypatch.delattr("netsim.simulation.runner.executor.ProcessPool")
+
+    result = netsim.sweep(
+        write_sweep("vary: {services.web.replicas: [1, 2]}"), execution=netsim.Execution()
+    )
+
+    assert [point.status for point in result.points] == ["ok", "ok"]

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import errno
+import shutil
+import signal
+from importlib.metadata import EntryPoint
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +17,12 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
 from netsim.core.packing import pack, unpack
+from netsim.network.drivers.overlay import OverlayDriver
+from netsim.results.result import ResultData
+from netsim.simulation.runner import fingerprint
 from netsim.simulation.runner.cache import RunCache
+from netsim.simulation.runner.executor import Executor
+from netsim.testing.drivers import installed
 from tests.analysis.failure_matrix.scenarios import SHOP
 
 pytestmark = pytest.mark.usefixtures("run_cache")
@@ -51,9 +59,86 @@ def test_key_has_what_affects_a_run(values: dict[str, str], share: float) -> Non
     assert run(values)[1] == share
 
 
+@pytest.mark.parametrize(
+    ("values", "text"),
+    [
+        ({"nodes.worker.profile": "input.yaml"}, "base: stock\nspeed: {}"),
+        ({"load.users.rate": "input.csv"}, "time,rate\n0,10\n1,1{}\n"),
+    ],
+    ids=["profile", "series"],
+)
+def test_edited_file_is_simulated_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, values: dict[str, str], text: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    shares = []
+    for number in (1, 2, 1):
+        Path(*values.values()).write_text(text.format(number))
+        shares.append(run(values)[1])
+
+    assert shares == [0, 0, 1]
+
+
+def test_key_has_code_libraries_and_plugins(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    point, compute = EntryPoint("mine", "my_plugin", ""), fingerprint.hash_environment.__wrapped__
+    (tmp_path / "my_plugin.py").write_text("CELLS = 1")
+    monkeypatch.syspath_prepend(tmp_path)
+    hashes = {compute(), compute()}
+    for name, value in {"hash_installation": "0", "version": "0", "entry_points": [point]}.items():
+        monkeypatch.setattr(fingerprint, name, lambda *_, value=value, **__: value)
+        hashes.add(compute())
+    (tmp_path / "my_plugin.py").write_text("CELLS = 2")
+
+    assert len(hashes | {compute()}) == 5
+
+
+def test_driver_under_test_bypasses_the_cache() -> None:
+    run()
+
+    with installed(OverlayDriver()):
+        assert run()[1] == 0
+
+
+@pytest.mark.slow
+def test_run_that_two_searches_need_at_once_is_simulated_once() -> None:
+    with Executor(2, call_time_s=60) as executor:
+        runner = Runner(executor, cache=RunCache())
+        first, second = executor.map(runner.decide, [Experiment(loads(SHOP))] * 2)
+
+        assert len(executor._idle) == 1
+    assert first.checks == second.checks
+
+
+def test_nearly_full_disk_is_left_to_the_report(
+    run_cache: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    usage = shutil.disk_usage(".")._replace(free=10**7)
+    monkeypatch.setattr("shutil.disk_usage", lambda _: usage)
+
+    run()
+
+    assert not list(run_cache.glob("*/*"))
+
+
+@pytest.mark.slow
+def test_command_continues_after_ctrl_c() -> None:
+    def interrupt(partial: ResultData) -> None:
+        if partial.summary.capacity:
+            signal.raise_signal(signal.SIGINT)
+
+    first, _ = run(advice="quick", progress=netsim.ProgressCallbacks(on_partial_result=interrupt))
+    second, share = run(advice="quick")
+
+    assert [each["manifest"]["interrupted"] for each in (first, second)] == [True, False]
+    assert first["summary"]["capacity"] == second["summary"]["capacity"]
+    assert 0 < share < 1
+
+
 def test_damaged_entry_is_simulated_again(run_cache: Path) -> None:
     first = run()
-    (file,) = run_cache.iterdir()
+    (file,) = run_cache.glob("*/*")
     data = bytearray(file.read_bytes())
     data[len(data) // 2] ^= 0xFF
     file.write_bytes(data)
@@ -72,17 +157,17 @@ def test_failed_write_leaves_nothing(
     monkeypatch.setattr("os.replace", fail)
 
     assert run() == run()
-    assert not list(run_cache.iterdir())
+    assert not list(run_cache.glob("*/*"))
 
 
 def test_oldest_runs_make_room(run_cache: Path) -> None:
     base = Experiment(loads(SHOP))
     Runner(cache=RunCache()).decide(base)
-    (old,) = run_cache.iterdir()
+    (old,) = run_cache.glob("*/*")
 
     Runner(seed=2, cache=RunCache(max_bytes=old.stat().st_size * 3 // 2)).decide(base)
 
-    assert len(list(run_cache.iterdir())) == 1
+    assert len(list(run_cache.glob("*/*"))) == 1
     assert not old.exists()
 
 

@@ -113,11 +113,12 @@ def test_worker_with_other_data_is_refused_and_nothing_is_cached(
     sweep = tmp_path / "sweep.yaml"
     sweep.write_text(f"sweep: {{scenario: {file.name}, vary: {{services.web.replicas: [2]}}}}")
     monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path / "cache"))
+    monkeypatch.delenv("NETSIM_NO_CACHE")
     execution = netsim.Execution(dask_address=dask.address)
     for command, path in ((netsim.sweep, sweep), (netsim.run, file)):
         with pytest.raises(EngineError, match="other netsim code or data"):
             command(path, execution=execution)
-    assert not list((tmp_path / "cache").rglob("*.json"))
+    assert not list((tmp_path / "cache").glob("netsim/runs/*/*"))
 
 
 @pytest.mark.full

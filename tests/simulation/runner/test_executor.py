@@ -15,9 +15,13 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import open_runner
 from netsim.core.process_pool import ProcessPool
 from netsim.simulation.runner.cluster import WorkerDiedError
 from netsim.simulation.runner.executor import Executor
+from tests.analysis.failure_matrix.scenarios import SHOP
 from tests.helpers import REPO_ROOT, SECOND_PS, skip_on_windows
 from tools.examples import EXAMPLE_FILES
 
@@ -57,6 +61,54 @@ def test_result_does_not_depend_on_number_of_jobs(
         assert all(0 <= fraction <= 1 for fraction in fractions)
 
 
+UNGUARDED_SCRIPT = f"""
+import netsim
+from netsim.simulation.runner import executor
+
+executor.MAX_LOCAL_S, pools = 0, []
+executor.ProcessPool = lambda n, create=executor.ProcessPool: pools.append(n) or create(n)
+result = netsim.run(netsim.loads({SHOP!r}), advice="quick", execution=netsim.Execution(jobs=2))
+assert len(pools) == 2
+print(result.to_json())
+"""
+
+
+@pytest.mark.slow
+def test_script_without_main_guard_gets_whole_answer_from_workers(tmp_path: Path) -> None:
+    (script := tmp_path / "script.py").write_text(UNGUARDED_SCRIPT)
+
+    parallel = json.loads(subprocess.check_output([sys.executable, "-Xutf8", script]))
+
+    serial = json.loads(netsim.run(netsim.loads(SHOP), advice="quick").to_json())
+    del serial["manifest"]["wall_s"], parallel["manifest"]["wall_s"]
+    assert parallel == serial
+
+
+@pytest.mark.parametrize(
+    ("memory", "asked", "jobs"), [("1TiB", 0, 8), ("200MiB", 0, 1), ("200MiB", 3, 3)]
+)
+def test_memory_limits_the_jobs_unless_they_are_given(
+    monkeypatch: pytest.MonkeyPatch, memory: str, asked: int, jobs: int
+) -> None:
+    monkeypatch.setenv("NETSIM_JOBS", "8")
+    monkeypatch.setenv("NETSIM_MEMORY", memory)
+    with open_runner(netsim.Execution(jobs=asked), Effort(), 1, "fast") as runner:
+        runner.decide(Experiment(netsim.loads(SHOP)))
+
+    assert runner.executor.jobs == jobs
+
+
+def test_call_is_repeated_after_its_worker_was_killed(tmp_path: Path) -> None:
+    def die_once(flag: Path) -> int:
+        if not flag.exists():
+            flag.touch()
+            signal.raise_signal(signal.SIGTERM)
+        return 7
+
+    with Executor(2) as pool:
+        assert pool.call(die_once, tmp_path / "flag") == 7
+
+
 def test_pool_reports_killed_worker_and_can_be_used_again() -> None:
     with Executor(2) as pool:
         with pytest.raises(WorkerDiedError):
@@ -84,6 +136,7 @@ def test_pool_warns_when_dask_cluster_has_no_workers(caplog: pytest.LogCaptureFi
 
 
 @pytest.mark.slow
+@skip_on_windows("there are no process groups to signal")
 def test_ctrl_c_exits_with_130_and_leaves_no_processes(tmp_path: Path) -> None:
     command = [
         sys.executable,

@@ -54,6 +54,8 @@ MAX_POOL_CYCLE_S = 600
 WINDOW_SETTLING_USES, SEGMENT_BYTES = 3, 1400
 #: With fewer requests, the busiest of many nodes is mostly the unluckiest.
 MIN_REQUESTS_PER_NODE = 1000
+#: The heartbeats of this many simulated seconds, summed over all nodes, take about half a second.
+MAX_NODE_SECONDS = 10_000
 
 
 class RunPeriod(NamedTuple):
@@ -265,6 +267,19 @@ def fit_period(model: Model, events: float, min_duration_ps: float) -> RunPeriod
     duration_ps = round(min(scenario.duration, max(min_duration_ps, span_ps)))
     warmup_ps = min(scenario.warmup_ps, round(WARMUP_FRACTION * duration_ps))
     return RunPeriod(scenario.warmup_ps if scenario.sessions else warmup_ps, duration_ps)
+
+
+def limit_idle_time(scenario: Scenario, period: RunPeriod) -> RunPeriod:
+    """Shorten a run with a control plane that waits for hours to collect a few requests.
+
+    Heartbeats cost time but count as no events. The scenario's own duration is always allowed.
+    """
+    most_ps = max(scenario.duration, MAX_NODE_SECONDS * PS_PER_S // len(scenario.node_names()))
+    most_ps = max(most_ps, MIN_DURATION_TO_LATENCY_RATIO * estimate_settling_ps(scenario))
+    if period.duration_ps <= most_ps:
+        return period
+    warmup_ps = max(scenario.warmup_ps, round(WARMUP_FRACTION * most_ps))
+    return RunPeriod(min(period.warmup_ps, warmup_ps), most_ps)
 
 
 def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:

@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import hashlib
 import os
+import random
+import shutil
 import zlib
 from collections.abc import Callable
+from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -18,13 +21,16 @@ from netsim.core.atomic_write import write_files_atomically
 from netsim.core.cache_dir import get_cache_root
 from netsim.core.packing import pack, unpack
 from netsim.results.records.run_record import RunRecord
+from netsim.simulation.runner.executor import pause
 from netsim.simulation.runner.fingerprint import hash_environment, hash_scenario
 from netsim.simulation.runner.run import SimulationJob
 
 #: Beyond this, the runs that were used least recently are deleted.
 MAX_CACHE_BYTES = 1 << 30
-#: Listing the files takes time, so a command does that once per this many bytes that it writes.
-PRUNING_INTERVAL_BYTES = MAX_CACHE_BYTES // 20
+#: Listing the files takes time, so that happens about once for each such fraction that is written.
+PRUNING_FRACTION = 0.02
+#: The cache must not take the space that a command needs for its report.
+MIN_FREE_BYTES = 1 << 28
 
 
 @dataclass
@@ -40,7 +46,7 @@ class RunCache:
     max_bytes: int = MAX_CACHE_BYTES
     reused: set[Path] = field(default_factory=set)
     missed: set[Path] = field(default_factory=set)
-    _unpruned_bytes: int = PRUNING_INTERVAL_BYTES
+    _running: dict[Path, Future[None]] = field(default_factory=dict)
 
     def get(
         self, job: SimulationJob, index: int, simulate: Callable[[], RunRecord | None]
@@ -50,8 +56,14 @@ class RunCache:
             file = self._locate(job, index)
         except TypeError:  # Python code has put something other than data into the scenario.
             return simulate()
-        if (record := self._read(file)) is None and (record := simulate()):
-            self._write(file, record)
+        while file in self._running:  # Another search needs the same run.
+            pause([self._running[file]])
+        self._running[file] = Future()
+        try:
+            if (record := self._read(file)) is None and (record := simulate()):
+                self._write(file, record)
+        finally:
+            self._running.pop(file).set_result(None)
         return record
 
     def _locate(self, job: SimulationJob, index: int) -> Path:
@@ -59,7 +71,8 @@ class RunCache:
         scenarios = job.model.scenario, job.built_from
         settings = job.engine, job.seed, job.is_trial, job.end_key, index
         key = hash_environment(), [hash_scenario(each) for each in scenarios if each], settings
-        return self.folder / hashlib.blake2b(repr(key).encode(), digest_size=20).hexdigest()
+        name = hashlib.blake2b(repr(key).encode(), digest_size=20).hexdigest()
+        return self.folder / name[:2] / name  # Each write lists its folder, so keep those small.
 
     def _read(self, file: Path) -> RunRecord | None:
         """Return the record in a file, or None if it is missing or damaged."""
@@ -79,18 +92,23 @@ class RunCache:
     def _write(self, file: Path, record: RunRecord) -> None:
         """Store a record, unless the disk is full or read-only, or a plug-in has added objects."""
         with suppress(OSError, TypeError):
-            data = zlib.compress(pack([file.name, record]), 1)
-            self._unpruned_bytes += len(data)
             self.folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            self.folder.mkdir(exist_ok=True)
-            write_files_atomically({str(file): data})
-            if self._unpruned_bytes > PRUNING_INTERVAL_BYTES:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            if shutil.disk_usage(self.folder).free < MIN_FREE_BYTES:
+                return
+            data = zlib.compress(pack([file.name, record]), 1)
+            write_files_atomically({str(file): data}, fsync=False)
+            # A lottery needs no count that all commands share.
+            if random.Random(file.name).random() * PRUNING_FRACTION * self.max_bytes < len(data):
                 self._prune()
 
     def _prune(self) -> None:
-        files, total_bytes = {each: each.stat() for each in self.folder.iterdir()}, 0
+        files, total_bytes = {}, 0
+        for file in self.folder.glob("*/*"):
+            with suppress(OSError):  # Another command has just deleted or renamed it.
+                files[file] = file.stat()
         for file in sorted(files, key=lambda each: -files[each].st_mtime_ns):
             total_bytes += files[file].st_size
             if total_bytes > self.max_bytes:
-                file.unlink(missing_ok=True)
-        self._unpruned_bytes = 0
+                with suppress(OSError):
+                    file.unlink()

@@ -72,7 +72,7 @@ class RunTimeAndMemoryEstimate(NamedTuple):
     record_memory_bytes: float
 
     def total_time_s(self, replications: int, jobs: int = 1) -> float:
-        """Return the estimated wall-clock time of `replications` runs in `jobs` threads."""
+        """Return the estimated wall-clock time of `replications` runs on `jobs` workers."""
         return self.process_startup_time_s + math.ceil(replications / jobs) * (
             self.setup_time_s + self.simulation_time_s
         )
@@ -168,7 +168,7 @@ def check_fits_in_memory(
         model: The model to simulate.
         cost: Its estimated cost.
         replications: The number of replications.
-        jobs: The number of local threads, or 0 if Dask workers simulate.
+        jobs: The number of local workers, or 0 if Dask workers simulate.
 
     Raises:
         EngineError: It does not fit. The message suggests settings that would.

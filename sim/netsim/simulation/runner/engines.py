@@ -15,6 +15,7 @@ from netsim.simulation.runner.cost_model import (
     check_fits_in_memory,
     estimate_run_time_and_memory,
 )
+from netsim.simulation.runner.executor import Executor
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
@@ -92,6 +93,13 @@ def select_and_compile_engine(
     if engine == "fast":
         precompile_engine(on_compile, scenario)
     return engine, workers, cost
+
+
+def fit_executor(executor: Executor, model: Model) -> None:
+    """Leave an executor only the local workers that fit in memory if each simulates this model."""
+    cost = estimate_run_time_and_memory(estimate_workload_size(model), "fast")
+    executor.jobs = min(executor.jobs, cost.count_jobs_that_fit_in_memory(model.scenario.runs))
+    executor.call_time_s = cost.setup_time_s + cost.simulation_time_s
 
 
 def resolve_parallel_job_count(jobs: int) -> int:
