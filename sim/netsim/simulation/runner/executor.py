@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterable
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, wait
 from contextlib import suppress
-from contextvars import copy_context
+from contextvars import ContextVar, copy_context
 from functools import partial
 from typing import Any, Self, TypeVar
 
@@ -31,6 +31,8 @@ POLL_INTERVAL_S = 0.1
 
 Item = TypeVar("Item")
 Value = TypeVar("Value")
+#: The index of the current item in each of the nested calls of `Executor.map`.
+_rank = ContextVar[tuple[int, ...]]("rank", default=())
 
 
 class _Coroutine(greenlet):  # type: ignore[misc]
@@ -63,6 +65,7 @@ class Executor:
         # Each worker is a pool of its own, so that one that dies does not end the other calls.
         self._idle: list[ProcessPool] = []
         self._busy: dict[ProcessPool, Future[Any]] = {}
+        self._queued: list[tuple[int, ...]] = []
         self._local_s = 0.0
 
     def __enter__(self) -> Self:
@@ -74,6 +77,11 @@ class Executor:
         if self._cluster:
             self._cluster.close()
 
+    @property
+    def has_spare_worker(self) -> bool:
+        """Whether local workers are in use, and another call would keep none from its work."""
+        return 0 < len(self._busy) + len(self._queued) < self.jobs
+
     def map(self, function: Callable[[Item], Value], items: Iterable[Item]) -> list[Value]:
         """Call a function for each item as a coroutine, and return the results in order.
 
@@ -84,8 +92,10 @@ class Executor:
             return [function(item) for _, item in waiting]
 
         def work() -> Collection[Future[Any]]:
+            outer = _rank.get()
             while waiting:
                 index, item = waiting.popleft()
+                _rank.set((*outer, index))
                 results[index] = function(item)
             return ()
 
@@ -139,11 +149,21 @@ class Executor:
                 return self._call_worker(partial(function, *args), stop)
         raise WorkerDiedError
 
+    def _wait_for_turn(self, stop: Callable[[], bool]) -> bool:
+        """Wait until a worker is free that no earlier item needs. Return False if stopped first."""
+        self._queued.append(rank := _rank.get())
+        try:
+            while len(self._busy) + sum(each < rank for each in self._queued) >= self.jobs:
+                pause(list(self._busy.values()) or [Future()])
+                if stop():
+                    return False
+            return True
+        finally:
+            self._queued.remove(rank)
+
     def _call_worker(self, call: Callable[[], Value], stop: Callable[[], bool]) -> Value | None:
-        while len(self._busy) >= self.jobs:
-            pause(list(self._busy.values()))
-            if stop():
-                return None
+        if not self._wait_for_turn(stop):
+            return None
         worker = self._idle.pop() if self._idle else ProcessPool(1)
         try:
             future = self._busy[worker] = worker.submit(call)
