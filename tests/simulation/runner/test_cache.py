@@ -15,6 +15,7 @@ import pytest
 import netsim
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
 from netsim.core.packing import pack, unpack
 from netsim.network.drivers.overlay import OverlayDriver
@@ -111,6 +112,16 @@ def test_run_that_two_searches_need_at_once_is_simulated_once() -> None:
     assert first.checks == second.checks
 
 
+@pytest.mark.slow
+def test_run_on_a_spare_worker_counts_only_if_it_is_needed(run_cache: Path) -> None:
+    with Executor(2, call_time_s=60) as executor:
+        runner = Runner(executor, cache=RunCache())
+        evidence = runner.decide(Experiment(loads(SHOP)), StoppingRule(1, 4, trusts_one_pass=True))
+
+    assert len(list(run_cache.glob("*/*"))) == 2
+    assert (evidence.runs, runner.runs, runner.events) == (1, 1, evidence.records[0].events)
+
+
 def test_nearly_full_disk_is_left_to_the_report(
     run_cache: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -125,14 +136,14 @@ def test_nearly_full_disk_is_left_to_the_report(
 @pytest.mark.slow
 def test_command_continues_after_ctrl_c() -> None:
     def interrupt(partial: ResultData) -> None:
-        if partial.summary.capacity:
-            signal.raise_signal(signal.SIGINT)
+        signal.raise_signal(signal.SIGINT)
 
-    first, _ = run(advice="quick", progress=netsim.ProgressCallbacks(on_partial_result=interrupt))
-    second, share = run(advice="quick")
+    options = {"advice": "quick", "failure_matrix": False}
+    first, _ = run(progress=netsim.ProgressCallbacks(on_partial_result=interrupt), **options)
+    second, share = run(**options)
 
     assert [each["manifest"]["interrupted"] for each in (first, second)] == [True, False]
-    assert first["summary"]["capacity"] == second["summary"]["capacity"]
+    assert first["thresholds"] == second["thresholds"]
     assert 0 < share < 1
 
 

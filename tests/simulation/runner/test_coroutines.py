@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
@@ -15,7 +15,7 @@ from netsim.core.arrays import Int64Array
 from netsim.core.errors import EngineError
 from netsim.core.jit.compiled import entry_point, releases_gil
 from netsim.simulation.runner.engines import resolve_parallel_job_count
-from netsim.simulation.runner.executor import Executor
+from netsim.simulation.runner.executor import Executor, pause
 
 TIMEOUT_S = 60
 
@@ -33,6 +33,21 @@ def test_nested_calls_run_at_the_same_time_and_keep_their_order(tmp_path: Path) 
     items, pids = zip(*first, *second, strict=True)
     assert items == (1, 2, 3, 4)
     assert len(set(pids) - {os.getpid()}) == 2
+
+
+def test_earlier_item_gets_the_next_free_worker() -> None:
+    def work(name: str) -> None:
+        while name == "search" and not finished:  # The rows take both workers meanwhile.
+            pause([Future()])
+        pool.call(time.sleep, 0.02)
+        finished.append(name)
+
+    finished: list[str] = []
+    with Executor(2) as pool:
+        pool.map(pool.call, [os.getpid] * 2)  # Starts the workers.
+        pool.map(partial(pool.map, work), [["search"], ["row"] * 40])
+
+    assert finished.index("search") < 35
 
 
 def test_little_work_starts_no_worker() -> None:

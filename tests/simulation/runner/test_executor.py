@@ -18,6 +18,7 @@ import netsim
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import open_runner
+from netsim.analysis.loading import loads
 from netsim.core.process_pool import ProcessPool
 from netsim.simulation.runner.cluster import WorkerDiedError
 from netsim.simulation.runner.executor import Executor
@@ -63,11 +64,12 @@ def test_result_does_not_depend_on_number_of_jobs(
 
 UNGUARDED_SCRIPT = f"""
 import netsim
+from netsim.analysis.loading import loads
 from netsim.simulation.runner import executor
 
 executor.MAX_LOCAL_S, pools = 0, []
 executor.ProcessPool = lambda n, create=executor.ProcessPool: pools.append(n) or create(n)
-result = netsim.run(netsim.loads({SHOP!r}), advice="quick", execution=netsim.Execution(jobs=2))
+result = netsim.run(loads({SHOP!r}), advice="quick", execution=netsim.Execution(jobs=2))
 assert len(pools) == 2
 print(result.to_json())
 """
@@ -79,7 +81,7 @@ def test_script_without_main_guard_gets_whole_answer_from_workers(tmp_path: Path
 
     parallel = json.loads(subprocess.check_output([sys.executable, "-Xutf8", script]))
 
-    serial = json.loads(netsim.run(netsim.loads(SHOP), advice="quick").to_json())
+    serial = json.loads(netsim.run(loads(SHOP), advice="quick").to_json())
     del serial["manifest"]["wall_s"], parallel["manifest"]["wall_s"]
     assert parallel == serial
 
@@ -93,7 +95,7 @@ def test_memory_limits_the_jobs_unless_they_are_given(
     monkeypatch.setenv("NETSIM_JOBS", "8")
     monkeypatch.setenv("NETSIM_MEMORY", memory)
     with open_runner(netsim.Execution(jobs=asked), Effort(), 1, "fast") as runner:
-        runner.decide(Experiment(netsim.loads(SHOP)))
+        runner.decide(Experiment(loads(SHOP)))
 
     assert runner.executor.jobs == jobs
 

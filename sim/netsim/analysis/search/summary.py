@@ -249,20 +249,25 @@ class Summarizer:
         """Find the bottleneck of a max load, and how much it depends on assumed inputs."""
         runner, current = self.runner, found.evidence[1.0]
         scenario, load_rps = current.experiment.system, summary.load_rps or 0.0
-        limit, now = find_root_cause(runner, found), None
-        # Users can suffer from something other than the resource that determines the max load.
-        if current.for_users.leaning == "fail":
-            now = limit if limit and limit.affects_users else find_cause_of_failure(runner, current)
         if scenario.has_task_changes and current.runs and has_constant_load(scenario):
             load_rps = compute_load_rps(
                 current.scenario, current.records
             )  # Faults slow users down.
+        # The first must read `found` before the second adds a load to it.
+        searches: list[Callable[[], Any]] = [
+            lambda: search_with_renewed_connections(runner, found, load_rps),
+            lambda: find_root_cause(runner, found),
+        ]
+        (renewed, limit), now = runner.executor.map(operator.call, searches), None
+        # Users can suffer from something other than the resource that determines the max load.
+        if current.for_users.leaning == "fail":
+            now = limit if limit and limit.affects_users else find_cause_of_failure(runner, current)
         notes = [*list_capacity_caveats(scenario, found)]
         notes += [message("summary.coarse_search")] * bool(found.is_coarse and found.factor.value)
         reason = (
             message("overload.after_minutes") if found.exhausted and found.sustained < 1 else None
         )
-        if renewed := search_with_renewed_connections(runner, found, load_rps):
+        if renewed:
             rps, age_s = renewed.rps.value or renewed.rps.low, renewed.max_age_s
             notes.insert(
                 0, message("summary.assumed_client", callers=renewed.callers, age_s=age_s, rps=rps)
