@@ -1,14 +1,16 @@
 """Measures what worker processes and the cache of runs save. It needs two idle cores.
 
-Usage: python -m benchmarks.parallel SCENARIO...
+Usage: python -m benchmarks.parallel [--eight] SCENARIO...
 
 Each scenario gets `netsim run -o DIR` with one job and with two, each from an empty cache, and then
 a repeat with `-v`. The time for eight workers is computed from the tasks of the second command.
-The exit code is 1 if their results differ.
+Those lack the runs that spare workers start ahead of a search. With `--eight`, the tasks therefore
+come from one more command, with eight jobs. The exit code is 1 if their results differ.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import subprocess
@@ -50,20 +52,23 @@ def measure(scenario: str, folder: Path, *options: str) -> Measurement:
     return Measurement(elapsed_s, **json.loads(process.stdout.splitlines()[-1]), result=result)
 
 
-def compare(scenario: str) -> bool:
+def compare(scenario: str, *, records_eight: bool) -> bool:
     """Print the measurements of a scenario, and return whether all results are equal."""
     with tempfile.TemporaryDirectory() as folder:
         one = measure(scenario, Path(folder, "one"), "--jobs", "1")
         two = measure(scenario, Path(folder, "two"), "--jobs", "2")
         repeat = measure(scenario, Path(folder, "two"), "--jobs", "2", "-v")
+        wide = two
+        if records_eight:
+            wide = measure(scenario, Path(folder, "eight"), "--jobs", str(COMPUTED_WORKERS))
     print(f"{scenario}\n{'':12}Elapsed s     CPU s   of that, not in parallel")
     for name, each in (("One job", one), ("Two jobs", two), ("Repeat", repeat)):
         print(f"  {name:9}{each.elapsed_s:10.1f}{each.cpu_s:10.1f}{each.main_s:10.1f}")
     shares = (f"{name} {x / one.cpu_s:.0%}" for name, x in one.cpu_s_by_section.items())
-    is_equal = one.result == two.result == repeat.result
+    is_equal = one.result == two.result == repeat.result == wide.result
     print(
         f"  Elapsed time, two jobs over one: {two.elapsed_s / one.elapsed_s:.2f}\n"
-        f"  The same for {COMPUTED_WORKERS} workers, computed: {two.computed_s / one.cpu_s:.2f}\n"
+        f"  The same for {COMPUTED_WORKERS} workers, computed: {wide.computed_s / one.cpu_s:.2f}\n"
         f"  CPU time, repeat over one job: {repeat.cpu_s / one.cpu_s:.2f}\n"
         f"  CPU time of one job: {', '.join(shares)}\n"
         f"  Results: {'equal' if is_equal else 'DIFFERENT'}",
@@ -73,14 +78,14 @@ def compare(scenario: str) -> bool:
 
 
 def _record(folder: str, *arguments: str) -> None:
-    from netsim.cli.main import main
+    from netsim.__main__ import run_command
 
     del os.environ["NETSIM_NO_CACHE"]
     sys.argv, recorder = ["netsim", "run", *arguments, "-o", folder], Recorder()
     recorder.install()
     # Another `NETSIM_CACHE_DIR` would also lack the compiled engine.
     with patch("netsim.simulation.runner.cache.get_cache_root", lambda: folder):
-        main()
+        run_command()
     recorder.book()
     work, by_section = list(iter_work(recorder.root)), defaultdict[str, float](float)
     for each in work:
@@ -95,11 +100,19 @@ def _record(folder: str, *arguments: str) -> None:
     print(json.dumps(figures))
 
 
+def main() -> int:
+    """Measure the scenarios on the command line, and return the exit code."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("scenarios", nargs="+")
+    parser.add_argument("--eight", action="store_true")
+    options = parser.parse_args()
+    subprocess.run([sys.executable, "-m", "netsim", "warmup"], check=True)
+    are_equal = [compare(each, records_eight=options.eight) for each in options.scenarios]
+    return int(not all(are_equal))
+
+
 if __name__ == "__main__":
-    if not sys.argv[1:] or sys.argv[1] in ("-h", "--help"):
-        print(__doc__)
-    elif sys.argv[1] == "--record":
+    if sys.argv[1:2] == ["--record"]:
         _record(*sys.argv[2:])
     else:
-        subprocess.run([sys.executable, "-m", "netsim", "warmup"], check=True)
-        sys.exit(sum(not compare(each) for each in sys.argv[1:]) > 0)
+        sys.exit(main())

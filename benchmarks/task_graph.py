@@ -121,15 +121,15 @@ def iter_work(branch: Branch) -> Iterator[Work]:
 def compute_elapsed_s(root: Branch, workers: int, startup_s: float) -> float:
     """Return the time of the recorded work, if a worker needs `startup_s` before its first task."""
     env, idle = simpy.Environment(), 0
-    places = {"main": simpy.Resource(env), "worker": simpy.Resource(env, workers)}
+    places = {"main": simpy.PriorityResource(env), "worker": simpy.PriorityResource(env, workers)}
 
-    def follow(branch: Branch) -> Generator[simpy.Event, None, None]:
+    def follow(branch: Branch, rank: Any = ()) -> Generator[simpy.Event, None, None]:
         nonlocal idle
         for step in branch:
             if not isinstance(step, Work):
-                yield env.all_of([env.process(follow(each)) for each in step])
+                yield env.all_of([env.process(follow(x, (*rank, i))) for i, x in enumerate(step)])
                 continue
-            with places[step.place].request() as turn:
+            with places[step.place].request(rank) as turn:
                 yield turn
                 is_task = step.place == "worker"
                 is_new, idle = is_task and not idle, max(0, idle - is_task)

@@ -7,7 +7,9 @@ import pytest
 import netsim
 from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.run_length import (
+    RunPeriod,
     find_feedback_period_ps,
+    limit_idle_time,
     may_fail_in_bursts,
 )
 from netsim.analysis.loading import loads
@@ -103,3 +105,15 @@ def test_state_that_is_rolled_back_is_not_judged_as_a_peak(operations: str) -> N
     result = netsim.run(loads(SCENARIO, overrides=overrides), advice="none", stopping=stopping)
 
     assert {x.text for x in result.thresholds if x.status != "pass"} <= {"services.web.updated"}
+
+
+@pytest.mark.parametrize(("duration", "expected_s"), [("1s", 5000), ("2h", 7200)])
+def test_state_after_a_crash_is_not_watched_for_a_day_to_see_rare_requests(
+    duration: str, expected_s: int
+) -> None:
+    values = {"duration": duration, "nodes.manager.count": "2"}
+    day = RunPeriod(21_600 * PS_PER_S, 86_400 * PS_PER_S)
+
+    period = limit_idle_time(loads(SCENARIO, overrides=values), day)
+
+    assert period == (expected_s * PS_PER_S / 4, expected_s * PS_PER_S)
