@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import itertools
 import os
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
 from netsim.analysis.experiment.models import describe_invalid_scenario
@@ -24,15 +23,12 @@ from netsim.analysis.sweep.worker import simulate_point
 from netsim.core.errors import EngineError
 from netsim.core.interrupt import catch_first_ctrl_c
 from netsim.core.messages import message
-from netsim.network.build import build_model
 from netsim.scenario.key_paths import select_override_path_problems
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.cluster import WorkerDiedError
-from netsim.simulation.runner.engines import fit_executor, resolve_engine
-from netsim.simulation.runner.executor import Executor
+from netsim.simulation.runner.engines import fit_executor_to_largest, resolve_engine
 
 
 class _PointSimulationArgs(NamedTuple):
@@ -96,7 +92,7 @@ def sweep(
     finished = itertools.count(1)
     with catch_first_ctrl_c() as interrupt, open_executor(execution) as executor:
         if execution.is_automatic and executor.jobs > 1:
-            _fit_to_largest_points(executor, [each.scenario for each in tasks.values()])
+            fit_executor_to_largest(executor, [each.scenario for each in tasks.values()])
         executor.map(simulate, tasks)
 
     result = SweepData(
@@ -111,20 +107,6 @@ def sweep(
         return result
     ranking = rank_parameters_by_influence(spec, sensitivity, positions, result)
     return result.model_copy(update={"sensitivity": ranking})
-
-
-def _fit_to_largest_points(executor: Executor, scenarios: Sequence[Scenario]) -> None:
-    """Limit the workers by the memory of the points with the most nodes, tasks and requests."""
-    measures: list[Callable[[Scenario], float]] = [
-        lambda each: len(each.node_names()),
-        lambda each: sum(spec.replicas for spec in each.services.values()),
-        lambda each: each.duration * sum(get_peak_rates(each).values()),
-    ]
-    for measure in measures:
-        for scenario in sorted(scenarios, key=measure)[::-1]:
-            with suppress(ScenarioError):  # The point reports it.
-                fit_executor(executor, build_model(scenario))
-                break
 
 
 def _check_override_paths(spec: SweepSpec, overrides: Overrides) -> None:

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 
 from netsim.core.errors import EngineError
 from netsim.core.process_pool import count_usable_cores
+from netsim.network.build import build_model
 from netsim.network.model.entities import Model
+from netsim.scenario.peaks import get_peak_rates
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
 from netsim.simulation.runner.cost_model import (
@@ -100,6 +104,20 @@ def fit_executor(executor: Executor, model: Model) -> None:
     cost = estimate_run_time_and_memory(estimate_workload_size(model), "fast")
     executor.jobs = min(executor.jobs, cost.count_jobs_that_fit_in_memory(model.scenario.runs))
     executor.call_time_s = cost.setup_time_s + cost.simulation_time_s
+
+
+def fit_executor_to_largest(executor: Executor, scenarios: Sequence[Scenario]) -> None:
+    """Limit the workers by the memory of the scenarios with the most nodes, tasks and requests."""
+    measures: list[Callable[[Scenario], float]] = [
+        lambda each: len(each.node_names()),
+        lambda each: sum(spec.replicas for spec in each.services.values()),
+        lambda each: each.duration * sum(get_peak_rates(each).values()),
+    ]
+    for measure in measures:
+        for scenario in sorted(scenarios, key=measure)[::-1]:
+            with suppress(ScenarioError):  # Simulating it reports that.
+                fit_executor(executor, build_model(scenario))
+                break
 
 
 def resolve_parallel_job_count(jobs: int) -> int:
