@@ -24,8 +24,8 @@ from netsim.simulation.runner.cluster import Cluster, WorkerDiedError
 #: A call is given up after this many local workers died while running it.
 MAX_WORKER_DEATHS_PER_CALL = 3
 #: A worker needs seconds to load netsim, and each call has a cost. Calls that are shorter than this
-#: therefore run in this process, until they have taken this long in total.
-MIN_WORKER_CALL_S, MAX_LOCAL_S = 0.5, 10.0
+#: therefore run in this process, until they have taken this much CPU time in total.
+MIN_WORKER_CALL_S, MAX_LOCAL_S = 0.5, 20.0
 #: A waiting call looks this often whether it should stop.
 POLL_INTERVAL_S = 0.1
 
@@ -141,8 +141,8 @@ class Executor:
         is_alone = not isinstance(getcurrent(), _Coroutine)
         is_small = self.call_time_s < MIN_WORKER_CALL_S and self._local_s < MAX_LOCAL_S
         if here and (is_alone or is_small):
-            started_s, value = time.perf_counter(), here()
-            self._local_s += time.perf_counter() - started_s
+            started_s, value = time.process_time(), here()
+            self._local_s += time.process_time() - started_s
             return value
         for _ in range(MAX_WORKER_DEATHS_PER_CALL):
             with suppress(BrokenExecutor):
