@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from typing import NamedTuple
 
 from netsim.analysis.result_base import get_hostnames
@@ -18,14 +17,12 @@ class FirstEstimate(NamedTuple):
     Attributes:
         load_rps: The peak load.
         busiest: The resource with the highest expected utilization at that load.
-        bound_rps: The load that no balancing of the requests can exceed, or None if there is none.
         hostnames: The hostname of each node whose name differs from it.
         group: The node group, if several of its nodes have a resource as busy as `busiest`.
     """
 
     load_rps: float
     busiest: ResourceDemand
-    bound_rps: float | None
     hostnames: dict[str, str]
     group: str | None = None
 
@@ -40,7 +37,6 @@ def estimate_capacity(model: Model) -> FirstEstimate | None:
     rps = sum(demand.rps_by_workload[k] for k in list_counted_workloads(scenario))
     if not (rps and demand.resources and demand.resources[0].utilization):
         return None
-    bound = rps * demand.max_load_factor if demand.max_load_factor < math.inf else None
     busiest = demand.resources[0]
     tied = (
         x
@@ -50,4 +46,4 @@ def estimate_capacity(model: Model) -> FirstEstimate | None:
     nodes = [model.nodes.get(x.name.partition("/")[0]) for x in tied if x.kind == busiest.kind]
     groups = [node.group if node else None for node in nodes]
     group = groups[0] if groups[0] in groups[1:] else None
-    return FirstEstimate(rps, busiest, bound, get_hostnames(scenario), group)
+    return FirstEstimate(rps, busiest, get_hostnames(scenario), group)

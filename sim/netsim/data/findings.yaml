@@ -188,6 +188,10 @@ scenario:
     title: Service name looks misspelled
     why: The scenario defines a service whose name is close to one in the stack file. netsim simulates both.
     fix: Use the name from the stack file.
+  upstream-never-called:
+    title: A proxy's upstream gets no requests
+    why: Requests follow only the `calls` of the scenario, so the result leaves out the latency, errors and load of this upstream. If the proxy has no calls at all, a run cannot pass.
+    fix: Add the upstream to the proxy's "calls", or let netsim import write them.
   invalid-ignore:
     title: Invalid x-netsim setting
     why: An entry of `x-netsim` is not a known code or not in the expected form, so it silences nothing.

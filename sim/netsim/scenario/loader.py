@@ -48,6 +48,7 @@ from netsim.scenario.sanitize import sanitize_strings
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import apply_presets
 from netsim.scenario.substituted import SubstitutedValues
+from netsim.scenario.upstreams import ConfiguredUpstream, find_uncalled_upstreams
 from netsim.scenario.validation.collector import DriverCheckerFactory
 from netsim.scenario.validation.partial import (
     UNKNOWN_NAME_ERROR_CODES,
@@ -75,6 +76,10 @@ class IncludedStack(Protocol):
     @property
     def findings(self) -> tuple[Finding, ...]:
         """The findings about the stack files."""
+
+    @property
+    def upstreams(self) -> tuple[ConfiguredUpstream, ...]:
+        """The servers in the configuration of the stack's proxies."""
 
     @property
     def ignore_rules(self) -> tuple[IgnoreRule, ...]:
@@ -178,6 +183,7 @@ def parse_scenario(
     if stack is not None:
         scenario._assumptions = stack.assumptions
         scenario._guesses = list_guesses(scenario, stack.guesses)
+        findings += find_uncalled_upstreams(scenario, stack.upstreams)
         rules, findings = [*stack.ignore_rules, *rules], [*stack.findings, *findings]
     scenario._ignore_rules = tuple(rules)
     scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))

@@ -74,8 +74,12 @@ def _interpolate(load: WorkloadSpec, times_ps: Float64Array) -> Float64Array:
 
 
 def get_peak_rates(scenario: Scenario) -> dict[str, float]:
-    """Return the rate in req/s of each workload that has one, when their total is highest."""
-    return list_peaks(scenario)[0].rates
+    """Return the rate in req/s of each workload that has one, at the highest peak.
+
+    This is "the load" of a scenario. Bursts count only if there is no other load.
+    """
+    lasting = list_peaks(scenario, with_bursts=False)[0].rates
+    return lasting if any(lasting.values()) else list_peaks(scenario)[0].rates
 
 
 def hold_peak(scenario: Scenario, peak: Peak) -> Scenario:

@@ -43,7 +43,7 @@ def build_failure_matrix_row(
 ) -> FailureImpact:
     """Summarize the plain runs of a case, or its estimate, as a row of the failure matrix."""
     impacts, scale = [run.impact for run in runs], runs[0].scale
-    event = summarize_event([run.record for run in runs], 0, impacts)
+    event = summarize_event([run.record for run in runs], 0, impacts, case.description.target)
     ending = classify(impacts, known)
     fields = {name: getattr(event, name) for name in ExplainedEvent.model_fields}
     is_harmless = is_negligible([each.failed for each in impacts]) and event.outcome == "recovered"
@@ -55,6 +55,7 @@ def build_failure_matrix_row(
         **dict(case.description),
         **fields,
         method=known.method,
+        has_few_requests=known.coverage == "none",
         errors_for_s=_estimate_outage_s(runs),
         failed=estimate_failures(runs, lambda place: place.kind in WORK_KINDS),
         failed_requests=estimate_failures(runs, lambda place: place.kind == "workload"),

@@ -546,7 +546,9 @@ def list_capacity_caveats(scenario: Scenario, found: MaxLoad) -> Iterator[Messag
         yield message("summary.extrapolated", ratio=ratio)
     for name, load in scenario.load.items():
         if (rate := load.rate) and any(rps != rate.peak_per_s for _, rps in rate.points):
-            yield message("summary.at_peak", workload=name, peak_rps=rate.peak_per_s)
+            peak_rps = get_peak_rates(scenario)[name]
+            top_rps = None if math.isclose(peak_rps, rate.peak_per_s) else rate.peak_per_s
+            yield message("summary.at_peak", workload=name, peak_rps=peak_rps, top_rps=top_rps)
     for name, steady in (found.highest_pass or found.evidence[1.0]).scenario.services.items():
         if (autoscale := scenario.services[name].autoscale) and steady.replicas < autoscale.max:
             yield message(

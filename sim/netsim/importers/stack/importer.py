@@ -25,6 +25,7 @@ from netsim.importers.stack.writer import (
     merge_with_previous_import,
 )
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.file_scope import FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.problems import Problem, ScenarioError, format_key_path
 from netsim.scenario.schema.client import ClientSpec
@@ -100,6 +101,12 @@ class ImportedStack:
             if previous is None
             else merge_with_previous_import(parts, previous)
         )
+
+    def list_folders_to_allow(self, folder: str) -> list[str]:
+        """Return the directories that need `--allow-read` if the scenario is saved in `folder`."""
+        files = (*(() if self.is_standalone else self.stack.files), *self.env_files)
+        outside = (path for path in files if not FileScope(folder).contains(path))
+        return sorted({os.path.dirname(os.path.realpath(path)) for path in outside})
 
     def _describe_upstream(self, call: StackCall) -> dict[str, Any]:
         """Return the pool and the settings of a call that a proxy's configuration shows."""

@@ -16,7 +16,7 @@ from netsim.importers.stack.interpolation import parse_env_file
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
-from netsim.importers.stack.proxy_calls import apply_proxy_settings
+from netsim.importers.stack.proxy_calls import apply_proxy_settings, iter_configured_upstreams
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import Assumption, Guess
@@ -33,6 +33,7 @@ from netsim.scenario.problems import (
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.substituted import SubstitutedValues
+from netsim.scenario.upstreams import ConfiguredUpstream
 from netsim.scenario.validation.file_kind import read_scenario_or_stack_file
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
@@ -50,6 +51,7 @@ class IncludedStackMetadata:
         ignore_rules: The `x-netsim` rules in the stack files.
         variables: The values that the stack files got from the environment.
         guesses: The discrete values that the importer chose.
+        upstreams: The servers in the configuration of the proxies.
     """
 
     text: str = ""
@@ -60,6 +62,7 @@ class IncludedStackMetadata:
     ignore_rules: tuple[IgnoreRule, ...] = ()
     variables: SubstitutedValues = field(default_factory=SubstitutedValues)
     guesses: tuple[Guess, ...] = ()
+    upstreams: tuple[ConfiguredUpstream, ...] = ()
 
     def update_assumptions(self, tree: YamlNode, *, is_load_given: bool) -> IncludedStackMetadata:
         """Return a copy whose `assumptions` lists only the estimated values that are still in use.
@@ -150,6 +153,7 @@ def merge_stack_into_scenario(
         tuple(stack.ignore_rules),
         stack.variables,
         guesses,
+        tuple(iter_configured_upstreams(proxies, translator.names)),
     )
 
 

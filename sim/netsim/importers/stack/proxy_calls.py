@@ -13,6 +13,7 @@ from netsim.importers.proxies.rules import CallSetting
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.importers.stack.proxies import OUTER_TRAEFIK, ProxyCall, StackProxy
 from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
+from netsim.scenario.upstreams import ConfiguredUpstream
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 #: A replica set decides by itself which member gets the requests.
@@ -51,6 +52,16 @@ def plan_upstreams(
             members = [names[name] for name in pool]
             upstreams[members[0]] = DraftUpstream(members, to if to[1:] else to[0], call.settings)
     return upstreams
+
+
+def iter_configured_upstreams(
+    proxies: Mapping[str, StackProxy], names: Mapping[str, str]
+) -> Iterator[ConfiguredUpstream]:
+    """Yield each service that a proxy of the stack forwards to, by their names in the scenario."""
+    for name, proxy in proxies.items():
+        for call in proxy.calls if name in names else ():
+            for member, server in call.servers.items():
+                yield ConfiguredUpstream(names[name], names[member], server.directive.location)
 
 
 def apply_proxy_settings(

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from netsim.report.html import charts
-from netsim.report.presentation.limits import format_factor, label_limit
+from netsim.report.presentation.limits import MAX_LIMIT_RATIO, format_factor, label_limit
 from netsim.results.schema.summary import ResourceLimit
 
 if TYPE_CHECKING:
@@ -35,6 +35,7 @@ def build_limits_chart(limits: Sequence[ResourceLimit]) -> Figure:
     shown = [
         x for i, x in enumerate(limits) if i < _FIRST_LIMITS_SHOWN or first_by_kind[x.kind] is x
     ]
+    shown[2:] = [x for x in shown[2:] if x.factor <= MAX_LIMIT_RATIO * max(1, limits[0].factor)]
     factors = [1.0, *(x for each in shown for x in (each.factor, each.node_down_factor) if x)]
     low, rows = (
         min(factors) / 2,

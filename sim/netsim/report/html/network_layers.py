@@ -56,7 +56,8 @@ _LAYER_BY_STAGE_PREFIX = {
 _NON_NETWORK_LATENCY_COMPONENTS = {
     "app.work": "Application CPU time",
     "app.wait": "Application I/O wait",
-    "outside": "Client network",
+    "outside": "Outside network",
+    "queue:outside_window": "Outside network: TCP window",
     "queue:cpu": "Waiting for CPU",
     "queue:workers": "Waiting for a worker",
     "queue:threads": "Waiting for a thread",
@@ -66,6 +67,8 @@ _NON_NETWORK_LATENCY_COMPONENTS = {
     "queue:other": "Other waiting",
     "other": "Other",
 }
+#: A smaller part of a latency does not change the three digits that are shown.
+_MIN_SHOWN_SHARE = 0.0005
 LAYER_COLORS = dict(_LAYER_BY_STAGE_PREFIX.values())
 
 
@@ -105,7 +108,9 @@ def sum_latency_by_network_layer(seconds_by_stage: Mapping[str, Estimate]) -> di
 
 def _sum_by_label(labeled_seconds: Iterable[tuple[str, Estimate]]) -> dict[str, float]:
     totals_s = sum_by_key((label, each.value) for label, each in labeled_seconds if each.value)
-    return dict(sorted(totals_s.items(), key=lambda item: -item[1]))
+    min_s = _MIN_SHOWN_SHARE * sum(totals_s.values())
+    ranked = sorted(totals_s.items(), key=lambda item: -item[1])
+    return {label: time_s for label, time_s in ranked if time_s >= min_s}
 
 
 def group_hops_by_node(stages: Iterable[PathStage]) -> list[tuple[str, list[PacketPathSegment]]]:

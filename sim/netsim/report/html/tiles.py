@@ -104,8 +104,8 @@ def list_run_tiles(
             format_count(len(result.node_metrics), "node"),
             summary.monthly_cost.traffic,
         )
-        rest = "only, without" if traffic is None else f"and {format_cost(result, traffic)} for"
-        yield StatTile("Cost per month", cost, f"{nodes} {rest} traffic")
+        rest = ", without" if traffic is None else f" and {format_cost(result, traffic)} for"
+        yield StatTile("Cost per month", cost, f"{nodes}{rest} traffic")
 
 
 def _has_worst_crash_as_fault(result: ResultData) -> bool:

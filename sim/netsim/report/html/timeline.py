@@ -12,16 +12,19 @@ from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.cause import Cause
+from netsim.core.formatting import format_count
 from netsim.core.grouping import group_by_key
 from netsim.report.html import charts
-from netsim.report.presentation.phases import PHASE_LABELS
+from netsim.report.messages import render
+from netsim.report.presentation.phases import DETECTOR_BY_SETTING, PHASE_LABELS
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
 from netsim.results.schema.causes import ExplainedEvent
 
 #: More labels than this do not fit on a phone.
 _MAX_TIME_INTERVALS, _MAX_RATE_INTERVALS = 6, 3
+#: Causes with a smaller share of the failures are merged, and such parts of an outage get no lane.
+_MIN_SHOWN_SHARE = 0.01
 
 
 class Axis(NamedTuple):
@@ -48,7 +51,8 @@ class Lane(NamedTuple):
 class Area(NamedTuple):
     """The failed requests of one cause, as an SVG path that includes the causes below it."""
 
-    cause: Cause
+    text: str
+    share: float
     color: str
     path: str
 
@@ -89,12 +93,8 @@ def lay_out_timeline(
     time = _build_axis(end_s or 1.05 * (at_s + last_s), _MAX_TIME_INTERVALS)
     rate = _build_axis(1.1 * float(stacked.max(initial=0)) or 1, _MAX_RATE_INTERVALS)
     edges = [time.place(at_s + step * step_s) for step in range(stacked.shape[1] + 1)]
-    colors = [*charts.ERROR_COLORS, *[charts.GRAY] * len(event.causes)]
-    areas = [
-        Area(cause, color, _trace_steps(edges, [rate.place(each) for each in rates]))
-        for cause, color, rates in zip(event.causes, colors, stacked.tolist(), strict=False)
-        if rates
-    ]
+    paths = [_trace_steps(edges, [*map(rate.place, rates)]) for rates in stacked.tolist()]
+    areas = _list_areas(event, paths) if errors else []
     lanes = list(_list_phase_lanes(event, time, at_s))
     for time_s, label in milestones:
         x = time.place(at_s + time_s)
@@ -102,16 +102,38 @@ def lay_out_timeline(
     return Timeline(time, rate, areas, lanes)
 
 
+def _list_areas(event: ExplainedEvent, paths: list[str]) -> list[Area]:
+    """Return an area for each main cause, and one for all others."""
+    areas = [
+        Area(render(cause.message), cause.share, color, path)
+        for cause, color, path in zip(event.causes, charts.ERROR_COLORS, paths, strict=False)
+        if cause.share and cause.share >= _MIN_SHOWN_SHARE
+    ]
+    if others := event.causes[len(areas) :]:
+        share = sum(each.share or 0 for each in others)
+        areas.append(
+            Area(
+                f"from {format_count(len(others), 'smaller cause')}", share, charts.GRAY, paths[-1]
+            )
+        )
+    return areas
+
+
 def _list_phase_lanes(event: ExplainedEvent, time: Axis, at_s: float) -> Iterator[Lane]:
     longest = event.longest_phase
-    for (kind, setting), phases in group_by_key(
-        ((p.kind, p.setting), p) for p in event.phases
-    ).items():
+    groups = group_by_key(((p.kind, p.setting), p) for p in event.phases)
+    totals_s = {key: sum(p.end_s - p.start_s for p in phases) for key, phases in groups.items()}
+    has_several_detectors = sum(kind == "detection" for kind, _ in groups) > 1
+    for (kind, setting), phases in groups.items():
+        label, total_s = PHASE_LABELS[kind], totals_s[kind, setting]
+        if total_s < _MIN_SHOWN_SHARE * sum(totals_s.values()):
+            continue
+        if kind == "detection" and has_several_detectors and setting in DETECTOR_BY_SETTING:
+            label += f" by {DETECTOR_BY_SETTING[setting]}"
         bars = {(time.place(at_s + p.start_s), time.place(at_s + p.end_s)) for p in phases}
-        total = format_seconds(sum(each.end_s - each.start_s for each in phases))
         is_longest = longest and (kind, setting) == (longest.kind, longest.setting)
         yield Lane(
-            PHASE_LABELS[kind], total, sorted(bars), setting, "longest" if is_longest else ""
+            label, format_seconds(total_s), sorted(bars), setting, "longest" if is_longest else ""
         )
 
 

@@ -19,7 +19,7 @@ task_stopped: >-
   {{ service }} tasks {{ "stopped without finishing their requests" if is_established
   else "still got new connections after they had stopped" }}
 caller_exited: the task that sent the requests of {{ caller }} stopped
-undetected_node: Swarm kept routing to the tasks on {{ node }} until it detected the failure
+undetected_node: Swarm kept routing to the tasks {{ "in" if "=" in node else "on" }} {{ node }} until it detected the failure
 external_balancer: >-
   the external load balancer kept sending to {{ node }}
   {%- if healthcheck_s %} until its health check failed

@@ -45,3 +45,8 @@ weights_missing: "{{ service }} has no ipvs.weights, so wrr is the same as Docke
 rare_connections: >-
   The clients of {{ service }} rarely open a connection, and {{ scheduler }} cannot distinguish a busy one from an
   idle one. It spreads the requests much like {{ "wrr" if has_weights else "Docker's rr" }}.
+idle_upstreams: >-
+  {{ proxy }} is configured to forward to {{ services | listed(limit=4) }}, but no simulated request goes there.
+proxy_without_calls: >-
+  {{ proxy }} is configured to forward to {{ services | listed(limit=4) }}, but has no "calls" in the scenario,
+  so it answers every request itself.

@@ -39,6 +39,7 @@ largest_delay: >-
   {{ {"wire": "propagation between nodes or sites", "outside": "round trips outside the swarm",
   "app.work": "CPU time of the services", "app.wait": "waiting for I/O or external services",
   "queue:tcp_window": "waiting for the TCP window, as in slow start", "queue:cpu": "waiting for a CPU",
+  "queue:outside_window": "waiting for the TCP window outside the swarm, as in slow start",
   "queue:workers": "waiting for a worker", "queue:threads": "waiting for a thread",
   "queue:connection": "waiting for a connection", "retry": "retries", "syn.retry": "SYN retransmissions",
   "dns.retry": "DNS retries"}.get(component, "the network stage " ~ component) }}.

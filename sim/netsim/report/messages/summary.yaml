@@ -4,7 +4,10 @@ assumed_client: >-
   Uneven balancing sets the max load, on the assumption that the connections of {{ callers | join(" and ") }} are never replaced.
   If they are renewed every {{ age_s | duration }}, it is about {{ rps | rps }}. Name the library with "client".
 coarse_search: To save time, few loads were tested; --advice full narrows the interval.
-at_peak: Workload "{{ workload }}" varies over time and is counted at its peak of {{ peak_rps | rps }}.
+at_peak: >-
+  Workload "{{ workload }}" varies over time and is counted
+  {% if top_rps %}with {{ peak_rps | rps }}, its rate at the highest lasting load. Its top of {{ top_rps | rps }} is simulated too.
+  {%- else %}at its peak of {{ peak_rps | rps }}.{% endif %}
 below_autoscale_max: >-
   These figures apply to {{ replicas | plural("replica") }} of {{ service }}. Its autoscaler does not reach {{ max }},
   because no node can run more, a threshold fails before a task reaches the target, or clients keep their connections to the first tasks.

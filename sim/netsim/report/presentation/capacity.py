@@ -28,6 +28,7 @@ from netsim.report.presentation.phrases import (
     join_range,
     to_sentence,
 )
+from netsim.report.presentation.verdict import list_failed_without_events
 from netsim.report.presentation.view import AssumptionRow, Detail, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
@@ -42,6 +43,7 @@ MAX_SLOWDOWNS_PER_KIND = 2
 MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 _SATURATED_TEXT = "the bottleneck is saturated, so requests queue up"
+_QUEUEING_TEXT = "requests queue up and latency keeps rising"
 _METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
@@ -83,21 +85,7 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         return KeyFigure("Max load", value, "the search ended without reaching the limit")
     if factor == 0:
         return KeyFigure("Max load", value, "even the lowest load fails")
-    if summary.failing_workloads:
-        headroom = f"without {_quote_all(summary.failing_workloads)}"
-    elif summary.is_load_assumed:
-        headroom = ""
-    elif not math.isclose(rps.value or 0.0, factor * summary.load_rps, rel_tol=0.1):
-        # The request rate of closed-loop users is not proportional to their number.
-        headroom = f"reached with {format_number(factor, 2)} times as many users"
-    elif round(factor, 2) == 1:
-        headroom = "no headroom"
-    elif factor < 1:
-        headroom = f"only {format_percent(factor, 2)} of the current load"
-    elif factor < 2:
-        headroom = f"{format_percent(factor - 1, 2)} headroom"
-    else:
-        headroom = f"{format_number(factor, 2)}x the current load"
+    headroom = _describe_headroom(result, summary.capacity, summary.load_rps)
     uncertainty = ""
     if spread is not None and spread.low != spread.high:
         possible = format_rps_range(spread.low, spread.high, 2)
@@ -110,6 +98,30 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     detail = ", ".join(filter(None, (uncertainty, headroom, by_placement)))
     prefix = "about " if summary.assumptions else ""
     return KeyFigure("Max load", prefix + value, detail)
+
+
+def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) -> str:
+    """Compare the max load with the current load, as far as the result supports that."""
+    summary, factor = result.summary, capacity.factor.value or 0.0
+    if summary.failing_workloads:
+        return f"without {_quote_all(summary.failing_workloads)}"
+    if summary.is_load_assumed:
+        return ""
+    if factor > 1 and list_failed_without_events(result):
+        return "not counting the failed threshold"
+    if not math.isclose(capacity.rps.value or 0.0, factor * load_rps, rel_tol=0.1):
+        # The request rate of closed-loop users is not proportional to their number.
+        return f"reached with {format_number(factor, 2)} times as many users"
+    if round(factor, 2) == 1:
+        return "no headroom"
+    for each in filter(None, (summary.range_per_s, capacity.rps)):
+        if (each.low or 0) <= load_rps < (each.high or 0):
+            return "no certain headroom" if factor > 1 else "probably below the current load"
+    if factor < 1:
+        return f"only {format_percent(factor, 2)} of the current load"
+    if factor < 2:
+        return f"{format_percent(factor - 1, 2)} headroom"
+    return f"{format_number(factor, 2)}x the current load"
 
 
 def describe_bottleneck(result: ResultData) -> KeyFigure | None:
@@ -186,9 +198,10 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
         ((x.code, x.code == "slowdown.imbalance" and x.where not in names), x)
         for x in result.summary.slowdowns
     )
-    for (_, is_detail), same in kinds.items():
-        sentences = [*map(render, same[:MAX_SLOWDOWNS_PER_KIND])]
-        if others := dict.fromkeys(each.where for each in same[MAX_SLOWDOWNS_PER_KIND:]):
+    for (code, is_detail), same in kinds.items():
+        count = 1 if code == "slowdown.imbalance" else MAX_SLOWDOWNS_PER_KIND
+        sentences = [*map(render, same[:count])]
+        if others := dict.fromkeys(each.where for each in same[count:]):
             sentences.append(f"The same applies to {join_with_conjunction(others, limit=4)}.")
         yield from map(Detail, sentences) if is_detail else sentences
 
@@ -240,7 +253,9 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     reason = summary.overload_reason
     # Without faults, the tables of thresholds and workloads already show these two reasons.
     if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
-        yield _state_effect("At the current load", render(reason))
+        sentence = _state_effect("At the current load", render(reason))
+        shown = (render(each.reason) for each in result.thresholds if each.reason)
+        yield Detail(sentence) if any(render(reason) in each for each in shown) else sentence
     if failures := describe_failures_without_event(result):
         yield failures
     if capacity is not None:
@@ -248,7 +263,11 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
             yield "The bottlenecks appear at about the same load, so you need to fix each of them."
         if capacity.factor.value and (effect := _describe_excess_load(capacity)):
             sentence = _state_effect("Above the max load", effect)
-            yield Detail(sentence) if effect == _SATURATED_TEXT else sentence
+            # A current load above the max load already shows what happens there.
+            is_known = effect in (_SATURATED_TEXT, _QUEUEING_TEXT) or (
+                capacity.factor.value < 1 and capacity.limit and not result.failovers
+            )
+            yield Detail(sentence) if is_known else sentence
         bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
         for cause in summary.causes:
             is_resource = cause.message.code.startswith(("bottleneck.", "resource."))
@@ -269,7 +288,8 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         names = _quote_all(summary.load_workloads)
         yield Detail(f"These loads count the requests of {names}. All rates scale together.")
     for note in summary.notes:
-        yield Detail(render(note)) if note.code in _METHOD_NOTE_CODES else render(note)
+        is_detail = note.code in _METHOD_NOTE_CODES and not note.params.get("top_rps")
+        yield Detail(render(note)) if is_detail else render(note)
 
 
 def _state_effect(load: str, effect: str) -> str:
@@ -293,7 +313,7 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     if limit.code in ("implicit.saturated", "implicit.excess_demand", "overload.saturated"):
         return _SATURATED_TEXT
     if limit.code == "implicit.piles_up":
-        return "requests queue up and latency keeps rising"
+        return _QUEUEING_TEXT
     return render(limit)
 
 

@@ -45,6 +45,7 @@ MIN_NODES_COUNTED = 5
 # One run leaves most thresholds undecided, so only those within this margin are mentioned.
 CLOSE_THRESHOLD_MARGIN = 0.1
 MAX_EQUIVALENT_NODES_NAMED = 12
+MIN_NAMED_UTILIZATION_RISE = 0.05
 _NOUN_BY_KIND = {
     "node": "crash",
     "zone": "loss",
@@ -421,20 +422,20 @@ def _describe_screening(row: FailureImpact) -> str:
 
 
 def _describe_imbalance(imbalance: Imbalance | None) -> str:
-    """Return a sentence on where a drain leaves the tasks, or "" if it is no worse than before."""
+    """Return a sentence on where a drain leaves the tasks, or "" if it is about as even as before."""
     if imbalance is None:
         return ""
     clauses = []
-    if names := join_with_conjunction(imbalance.emptied_nodes, limit=MAX_NODES_NAMED):
-        clauses.append(f"{names} {'stay' if imbalance.emptied_nodes[1:] else 'stays'} empty")
     before, after = imbalance.max_tasks_before, imbalance.max_tasks_after
-    if after > before:
+    if after > MAX_SIMILAR_IMPACT_RATIO * before:
         clauses.append(f"the fullest node has {after} tasks instead of {before}")
     old, new = round(imbalance.utilization_before, 2), round(imbalance.utilization_after, 2)
-    if new > old:
+    if new > old + MIN_NAMED_UTILIZATION_RISE:
         clauses.append(f"the busiest needs about {new:.0%} of its CPUs instead of {old:.0%}")
     if not clauses:
         return ""
+    if names := join_with_conjunction(imbalance.emptied_nodes, limit=MAX_NODES_NAMED):
+        clauses.insert(0, f"{names} {'stay' if imbalance.emptied_nodes[1:] else 'stays'} empty")
     return f"Swarm does not rebalance after the drains: {join_with_conjunction(clauses)}."
 
 
@@ -507,7 +508,7 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
 
 def has_client_figures(row: FailureImpact) -> bool:
     """Return whether a row's errors were counted. An outage that takes the clients has none."""
-    is_unobserved = row.is_ongoing and not row.failed.value
+    is_unobserved = (row.is_ongoing or row.has_few_requests) and not row.failed.value
     return not (row.outcome == "not_simulated" or row.method == "screened" or is_unobserved)
 
 
@@ -531,8 +532,10 @@ def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> 
         if not (estimate.value or unit or row.may_be_overloaded):  # The sample had no failure.
             return ImpactFigure(f"under ~{high}", "")
         return ImpactFigure(f"~{value}{unit}", "" if unit else f"(roughly {low} to {high})")
-    if row.is_ongoing or not estimate.value:
-        return ImpactFigure(f"{'over ' * row.is_ongoing}{value}{unit}", "")
+    if row.is_ongoing or (row.result == Outcome.OVERLOADED and estimate.value):
+        return ImpactFigure(f"over {value}{unit}", "")
+    if not estimate.value:
+        return ImpactFigure(value + unit, "")
     if value == "0":
         return ImpactFigure("under 0.1 s" if unit else "under 1", "")
     if _has_too_few_runs_for_interval(row):

@@ -7,6 +7,8 @@ from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.results.schema.summary import Capacity, ResourceLimit
 
+#: A limit at more than this multiple of the first one decides nothing.
+MAX_LIMIT_RATIO = 10
 _NOUN_BY_NODE_RESOURCE = {
     "cpu": "CPU",
     "cpu_credits": "CPU baseline",
@@ -44,7 +46,7 @@ def describe_next_limit(capacity: Capacity | None) -> str:
         != (cause.code, cause.where)
         and resource_label(each.resource) != cause.message
         and all(each.resource != part.resource for part in capacity.bottlenecks)
-        and each.factor >= capacity.factor.value
+        and 1 <= each.factor / capacity.factor.value <= MAX_LIMIT_RATIO
     )
     limit = next(others, None)
     return (

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from netsim.report.presentation.phrases import format_seconds
+from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING
 from netsim.results.schema.phases import LongestPhase, PhaseKind
 
 PHASE_LABELS: dict[PhaseKind, str] = {
@@ -19,6 +20,12 @@ PHASE_LABELS: dict[PhaseKind, str] = {
     "backlog": "overload",
     "unrecovered": "no repair in progress",
     "other": "other errors",
+}
+#: These detect the loss of a node independently of each other.
+DETECTOR_BY_SETTING = {
+    None: "gossip (fixed timers)",
+    "swarm.dispatcher_heartbeat": "the managers",
+    BALANCER_CHECK_SETTING: "the load balancer",
 }
 #: A shorter phase is not worth changing a setting for.
 MIN_NAMED_PHASE_S = 0.5

@@ -126,6 +126,12 @@ def describe_threshold_scope(result: ResultData) -> str:
     return f"{scope}, and the failure matrix" if has_matrix else scope
 
 
+def list_failed_without_events(result: ResultData) -> list[ThresholdResult]:
+    """Return the thresholds that have failed although no fault, update or baseline is involved."""
+    failed = (x for x in result.thresholds if x.status == "fail" and not result.failovers)
+    return [each for each in failed if not (each.needs_matrix or each.relative)]
+
+
 def describe_verdict(result: ResultData) -> Verdict:
     """Return the overall verdict of a run, such as PASS or FAIL, with a short explanation.
 
@@ -138,7 +144,10 @@ def describe_verdict(result: ResultData) -> Verdict:
     counts = Counter(threshold.status for threshold in result.thresholds)
     total = format_count(len(result.thresholds), "threshold")
     problem = next(_iter_run_problem_sentences(result), None)
-    warning = problem or describe_worst_case(result)
+    # After a FAIL, an event of the matrix would be mistaken for its reason.
+    warning = problem or (
+        None if list_failed_without_events(result) else describe_worst_case(result)
+    )
     if result.status == "fail":
         sentence = f"{counts['fail']} of {total} failed."
         return Verdict("FAIL", f"{sentence} {warning}" if warning else sentence, "bad")

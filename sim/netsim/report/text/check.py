@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from netsim.analysis.check import CheckData
 from netsim.core.formatting import format_count, format_number, join_with_conjunction
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.network.limits import Limit
 from netsim.network.model.required_ports import RequiredPort
@@ -40,7 +41,7 @@ def render_check(report: CheckData, file: str, *, verbose: bool = False) -> str:
     count = format_count(len(others), "other limit" if has_limit_findings else "limit")
     return format_command_output(
         f"{file}: {', '.join(counts)}",
-        format_section("FINDINGS", render_findings(findings, report.hostnames)),
+        format_section("FINDINGS", render_findings(findings, report.hostnames, verbose=verbose)),
         render_not_modeled(report.not_modeled, verbose=verbose),
         format_section("FIREWALL", _build_port_table(report.required_ports)),
         format_section(
@@ -58,17 +59,24 @@ def render_check_errors(report: CheckData) -> str:
     return render_findings(errors, report.hostnames) if report.exceeded or not report.valid else ""
 
 
-def render_findings(findings: Iterable[Finding], hostnames: Mapping[str, str]) -> str:
+def render_findings(
+    findings: Iterable[Finding], hostnames: Mapping[str, str], *, verbose: bool = True
+) -> str:
     """Render the problems found in a scenario, the most serious first, with location and fix.
 
     `hostnames` maps generated node names, such as `worker-1`, to the names to show instead.
+    Without `verbose`, a warning that repeats for one line, as for each rack, is shown once.
     """
     lines = []
-    for finding in sorted(findings, key=lambda finding: finding.rank):
+    groups = group_by_key(
+        (index if verbose or x.severity == "error" else (x.detail.code, x.file, x.line), x)
+        for index, x in enumerate(sorted(findings, key=lambda finding: finding.rank))
+    )
+    for finding, *others in groups.values():
         if finding.code == FINDING_WILL_NOT_DEPLOY:
             continue  # It only summarizes the other errors.
         lines += [
-            f"  {finding.severity}[{finding.code}] {_format_location(finding)}",
+            f"  {finding.severity}[{finding.code}] {_format_location(finding, len(others))}",
             wrap(replace_node_names(render(finding.detail), hostnames), "    "),
         ]
         fix = render(finding.remedy) if finding.remedy else finding.kind.fix
@@ -87,16 +95,16 @@ def render_not_modeled(findings: Sequence[Finding], *, verbose: bool) -> str:
     lines = []
     for finding in findings:
         if count := 1 if verbose else counts.pop(finding.code, 0):
-            similar = f" (+{count - 1} similar; -v lists them)" if count > 1 else ""
             lines += [
-                f"  [{finding.code}] {_format_location(finding)}{similar}",
+                f"  [{finding.code}] {_format_location(finding, count - 1)}",
                 wrap(render(finding.detail), "    "),
             ]
     return format_section("NOT MODELED", "\n".join(lines))
 
 
-def _format_location(finding: Finding) -> str:
-    return f"{finding.file}:{finding.line}" if finding.line else finding.file
+def _format_location(finding: Finding, similar: int) -> str:
+    location = f"{finding.file}:{finding.line}" if finding.line else finding.file
+    return f"{location} (+{similar} similar; -v lists them)" if similar else location
 
 
 def _build_limit_table(limits: Iterable[Limit], hostnames: Mapping[str, str]) -> FormattedTable:

@@ -10,7 +10,7 @@ from netsim.report.text.layout import wrap
 
 
 def render_estimate(estimate: FirstEstimate) -> str:
-    """Return one paragraph with the expected bottleneck and the bound on the load."""
+    """Return one paragraph with the expected bottleneck and the load that fills it."""
     name = "/".join(estimate.hostnames.get(x, x) for x in estimate.busiest.name.split("/"))
     if estimate.group:
         name = f"the busiest {format_group_node(estimate.group)}/{name.partition('/')[2]}"
@@ -19,6 +19,4 @@ def render_estimate(estimate: FirstEstimate) -> str:
         f"with even balancing, the {render(resource_label(name))} is full at about "
         f"{format_rps(full_rps)}."
     )
-    if estimate.bound_rps:
-        text += f" The max load is at most {format_rps(estimate.bound_rps)}."
     return wrap(f"Estimate before simulating: {text}", "")

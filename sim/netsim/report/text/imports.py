@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 
 from netsim.core.formatting import format_count, join_with_conjunction
@@ -39,15 +40,15 @@ def render_import(
             for item in assumptions
         ],
     )
+    folders = imported.list_folders_to_allow(os.path.dirname(file))
+    program = " ".join(["netsim", *(f"--allow-read {quote_arguments(x)}" for x in folders)])
     is_measured = any("measured" in each for each in imported.draft.load.values())
     problems, not_modeled = imported.split_findings()
     # `netsim check` can repeat the findings only if the scenario refers to stack files.
     if verbose or imported.is_standalone or not problems:
         findings = render_findings(problems, {})
     else:
-        findings = (
-            f"  {format_count(len(problems), 'finding')}; see netsim check {quote_arguments(file)}"
-        )
+        findings = f"  {format_count(len(problems), 'finding')}; see {program} check {quote_arguments(file)}"
     services = format_count(len(imported.stack.services), "service")
     count = format_count(len(imported.assumptions), "assumed input")
     return format_command_output(
@@ -68,6 +69,6 @@ def render_import(
         format_section("FINDINGS", findings),
         render_not_modeled(not_modeled, verbose=verbose),
         wrap(f"Kept your edits to {join_with_conjunction(edited)}.", "") if edited else "",
-        f"Next: simulate the scenario.\n  netsim run {quote_arguments(file)}",
+        f"Next: simulate the scenario.\n  {program} run {quote_arguments(file)}",
         verdict=("DONE", f"Wrote {file} with {count}."),
     )

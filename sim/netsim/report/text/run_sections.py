@@ -199,7 +199,11 @@ def _list_capacity_section_content(
     view: RunView, workload: WorkloadMetrics | None, summary: Summary
 ) -> Iterator[SectionContentBlock]:
     figures = [view.current_load, view.max_load]
-    if view.current_load and workload:
+    # The latency of a peak that overloads the swarm only reflects how long it was held.
+    is_unbounded = (
+        summary.peak_latency_s and summary.capacity and (summary.capacity.utilization or 0) > 1
+    )
+    if view.current_load and workload and not is_unbounded:
         times_s = summary.peak_latency_s or {p: x.value for p, x in workload.latency_s.items()}
         latencies = (
             f"{p} {format_duration(times_s[p])}"

@@ -126,6 +126,11 @@ class Circumstances(NamedTuple):
     has_hot_spot: bool = False
     may_be_lucky: bool = False
 
+    @property
+    def is_load_tested(self) -> bool:
+        """Whether the runs would have shown an overload. TCP hides a full uplink as latency."""
+        return bool(self.checks_after) if self.kind == "spine" else self.method == "simulated"
+
 
 class Ending(NamedTuple):
     """How an event ends. `FailureImpact` describes the fields."""
@@ -231,14 +236,12 @@ def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
     state, cause = merge_recovery_outcomes([each.outcome for each in runs])
     if state == "recovered" and is_negligible([each.failed for each in runs]):
         cause = None
-    # TCP hides a full uplink as latency, so the end of the errors does not show that it copes.
-    is_load_tested = known.checks_after if known.kind == "spine" else known.method == "simulated"
     if known.is_outage:
         state = "not_recovered"
     elif missed := [each for each in known.checks_after if is_missed(each)]:
         cause = _explain_missed(missed, cause, known, has_recovered=state == "recovered")
         state = "degraded" if state == "recovered" else state
-    elif known.overload and not is_load_tested and state == "recovered":
+    elif known.overload and not known.is_load_tested and state == "recovered":
         state, cause = "degraded", known.overload
     overload = _judge_overload(known, cause)
     failing = {place.kind for run in runs for place, harm in run.harms.items() if harm.is_ongoing}
@@ -295,7 +298,7 @@ def _name_damage(
     if any(each.outcome.is_rolled_back for each in runs):
         return Outcome.ROLLED_BACK
     if known.overload and not known.checks_after:
-        return Outcome.MAY_BE_OVERLOADED if known.method == "simulated" else Outcome.OVERLOADED
+        return Outcome.MAY_BE_OVERLOADED if known.is_load_tested else Outcome.OVERLOADED
     if cause and cause.code in _OUTCOME_BY_CAUSE:
         return _OUTCOME_BY_CAUSE[cause.code]
     if any(each.status == "fail" for each in known.checks_after):

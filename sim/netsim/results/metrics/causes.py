@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 from typing import NamedTuple
 
@@ -85,10 +85,13 @@ def list_losses(
     return [each for each in weighed if each.total > 0]
 
 
-def rank_causes(losses: Iterable[Loss]) -> dict[Cause, list[Loss]]:
+def rank_causes(
+    losses: Iterable[Loss], zone_by_node: Mapping[str, str] = {}
+) -> dict[Cause, list[Loss]]:
     """Group losses by code and location into causes with shares. The largest come first.
 
     Causes that differ only by node are merged. Their location is the node with the most losses.
+    If all of these nodes went down with one zone (`zone_by_node`), the text names the zone.
     """
     ordered = sorted(losses, key=lambda each: -each.total)
     groups = group_by_key(((x.failure.cause.code, x.failure.cause.where), x) for x in ordered)
@@ -99,13 +102,23 @@ def rank_causes(losses: Iterable[Loss]) -> dict[Cause, list[Loss]]:
     total, causes = _sum(ordered), {}
     for first, *others in alike.values():
         text, merged = _describe(first), [*first, *chain.from_iterable(others)]
-        if others and first[0].failure.cause.link:
+        zone, *rest = {zone_by_node.get(each.failure.cause.where) for each in merged}
+        if zone and not rest and first[0].failure.cause.code == CauseCode.UNDETECTED_NODE:
+            text = _describe([_move_to_zone(each, zone) for each in merged])
+        elif others and first[0].failure.cause.link:
             text = message("impact.other_links", cause=text, count=len(others))
         elif nodes := [group[0].failure.cause.where for group in others]:
             text = message("impact.other_nodes", cause=text, nodes=nodes)
         update = {"share": _sum(merged) / total, "message": text}
         causes[first[0].failure.cause.model_copy(update=update)] = merged
     return dict(sorted(causes.items(), key=lambda item: -_sum(item[1])))
+
+
+def _move_to_zone(loss: Loss, zone: str) -> Loss:
+    cause = loss.failure.cause
+    text = Message(code=cause.message.code, params=cause.message.params | {"node": zone})
+    failure = loss.failure._replace(cause=cause.model_copy(update={"message": text}))
+    return loss._replace(failure=failure)
 
 
 def _identify_apart_from_node(cause: Cause) -> tuple[str, str]:

@@ -71,9 +71,12 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
 
 
 def summarize_event(
-    runs: Sequence[RunRecord], index: int, impacts: Sequence[ClientImpact]
+    runs: Sequence[RunRecord], index: int, impacts: Sequence[ClientImpact], target: str = ""
 ) -> FailoverMetrics:
-    """Combine the impact that the event at `index` had in each of some runs."""
+    """Combine the impact that the event at `index` had in each of some runs.
+
+    `target` replaces the recorded one, which for a zone of the failure matrix is a list of nodes.
+    """
     first, failed = runs[0].failovers[index], fmean(each.failed for each in impacts)
     milestones: dict[str, Any] = {
         name: SampledEstimate.from_samples(
@@ -89,11 +92,12 @@ def summarize_event(
     outcome, cause = merge_recovery_outcomes([impact.outcome for impact in impacts])
     failures, budgets_min = zip(*(_measure_error_budget(run, index) for run in runs), strict=True)
     phases = [measure_phases(run, index, each) for run, each in zip(runs, impacts, strict=True)]
+    target = target or first["target"]
     views = runs[0].removed_by_node_s
     return FailoverMetrics(
         fault=first["fault"],
         kind=first["kind"],
-        target=first["target"],
+        target=target,
         detail=first["detail"],
         nodes=first["nodes"],
         services=first["services"],
@@ -104,7 +108,13 @@ def summarize_event(
         superseded=any(is_superseded(run, index) for run in runs),
         # A cause that cost neither the recovery nor a request is not worth reporting.
         **dict(
-            _explain(runs, index, impacts, None if outcome == "recovered" and not failed else cause)
+            _explain(
+                runs,
+                index,
+                impacts,
+                None if outcome == "recovered" and not failed else cause,
+                target,
+            )
         ),
         failed_requests=failed_requests,
         harms=tuple(_summarize_harms(impacts)),
@@ -136,9 +146,12 @@ def _explain(
     index: int,
     impacts: Sequence[ClientImpact],
     outcome_cause: Cause | None,
+    target: str,
 ) -> EventCauses:
     """Return the causes of the requests that failed because of the event at `index`."""
-    ranked = rank_causes(x for run in impacts for harm in run.harms.values() for x in harm.losses)
+    zone_nodes = runs[0].failovers[index]["nodes"] if "=" in target else ()
+    all_losses = (x for run in impacts for harm in run.harms.values() for x in harm.losses)
+    ranked = rank_causes(all_losses, dict.fromkeys(zone_nodes, target))
     if not ranked:
         return EventCauses.without_failures(outcome_cause, outcome_cause)
     at_ps, next_ps = get_fault_and_next_fault_times_ps(runs[0], index)

@@ -169,6 +169,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     requests pile up. The figures are then lower bounds."""
     may_be_overloaded: bool = False
     """Whether such an overload is possible, but the runs could not decide it."""
+    has_few_requests: bool = False
+    """Whether requests are so rare that an outage can fail none of them."""
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0

@@ -114,3 +114,8 @@ class BurstCreditMetrics(ResultModel):
     """How long a full credit lasts at this load. Null if it ran out or was not used."""
     baseline_ratio: Estimate
     """The traffic divided by the baseline rate. Above 1, the load cannot be sustained."""
+
+    @property
+    def runs_out(self) -> bool:
+        """Whether the credit ran out in a run, or will at this load."""
+        return bool(self.exhausted_runs or self.lasts_s.value)

@@ -30,6 +30,7 @@ CheckKind = Literal[
     "reachability",
     "calibration",
     "policy",
+    "upstreams",
     "rollout",
     "peak",
     "lossless",
@@ -91,7 +92,7 @@ class ThresholdResult(ResultModel):
     @property
     def doubts_model(self) -> bool:
         """Whether it is about an input or a mechanism, so that no run can decide it."""
-        return self.kind in ("calibration", "policy")
+        return self.kind in ("calibration", "policy", "upstreams")
 
     def is_at(self, *kinds: str) -> bool:
         """Return whether its place is of one of these kinds, such as `queue`."""

@@ -92,6 +92,16 @@ def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[Th
         yield build_condition_verdict(
             "reachability", "reachable", message("implicit.reachable"), finding.detail
         )
+    for each in findings:
+        if each.detail.code == "scenario.proxy_without_calls":
+            proxy = each.detail.params["proxy"]
+            condition, reason = (
+                message("implicit.forwards", proxy=proxy),
+                message("implicit.no_calls"),
+            )
+            yield build_condition_verdict(
+                "upstreams", f"services.{proxy}.upstreams", condition, reason, "inconclusive"
+            )
     if risk := explain_possible_overload(metrics):
         yield build_condition_verdict(
             "calibration", "headroom", message("implicit.headroom"), risk, "inconclusive"

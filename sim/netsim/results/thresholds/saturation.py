@@ -17,6 +17,7 @@ from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.accounts import Place
 from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.collisions import judge_collisions
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
     compute_margin,
@@ -36,7 +37,9 @@ def judge_capacity(metrics: RunMetrics) -> list[ThresholdResult]:
     A run cannot tell a utilization just below 100% from a slight overload, so saturation is
     inconclusive. The check fails if the utilization law proves the overload.
     """
-    return keep_worst([*_judge_demand(metrics), *_judge_utilization(metrics)])
+    return keep_worst(
+        [*_judge_demand(metrics), *_judge_utilization(metrics), *judge_collisions(metrics)]
+    )
 
 
 def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:

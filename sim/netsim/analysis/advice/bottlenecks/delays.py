@@ -13,6 +13,7 @@ from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.attribution import compute_latency_breakdown_s
+from netsim.results.records.latency_components import WINDOW_COMPONENTS
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.distributions import ZERO_DURATION
@@ -65,7 +66,7 @@ def find_delay_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandi
             changes = list(propose_host_mode(trial))
             text = message("bottleneck.wan_hops", is_mesh=bool(changes))
             yield BottleneckCandidate("wan_latency", "fabric", text, rank, relief, changes)
-        if delay.component == "queue:tcp_window":
+        if delay.component in WINDOW_COMPONENTS:
             yield from _find_slow_start(trial, [x for x in awaited if x in scenario.services])
         for name in awaited if delay.component in ("app.wait", "outside") else ():
             if spec := scenario.external.get(name):

@@ -44,6 +44,22 @@ def merge_into_attempt_latency(
     )
 
 
+def add_transfer_to_latency(run: RunState, attempt_id: AttemptId, last_skb: IntView) -> None:
+    """Add the time of a TCP message to an attempt, given the breakdown of its last skb.
+
+    Before that skb left, the sender waited for ACKs. This wait belongs to the network that takes
+    most of the round trip.
+    """
+    wait_component = LatencyComponent.QUEUE_TCP_WINDOW
+    if not run.attempts[attempt_id].skips_latency_breakdown and last_skb[LatencyComponent.OUTSIDE]:
+        total_ps = Ps(0)
+        for component in vector_range(COMPONENT_COUNT):
+            total_ps += last_skb[component]
+        if 2 * last_skb[LatencyComponent.OUTSIDE] > total_ps:
+            wait_component = LatencyComponent.QUEUE_OUTSIDE_WINDOW
+    merge_into_attempt_latency(run, attempt_id, last_skb, wait_component)
+
+
 @always_inline
 def merge_latency_breakdown(
     run: RunState,

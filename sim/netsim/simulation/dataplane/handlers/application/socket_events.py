@@ -22,6 +22,7 @@ from netsim.simulation.dataplane.handlers.application.connections import (
 )
 from netsim.simulation.dataplane.handlers.application.latency_breakdown import (
     add_elapsed_time_to_latency,
+    add_transfer_to_latency,
     merge_into_attempt_latency,
 )
 from netsim.simulation.dataplane.handlers.application.servers.workers import (
@@ -86,9 +87,7 @@ def handle_message(run: RunState, attempt_id: AttemptId, kind: int, skb_id: SkbI
         and has_server_exited(run, attempt_id)
     ):
         return
-    merge_into_attempt_latency(
-        run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_TCP_WINDOW
-    )
+    add_transfer_to_latency(run, attempt_id, run.skb_breakdowns[skb_id])
     if kind == MessageKind.REQUEST and conn.server_id == NULL_ROW_INDEX:
         push_operation(run, Event.receive_external_request(attempt_id))
     elif kind == MessageKind.REQUEST:

@@ -2,7 +2,7 @@
 
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX
-from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
+from netsim.results.records.latency_components import COMPONENT_COUNT
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.application.attempt import (
     get_client_thread_id,
@@ -21,7 +21,7 @@ from netsim.simulation.dataplane.handlers.application.clients.requests import (
 from netsim.simulation.dataplane.handlers.application.connections import MessageKind, write_message
 from netsim.simulation.dataplane.handlers.application.failure_notes import mark_attempt_finished
 from netsim.simulation.dataplane.handlers.application.latency_breakdown import (
-    merge_into_attempt_latency,
+    add_transfer_to_latency,
 )
 from netsim.simulation.dataplane.handlers.application.workloads.arrivals import (
     count_request_if_after_warmup,
@@ -219,12 +219,7 @@ def acknowledge_bulk_data(
         attempt_id = AttemptId(run.transfers[stream.transfers.head].owner_id)
         attempt = run.attempts[attempt_id]
         if not attempt.is_finished:
-            merge_into_attempt_latency(
-                run,
-                attempt_id,
-                run.request_breakdowns[attempt.request_id],
-                LatencyComponent.QUEUE_TCP_WINDOW,
-            )
+            add_transfer_to_latency(run, attempt_id, run.request_breakdowns[attempt.request_id])
             finish_bulk_flow(run, attempt_id, RequestOutcome.COMPLETED)
 
 
