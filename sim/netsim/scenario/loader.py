@@ -183,8 +183,8 @@ def parse_scenario(
     if stack is not None:
         scenario._assumptions = stack.assumptions
         scenario._guesses = list_guesses(scenario, stack.guesses)
-        findings += find_uncalled_upstreams(scenario, stack.upstreams)
-        rules, findings = [*stack.ignore_rules, *rules], [*stack.findings, *findings]
+        uncalled = find_uncalled_upstreams(scenario, stack.upstreams)
+        rules, findings = [*stack.ignore_rules, *rules], [*uncalled, *stack.findings, *findings]
     scenario._ignore_rules = tuple(rules)
     scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))
     factor = overrides.load

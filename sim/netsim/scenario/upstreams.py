@@ -37,4 +37,5 @@ def find_uncalled_upstreams(
                 if has_calls
                 else message("scenario.proxy_without_calls", proxy=proxy, services=names)
             )
-            yield make_finding("upstream-never-called", idle[0].location, detail)
+            fix = message("scenario.fix_upstreams", proxy=proxy)
+            yield make_finding("upstream-never-called", idle[0].location, detail, fix)

@@ -1,4 +1,4 @@
-"""Measures how much the max load rests on the assumption that pools keep their connections."""
+"""Measures how much the max load rests on assumed connection pools and an assumed load balancer."""
 
 from __future__ import annotations
 
@@ -8,23 +8,31 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import compute_demand
-from netsim.network.limits.alignment import list_hot_spots
+from netsim.network.flows import list_flows
+from netsim.network.limits.alignment import find_target_that_stays_aligned, list_hot_spots
+from netsim.network.model.entities import Model
 from netsim.results.schema.summary import RenewedConnections
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import CallSpec
 
 #: Balancing sets the max load if renewed connections raise it by this factor.
 MIN_GAIN = 1.25
+#: Aligned entry nodes each send one request in a row to a task, which can absorb a few.
+MIN_ALIGNED_NODES = 16
 
 
 def search_with_renewed_connections(
     runner: Runner, found: MaxLoad, load_rps: float
 ) -> RenewedConnections | None:
-    """Return the max load with renewed connections, if unnamed clients' hot spots limit it."""
+    """Return the max load with renewed connections, if unnamed clients' hot spots limit it.
+
+    If the assumed round robin of the load balancer causes a hot spot, that is replaced too.
+    """
     metrics, system = found.evidence[1.0].metrics, found.limiting_peak.system
     if not (metrics and found.factor.value):
         return None
     age_s = get_proposed("max_age_s")
-    policies = {
+    policies: dict[PathTuple, object] = {
         (*path, "connection"): call.connection.replace(max_age=age_s * PS_PER_S)
         for spot in list_hot_spots(metrics.model)
         if not spot.may_fade
@@ -32,6 +40,10 @@ def search_with_renewed_connections(
         if isinstance(call, CallSpec) and not (call.client or call.connection.is_channel)
         if call.connection.max_kept_connections and call.discovery is None
     }
+    callers = tuple(dict.fromkeys(str(path[1]) for path in policies))
+    at_limit = (found.lowest_failure and found.lowest_failure.metrics) or metrics
+    if is_aligned := _is_aligned_by_default(at_limit.model):
+        policies["outside", "load_balancer", "algorithm"] = "random"
     needed = MIN_GAIN * found.sustained
     if not policies or compute_demand(metrics.model).max_load_factor < needed:
         return None
@@ -41,5 +53,16 @@ def search_with_renewed_connections(
     renewed = LoadSearch(runner, peaks, rule, tolerance, may_be_coarse=True).run()
     if renewed.sustained < needed:
         return None
-    callers = tuple(dict.fromkeys(str(path[1]) for path in policies))
-    return RenewedConnections(callers=callers, max_age_s=age_s, rps=renewed.compute_rps(load_rps))
+    rps = renewed.compute_rps(load_rps)
+    return RenewedConnections(
+        callers=callers, max_age_s=age_s, has_random_entry=is_aligned, rps=rps
+    )
+
+
+def _is_aligned_by_default(model: Model) -> bool:
+    """Return whether an assumed load balancer makes many nodes choose the same task at a time."""
+    if "algorithm" in model.outside.load_balancer.model_fields_set:
+        return False
+    flows = [x for x in list_flows(model) if x.client.connection.kind == "new" and x.stops[2:]]
+    target = find_target_that_stays_aligned(model, flows)
+    return any(x.client.to == target and len(x.stops[1]) >= MIN_ALIGNED_NODES for x in flows)

@@ -270,7 +270,14 @@ class Summarizer:
         if renewed:
             rps, age_s = renewed.rps.value or renewed.rps.low, renewed.max_age_s
             notes.insert(
-                0, message("summary.assumed_client", callers=renewed.callers, age_s=age_s, rps=rps)
+                0,
+                message(
+                    "summary.assumed_client",
+                    callers=renewed.callers,
+                    age_s=age_s,
+                    has_random_entry=renewed.has_random_entry,
+                    rps=rps,
+                ),
             )
         range_rps, effects = estimate_capacity_range(runner, found, load_rps)
         update = {

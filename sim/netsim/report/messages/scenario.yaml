@@ -32,7 +32,7 @@ add_replica_set: >-
   primary first, and call db.
 call_replica_set: >-
   Call {{ replica_set }} once instead, unless the client really uses only this member.
-fix_shared_name: Give {{ owners | listed }} names of their own, and call the right one by its name.
+fix_shared_name: Give {{ owners | listed }} distinct names, and call the right one by its name.
 shared_name: >-
   {{ caller }} calls "{{ name }}", which resolves to {{ owners | listed }} on the network {{ network }}.
   {%- if owners | length > 1 %} Docker's DNS returns their addresses in random order, so each new
@@ -50,3 +50,4 @@ idle_upstreams: >-
 proxy_without_calls: >-
   {{ proxy }} is configured to forward to {{ services | listed(limit=4) }}, but has no "calls" in the scenario,
   so it answers every request itself.
+fix_upstreams: Add the missing calls to services.{{ proxy }}.calls, or a workload for their route.

@@ -44,6 +44,8 @@ MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 _SATURATED_TEXT = "the bottleneck is saturated, so requests queue up"
 _QUEUEING_TEXT = "requests queue up and latency keeps rising"
+# This note comes first, because it can change the max load severalfold.
+_ASSUMED_CLIENT_CODE = "summary.assumed_client"
 _METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
@@ -250,6 +252,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     and which workloads the request rates include.
     """
     summary, capacity = result.summary, result.summary.capacity
+    yield from (render(each) for each in summary.notes if each.code == _ASSUMED_CLIENT_CODE)
     reason = summary.overload_reason
     # Without faults, the tables of thresholds and workloads already show these two reasons.
     if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
@@ -287,7 +290,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     elif summary.load_rps and len(result.workload_metrics) > 1:
         names = _quote_all(summary.load_workloads)
         yield Detail(f"These loads count the requests of {names}. All rates scale together.")
-    for note in summary.notes:
+    for note in (each for each in summary.notes if each.code != _ASSUMED_CLIENT_CODE):
         is_detail = note.code in _METHOD_NOTE_CODES and not note.params.get("top_rps")
         yield Detail(render(note)) if is_detail else render(note)
 
@@ -312,6 +315,8 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
         return f'the backlog in the "{place.name}" queue keeps growing'
     if limit.code in ("implicit.saturated", "implicit.excess_demand", "overload.saturated"):
         return _SATURATED_TEXT
+    if limit.code == "implicit.saturated_in_some_runs":  # Its resource differs between trials.
+        return "a resource is saturated in some runs, depending on where the connections go"
     if limit.code == "implicit.piles_up":
         return _QUEUEING_TEXT
     return render(limit)

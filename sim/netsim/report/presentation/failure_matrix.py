@@ -422,7 +422,7 @@ def _describe_screening(row: FailureImpact) -> str:
 
 
 def _describe_imbalance(imbalance: Imbalance | None) -> str:
-    """Return a sentence on where a drain leaves the tasks, or "" if it is about as even as before."""
+    """Return a sentence on where a drain leaves the tasks, or "" if it changes little."""
     if imbalance is None:
         return ""
     clauses = []

@@ -173,6 +173,8 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     summary = result.summary
     if any(finding.code == FINDING_WILL_NOT_DEPLOY for finding in result.findings):
         yield "Docker would reject this stack file."
+    if any(each.kind == "upstreams" for each in result.thresholds):
+        yield "The figures leave out the services behind a proxy."
     for event in result.failovers:
         if event.outcome == "not_recovered":
             yield f"The swarm did not recover from {refer_to_event(result, event)}."

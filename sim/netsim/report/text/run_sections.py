@@ -102,7 +102,9 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
                         for row in assumptions
                     ],
                 ),
-                *_mention_hidden(len(view.assumptions) - len(assumptions)),
+                *_mention_hidden(
+                    len(view.assumptions) - len(assumptions), has_shown=bool(assumptions)
+                ),
                 *view.assumption_notes,
             ],
         ),
@@ -191,8 +193,8 @@ def _list_table(
     return [TextTable(header, rows, right, min_rows)] if rows else []
 
 
-def _mention_hidden(count: int) -> list[str]:
-    return [f"Use -v to see {count} more."] if count else []
+def _mention_hidden(count: int, *, has_shown: bool = True) -> list[str]:
+    return [f"Use -v to see {count} {'more' if has_shown else 'of them'}."] if count else []
 
 
 def _list_capacity_section_content(

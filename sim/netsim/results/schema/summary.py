@@ -83,8 +83,10 @@ class RenewedConnections(ResultModel):
     """The services and containers whose calls name no `client`."""
     max_age_s: RoundedFloat
     """The `connection.max_age` that they were given."""
+    has_random_entry: bool = False
+    """Whether the load balancer's assumed round robin was also replaced by a random choice."""
     rps: Estimate
-    """The maximum load with it."""
+    """The maximum load with these changes."""
 
 
 class Capacity(ResultModel):
