@@ -1,7 +1,7 @@
 # A media site on 2,160 containers: 123 nodes in six racks under two spines. Requests enter through
 # the routing mesh, cross an encrypted overlay, and call a payment provider through each node's NAT.
 # Swarm balances without regard to racks, so five of six calls cross a rack's uplinks. Those fill
-# long before any CPU does, and one spine alone cannot carry the load.
+# long before any CPU does, and one spine alone cannot sustain the load.
 netsim: 1
 name: datacenter
 nodes:

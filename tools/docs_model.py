@@ -203,7 +203,7 @@ SIMPLIFICATIONS = """\
 
 - All flows of a NIC share one transmit queue, of 1,000 skbs with `pfifo_fast`. On a real
   multi-queue NIC, a small request could overtake a bulk transfer.
-- The default `fq_codel` follows RFC 8290 without ECN, and tells flows apart inside any tunnel. It
+- The default `fq_codel` follows RFC 8290 without ECN, and separates flows inside any tunnel. It
   holds what the NIC has not taken yet. The NIC takes two skbs, or 100 us of data if that is more.
   The ACKs of requests bypass the flow queues. A UDP socket's send buffer has no limit. Unlike in
   Linux, TCP Small Queues then also limits the routed and bridged traffic of the node itself.

@@ -38,7 +38,7 @@ load: {users: {from: outside, to: "web:80", rate: 10/s}}
     ("text", "component", "cause", "changes"),
     [
         (WAN, "wire", "wan_latency", ["change.host_mode"]),
-        (IDLE, "queue:tcp_window", "slow_start", ["change.keep_window"]),
+        (IDLE, "queue:outside_window", "slow_start", ["change.keep_window"]),
         (EXTERNAL, "app.wait", "external", []),
     ],
     ids=["wan", "idle", "external"],
@@ -49,3 +49,20 @@ def test_largest_delay_is_named(text: str, component: str, cause: str, changes: 
     assert summary.slowdowns[0].params["component"] == component
     assert summary.capacity.cause.code == cause
     assert [each.title.code for each in summary.recommendations] == changes
+
+
+@pytest.mark.parametrize(
+    ("overrides", "component"),
+    [
+        ({}, "queue:outside_window"),
+        ({"outside.rtt": "100us", "fabric.latency": "10ms"}, "queue:tcp_window"),
+    ],
+)
+def test_slow_start_is_booked_to_the_slower_network(
+    overrides: dict[str, str], component: str
+) -> None:
+    result = netsim.run(loads(COMMON + IDLE, overrides=overrides), advice="none")
+
+    parts = result.workload_metrics["users"].attribution["p50"]
+    assert [name for name in parts if name.endswith("window")] == [component]
+    assert parts[component].value > 0.04  # At least two further round trips.

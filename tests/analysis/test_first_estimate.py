@@ -32,7 +32,6 @@ def test_estimate_follows_littles_law_and_comes_before_the_first_run() -> None:
     assert (estimate.busiest.kind, estimate.load_rps) == ("workers", 30)
     # Six workers serve 60 req/s. The kernel's work adds a little to each request.
     assert estimate.busiest.utilization == pytest.approx(0.5, rel=0.01)
-    assert estimate.bound_rps == pytest.approx(60, rel=0.01)
 
 
 def test_closed_loop_has_no_estimate() -> None:

@@ -79,3 +79,21 @@ def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
     (row,) = (x for x in result.summary.failure_matrix if (x.kind, x.target) == ("update", "api"))
     assert result.thresholds[0].value < 0.36 < plain.thresholds[0].value
     assert row.result == "misses_thresholds"
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("keys", ["", "algorithm: round-robin"])
+def test_only_an_assumed_load_balancer_gets_a_second_max_load(keys: str, tmp_path: Path) -> None:
+    """In strict turns, 24 nodes send 24 requests in a row to one task, which needs 480 ms."""
+    text = f"""netsim: 1
+duration: 10s
+nodes: {{m: {{role: manager}}, w: {{count: 23}}}}
+outside: {{load_balancer: {{{keys}}}}}
+services: {{web: {{replicas: 48, ports: ['80:80'], work: {{cpu: 20ms, threads: 1}}}}}}
+load: {{users: {{from: outside, to: 'web:80', rate: 200/s}}}}
+thresholds: [users.latency.p99 < 300ms]
+"""
+    result = netsim.run(load_scenario_text(text, tmp_path), advice="quick", failure_matrix=False)
+
+    renewed = result.summary.capacity.renewed
+    assert bool(renewed and renewed.has_random_entry) == (not keys)

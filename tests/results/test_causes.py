@@ -84,6 +84,20 @@ def test_timeouts_at_a_frozen_node_are_blamed_on_its_cpu(
     assert event.cause.message.code == "impact.frozen"
 
 
+def test_lost_zone_is_named_instead_of_its_nodes() -> None:
+    overrides = {
+        "nodes.back": "{count: 4, labels: {zone: [a, b]}}",
+        f"{DB}.replicas": 4,
+        f"{CALL}.connection": "new",
+        "services.web.work.workers": 500,
+        "faults": "[{at: 2s, crash: zone=a}]",
+    }
+
+    (event,) = run_chain(overrides).failovers
+
+    assert event.cause.message.params == {"node": "zone=a"}
+
+
 def test_causes_that_differ_only_by_node_are_merged() -> None:
     overload = {
         "nodes.back": "{count: 3, cores: 1}",

@@ -47,3 +47,7 @@ def test_ten_minutes_of_a_replayed_day_are_no_burst(tmp_path: Path) -> None:
 def test_load_option_sets_the_peak_of_the_total() -> None:
     text = describe("[[0s, 60/s], [30s, 5/s]]", "[[0s, 5/s], [30s, 50/s]]")
     assert loads(text, overrides=netsim.Overrides(load_rps=130)).overrides.load == 2
+
+
+def test_load_option_sets_the_lasting_rate_and_not_that_of_a_burst() -> None:
+    assert loads(describe(BURST), overrides=netsim.Overrides(load_rps=10)).overrides.load == 2

@@ -272,7 +272,7 @@ limit:
     fix: Cache or batch the calls, or ask the provider for a higher limit.
   gateway-idle:
     title: NAT gateway forgets idle connections
-    why: Neither end is told. The next request on such a connection is reset or hangs, and a late response is lost.
+    why: Neither end is notified. The next request on such a connection is reset or hangs, and a late response is lost.
     fix: Send TCP keepalives, or close idle connections, before the gateway's timeout.
   gateway-ports:
     title: NAT gateway runs out of ports

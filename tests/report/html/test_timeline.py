@@ -11,10 +11,32 @@ from tests.report.html.test_run_page import render
 from tests.report.simulated_results import simulate
 
 
-def test_errors_are_stacked_and_share_the_time_axis_with_the_phases() -> None:
-    cause = Cause(code=CauseCode.UNEXPLAINED, where="users", message=message("impact.unexplained"))
+def make_cause(share: float) -> Cause:
+    text = message("impact.unexplained")
+    return Cause(code=CauseCode.UNEXPLAINED, where="users", message=text, share=share)
+
+
+def test_small_causes_and_phases_are_folded_and_lanes_have_distinct_labels() -> None:
+    shares = (0.992, 0.004, 0.004)
     event = ExplainedEvent(
-        causes=(cause, cause),
+        causes=tuple(map(make_cause, shares)),
+        errors_by_cause=ErrorsByCause(step_s=50, failed_per_s=tuple((x,) for x in shares)),
+        phases=(
+            Phase(kind="detection", setting=None, start_s=0, end_s=20),
+            Phase(kind="detection", setting="swarm.dispatcher_heartbeat", start_s=20, end_s=50),
+            Phase(kind="start", setting=None, start_s=50, end_s=50.2),
+        ),
+    )
+
+    _, _, areas, (gossip, heartbeats) = lay_out_timeline(event)
+
+    assert [area.share for area in areas] == [0.992, 0.008]
+    assert gossip.label != heartbeats.label
+
+
+def test_errors_are_stacked_and_share_the_time_axis_with_the_phases() -> None:
+    event = ExplainedEvent(
+        causes=(make_cause(0.7), make_cause(0.3)),
         errors_by_cause=ErrorsByCause(step_s=10, failed_per_s=((5.5, 5.5, 0), (0, 4.5, 0))),
         phases=(Phase(kind="image_pull", setting=None, start_s=10, end_s=20),),
     )

@@ -48,7 +48,8 @@ def render_import(
     if verbose or imported.is_standalone or not problems:
         findings = render_findings(problems, {})
     else:
-        findings = f"  {format_count(len(problems), 'finding')}; see {program} check {quote_arguments(file)}"
+        command = f"{program} check {quote_arguments(file)}"
+        findings = f"  {format_count(len(problems), 'finding')}; see {command}"
     services = format_count(len(imported.stack.services), "service")
     count = format_count(len(imported.assumptions), "assumed input")
     return format_command_output(

@@ -4,5 +4,5 @@
 looks up the metric of each threshold, and `verdict` compares its confidence interval with the
 limit. `baseline` handles limits that are relative to an earlier result, and `missed_milestones`
 recovery steps that never happened. `implicit` adds the thresholds that apply without being listed,
-including those of `accounts`, `saturation` and `recovery`.
+including those of `accounts`, `saturation`, `collisions` and `recovery`.
 """

@@ -23,18 +23,19 @@ from netsim.scenario.open_load import split_endpoints_by_load
 MIN_COLLISION_CHANCE = 0.05
 
 
-def find_likely_collision(connections: int, tasks: int) -> tuple[int, float]:
-    """Return the most connections that some task may well get, and a lower bound on that chance.
+def list_likely_collisions(connections: int, tasks: int) -> dict[int, float]:
+    """Return, by number of connections, a lower bound on the chance that some task gets as many.
 
     The counts are binomial and negatively associated (Dubhashi and Ranjan, 1998), so treating them
     as independent understates the chance.
     """
     from scipy.special import bdtr
 
-    count, chance = 1, 1.0
-    while (of_more := 1 - bdtr(count, connections, 1 / tasks) ** tasks) >= MIN_COLLISION_CHANCE:
-        count, chance = count + 1, float(of_more)
-    return count, chance
+    chances, count = {}, 2
+    while (chance := 1 - bdtr(count - 1, connections, 1 / tasks) ** tasks) >= MIN_COLLISION_CHANCE:
+        chances[count] = float(chance)
+        count += 1
+    return chances
 
 
 def judge_collisions(metrics: RunMetrics) -> Iterator[ThresholdResult]:
@@ -48,18 +49,21 @@ def judge_collisions(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     for flow in (each for each in flows if _keeps_random_tasks(model, each)):
         tasks, connections = flow.stops[-1], len(flow.stops[0]) * flow.client.connection.size
         service, rps = model.tasks[tasks[0]].endpoint, flow.compute_rps(rates)
-        count, chance = find_likely_collision(connections, len(tasks))
-        if not (rps and count > 1 and service in open_endpoints - elastic):
+        chances = list_likely_collisions(connections, len(tasks))
+        if not (rps and chances and service in open_endpoints - elastic):
             continue
         share = rps / sum(x.compute_rps(rates) for x in flows if tasks[0] in x.stops[-1])
         for kind in ("workers", "threads", "cpu_limit"):
             names = [name for task in tasks if (name := f"{task}/{kind}") in resources]
             total = sum(map(resources.get_utilization, names))
             # The other callers are taken to spread their requests evenly.
-            utilization = total * (share * count / connections + (1 - share) / len(tasks))
+            loads = {
+                n: total * (share * n / connections + (1 - share) / len(tasks)) for n in chances
+            }
+            count = next((n for n in loads if loads[n] >= SATURATED_UTILIZATION), 0)
             reason = message(
                 "implicit.may_collide",
-                chance=chance,
+                chance=chances.get(count),
                 count=count,
                 connections=connections,
                 caller=flow.source,
@@ -69,9 +73,9 @@ def judge_collisions(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                 "capacity",
                 "capacity",
                 message("implicit.capacity"),
-                reason if utilization >= SATURATED_UTILIZATION else None,
+                reason if count else None,
                 "inconclusive",
-                margin=compute_margin(utilization, "<", SATURATED_UTILIZATION),
+                margin=compute_margin(max(loads.values()), "<", SATURATED_UTILIZATION),
                 place=Place("service", service),
                 resource=max(names, key=resources.get_utilization, default=None),
             )

@@ -129,7 +129,7 @@ class BondSpec(SchemaModel):
     ] = Field(
         default="layer2",
         description="What `balance` hashes. By default, all traffic to one node takes one link, "
-        "and so does all traffic to external hosts. `layer3+4` tells connections apart unless they "
+        "and so does all traffic to external hosts. `layer3+4` separates connections unless they "
         "are in ESP or a VPN, and `encap3+4` always does. The switch hashes like `layer3+4`.",
     )
     miimon: PositiveDurationPs = Field(

@@ -1,0 +1,76 @@
+"""Reports leave out what is uncertain, repeated or too small to change a decision."""
+
+from __future__ import annotations
+
+import pytest
+
+from netsim.analysis.check import check
+from netsim.analysis.loading import loads
+from netsim.report.html.network_layers import sum_latency_by_network_layer
+from netsim.report.presentation import build_run_view
+from netsim.report.text.check import render_check
+from tests.report.text.sample_results import (
+    estimate,
+    make_capacity,
+    make_matrix_row,
+    make_result,
+    make_threshold,
+)
+
+RACKS = """netsim: 1
+nodes: {node: {count: 9, role: manager, nic: {rate: 10Gbit}, labels: {rack: [a, b, c]}}}
+fabric: {leaf_spine: {spines: 2, uplink: 1Gbit}}
+"""
+
+
+@pytest.mark.parametrize(
+    ("factor", "status", "is_shown"),
+    [(1.33, "pass", True), (1.03, "pass", False), (1.33, "fail", False)],
+)
+def test_headroom_needs_a_pass_and_an_interval_above_the_load(
+    factor: float, status: str, *, is_shown: bool
+) -> None:
+    thresholds = [make_threshold("users.failed < 1", status, 1)]
+    result = make_result({"capacity": make_capacity(factor)}, thresholds=thresholds)
+
+    assert ("3%" in build_run_view(result).max_load.detail) == is_shown
+
+
+def test_row_without_requests_has_no_figure() -> None:
+    row = make_matrix_row("worker-1", 0, 0, outcome="degraded", has_few_requests=True)
+
+    (shown,) = build_run_view(make_result({"failure_matrix": [row]})).matrix.rows
+
+    assert shown.failed_requests.value == "-"
+
+
+@pytest.mark.parametrize(("after", "is_shown"), [(0.44, False), (0.6, True)])
+def test_only_a_clear_imbalance_after_drains_is_shown(after: float, *, is_shown: bool) -> None:
+    imbalance = {
+        "emptied_nodes": ["worker-9"],
+        "max_tasks_before": 15,
+        "max_tasks_after": 16,
+        "busiest_node": "worker-1",
+        "utilization_before": 0.43,
+        "utilization_after": after,
+    }
+    row = make_matrix_row("all", 0, 0, kind="drain", imbalance=imbalance)
+
+    (shown,) = build_run_view(make_result({"failure_matrix": [row]})).matrix.rows
+
+    assert bool(shown.other_effects) == is_shown
+
+
+def test_negligible_layer_and_outside_network_are_no_layers_of_the_swarm() -> None:
+    times_s = {"vxlan.encap": 1e-4, "dns.query": 1e-9, "queue:outside_window": 0.08}
+
+    layers = sum_latency_by_network_layer({name: estimate(x) for name, x in times_s.items()})
+
+    assert layers == {"VXLAN": 1e-4}
+
+
+@pytest.mark.parametrize(("verbose", "count"), [(False, 1), (True, 3)])
+def test_check_warns_once_for_all_racks(count: int, *, verbose: bool) -> None:
+    text = render_check(check(loads(RACKS)), "racks.yaml", verbose=verbose)
+
+    assert text.count("[oversubscription]") == count
