@@ -110,7 +110,7 @@ def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) 
     if summary.is_load_assumed:
         return ""
     if factor > 1 and list_failed_without_events(result):
-        return "not counting the failed threshold"
+        return "apart from the FAIL"
     if not math.isclose(capacity.rps.value or 0.0, factor * load_rps, rel_tol=0.1):
         # The request rate of closed-loop users is not proportional to their number.
         return f"reached with {format_number(factor, 2)} times as many users"
