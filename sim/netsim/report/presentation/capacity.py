@@ -28,7 +28,7 @@ from netsim.report.presentation.phrases import (
     join_range,
     to_sentence,
 )
-from netsim.report.presentation.verdict import list_failed_without_events
+from netsim.report.presentation.verdict import format_threshold, list_failed_without_events
 from netsim.report.presentation.view import AssumptionRow, Detail, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
@@ -107,10 +107,8 @@ def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) 
     summary, factor = result.summary, capacity.factor.value or 0.0
     if summary.failing_workloads:
         return f"without {_quote_all(summary.failing_workloads)}"
-    if summary.is_load_assumed:
+    if summary.is_load_assumed or (factor > 1 and list_failed_without_events(result)):
         return ""
-    if factor > 1 and list_failed_without_events(result):
-        return "apart from the FAIL"
     if not math.isclose(capacity.rps.value or 0.0, factor * load_rps, rel_tol=0.1):
         # The request rate of closed-loop users is not proportional to their number.
         return f"reached with {format_number(factor, 2)} times as many users"
@@ -262,6 +260,9 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     if failures := describe_failures_without_event(result):
         yield failures
     if capacity is not None:
+        if (capacity.factor.value or 0) > 1 and (failed := list_failed_without_events(result)):
+            names = _quote_all([*map(format_threshold, failed)])
+            yield f"The max load does not account for the failure of {names}."
         if capacity.cause and capacity.cause.message.code == "bottleneck.together":
             yield "The bottlenecks appear at about the same load, so you need to fix each of them."
         if capacity.factor.value and (effect := _describe_excess_load(capacity)):
@@ -313,10 +314,10 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     # These messages repeat the bottleneck, or have a growth rate that is valid for only one trial.
     if limit.code == "implicit.piles_up" and place and place.kind == "queue":
         return f'the backlog in the "{place.name}" queue keeps growing'
-    if limit.code in ("implicit.saturated", "implicit.excess_demand", "overload.saturated"):
+    if limit.code.startswith(
+        ("implicit.saturated", "implicit.excess_demand", "overload.saturated")
+    ):
         return _SATURATED_TEXT
-    if limit.code == "implicit.saturated_in_some_runs":  # Its resource differs between trials.
-        return "a resource is saturated in some runs, depending on where the connections go"
     if limit.code == "implicit.piles_up":
         return _QUEUEING_TEXT
     return render(limit)

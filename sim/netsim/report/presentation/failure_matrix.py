@@ -272,6 +272,8 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         for index, row in enumerate(summary.failure_matrix)
         if id(row) in shown or index in addressed
     ]
+    # A possible overload is worse than any number of errors that are known to end.
+    listed.sort(key=lambda row: describe_outcome(row)[1] not in ("bad", "warning"))
     # A short table must show figures, unless a row without any is an outage.
     listed.sort(key=lambda row: row.method == "screened" and not row.is_ongoing)
     leaders = [row.equivalent[0] for row in listed if row.target == LEADER_TARGET]
@@ -306,7 +308,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         for row in recovered
         if row.kind != "drain" and row.method != "screened" and row.services and not row.thresholds
     ]
-    if unjudged and result.thresholds:
+    if unjudged and result.thresholds and summary.load_status not in ("overloaded", "failing"):
         names = join_with_conjunction(
             dict.fromkeys(map(_name_target, unjudged)), limit=MAX_SKIPPED_CASES_NAMED
         )
@@ -445,6 +447,8 @@ def _describe_cause(row: FailureImpact) -> str:
     if row.cause is None:
         return ""
     text = describe_causes(row)
+    if row.cause.message.code == "impact.degraded_external" and text == render(row.cause.message):
+        return ""  # It would only repeat the event.
     if row.kind == "update" and row.outcome == "not_recovered" and not row.errors_by_cause:
         needs_room = row.cause.code == "no_suitable_node"
         reason = " With start-first, a new task must start before an old one stops." * needs_room
@@ -472,11 +476,13 @@ def _describe_row(
     outcome, tone = describe_outcome(row)
     if row.method == "screened" and row.outcome != "not_simulated":
         outcome += " (screened)"
+    is_in_label = row.kind == "spine" or (
+        row.kind == "zone" and len(row.equivalent) < MAX_NODES_NAMED
+    )
+    others = () if is_in_label else row.equivalent[row.target == LEADER_TARGET :]
     return FailureMatrixRow(
         label=_label_row(result, row, leaders),
-        equivalent=join_with_conjunction(
-            row.equivalent[row.target == LEADER_TARGET :], limit=MAX_EQUIVALENT_NODES_NAMED
-        ),
+        equivalent=join_with_conjunction(others, limit=MAX_EQUIVALENT_NODES_NAMED),
         errors_for=_format_impact(row, row.errors_for_s, " s"),
         failed_requests=_format_impact(row, row.failed, ""),
         result=outcome,
@@ -520,6 +526,8 @@ def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> 
     """
     if not has_client_figures(row):
         return ImpactFigure("-", "")
+    if unit and not estimate.value and (row.failed.value or 0) > MAX_NEGLIGIBLE_FAILURES:
+        return ImpactFigure("sporadic", "(under 1% fail)")
     value, low, high = (
         format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)
         for number in (estimate.value, estimate.low, estimate.high)

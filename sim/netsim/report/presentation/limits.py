@@ -7,7 +7,7 @@ from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.results.schema.summary import Capacity, ResourceLimit
 
-#: A limit at more than this multiple of the first one decides nothing.
+#: A limit at more than this multiple of both the first one and the current load decides nothing.
 MAX_LIMIT_RATIO = 10
 _NOUN_BY_NODE_RESOURCE = {
     "cpu": "CPU",
@@ -46,7 +46,7 @@ def describe_next_limit(capacity: Capacity | None) -> str:
         != (cause.code, cause.where)
         and resource_label(each.resource) != cause.message
         and all(each.resource != part.resource for part in capacity.bottlenecks)
-        and 1 <= each.factor / capacity.factor.value <= MAX_LIMIT_RATIO
+        and capacity.factor.value <= each.factor <= MAX_LIMIT_RATIO * max(1, capacity.factor.value)
     )
     limit = next(others, None)
     return (
