@@ -215,7 +215,7 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         format_mean_count(event.failed_requests) if result.workload_metrics else MISSING_VALUE_TEXT,
         add_longest_phase(
             f"After {refer_to_event(result, event)}, {describe_causes(event)}.",
-            None if event.outcome == "not_recovered" else event.longest_phase,
+            None if event.outcome == "not_recovered" else event,
         )
         if event.cause
         else "",

@@ -486,9 +486,7 @@ def _describe_row(
         errors_for=_format_impact(row, row.errors_for_s, " s"),
         failed_requests=_format_impact(row, row.failed, ""),
         result=outcome,
-        cause=add_longest_phase(
-            _describe_cause(row), None if row.is_ongoing else row.longest_phase
-        ),
+        cause=add_longest_phase(_describe_cause(row), None if row.is_ongoing else row),
         tone=tone,
         impact=row,
         reproduction=_describe_reproduction(result, row),

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from netsim.report.presentation.phrases import format_seconds
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING
-from netsim.results.schema.phases import LongestPhase, PhaseKind
+from netsim.results.schema.causes import ExplainedEvent
+from netsim.results.schema.phases import PhaseKind
 
 PHASE_LABELS: dict[PhaseKind, str] = {
     "fault": "active fault",
@@ -31,13 +32,15 @@ DETECTOR_BY_SETTING = {
 MIN_NAMED_PHASE_S = 0.5
 
 
-def add_longest_phase(sentence: str, phase: LongestPhase | None) -> str:
+def add_longest_phase(sentence: str, event: ExplainedEvent | None) -> str:
     """Follow the sentence on an event's cause with its longest phase, if that explains anything."""
-    if not (sentence and phase and phase.duration_s >= MIN_NAMED_PHASE_S):
+    phase = event.longest_phase if event else None
+    if not (sentence and event and phase and phase.duration_s >= MIN_NAMED_PHASE_S):
         return sentence
     if phase.kind in ("fault", "backlog", "unrecovered", "other"):  # The cause says more.
         return sentence
-    setting = f" ({phase.setting})" if phase.setting else ""
+    is_mixed = any(x.kind == phase.kind and x.setting != phase.setting for x in event.phases)
+    setting = f" ({'mostly ' * is_mixed}{phase.setting})" if phase.setting else ""
     setting += "; pulling it in advance avoids that" * (phase.kind == "image_pull")
     return (
         f"{sentence.removesuffix('.')}. The outage covered "
