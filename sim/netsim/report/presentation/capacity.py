@@ -28,7 +28,7 @@ from netsim.report.presentation.phrases import (
     join_range,
     to_sentence,
 )
-from netsim.report.presentation.verdict import format_threshold, list_failed_without_events
+from netsim.report.presentation.verdict import list_failed_without_events
 from netsim.report.presentation.view import AssumptionRow, Detail, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
@@ -260,9 +260,6 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     if failures := describe_failures_without_event(result):
         yield failures
     if capacity is not None:
-        if (capacity.factor.value or 0) > 1 and (failed := list_failed_without_events(result)):
-            names = _quote_all([*map(format_threshold, failed)])
-            yield f"The max load does not account for the failure of {names}."
         if capacity.cause and capacity.cause.message.code == "bottleneck.together":
             yield "The bottlenecks appear at about the same load, so you need to fix each of them."
         if capacity.factor.value and (effect := _describe_excess_load(capacity)):

@@ -144,10 +144,10 @@ def describe_verdict(result: ResultData) -> Verdict:
     counts = Counter(threshold.status for threshold in result.thresholds)
     total = format_count(len(result.thresholds), "threshold")
     problem = next(_iter_run_problem_sentences(result), None)
-    # After a FAIL, an event of the matrix would be mistaken for its reason.
-    warning = problem or (
-        None if list_failed_without_events(result) else describe_worst_case(result)
-    )
+    warning, capacity = problem or describe_worst_case(result), result.summary.capacity
+    if list_failed_without_events(result) and not problem:  # The worst case is not the reason.
+        has_room = capacity and (capacity.factor.value or 0) > 1
+        warning = "The max load does not account for that." if has_room else None
     if result.status == "fail":
         sentence = f"{counts['fail']} of {total} failed."
         return Verdict("FAIL", f"{sentence} {warning}" if warning else sentence, "bad")
