@@ -114,9 +114,9 @@ def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) 
         return f"reached with {format_number(factor, 2)} times as many users"
     if round(factor, 2) == 1:
         return "no headroom"
-    for each in filter(None, (summary.range_per_s, capacity.rps)):
-        if (each.low or 0) <= load_rps < (each.high or 0):
-            return "no certain headroom" if factor > 1 else "probably below the current load"
+    ranges = (summary.range_per_s, capacity.rps)
+    if any(each and (each.low or 0) <= load_rps < (each.high or 0) for each in ranges):
+        return "no certain headroom" if factor > 1 else "probably below the current load"
     if factor < 1:
         return f"only {format_percent(factor, 2)} of the current load"
     if factor < 2:
