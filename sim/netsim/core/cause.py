@@ -19,6 +19,7 @@ class CauseCode(StrEnum):
     THREADS = auto()
     MEMORY = auto()
     LINK = auto()
+    BUFFER = auto()
     BURST_CREDIT = auto()
     RECEIVE_QUEUE = auto()
     OPEN_FILES = auto()

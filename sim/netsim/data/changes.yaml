@@ -1,167 +1,389 @@
-# The changes that netsim can recommend, by the code of the message that describes each one.
+# What netsim can do about each cause. `run`, `fix` and `plan` all read this table.
+# Each change is simulated before it is shown, so a poor entry costs time, but gives no wrong answer.
+
+# The remedies for each cause, the most promising first. Among the remedies for all causes of a
+# problem, settings are tried first, then resources, workarounds, changes to clients and hardware.
+# NAME is a function in analysis/advice/remedies, or else the row change.NAME with a `scope` below.
+remedies:
+  # Resources and limits
+  cpu: &cpu [add_cpu_limit, reuse_connections, server_keepalive, rarer_checks, remove_constraints, to_workers,
+    no_spread, balancer_algorithm, entry_nodes, offloads, usual_mtu, kernel_vpn, cores, scale_out, machine]
+  cpu_credits: *cpu
+  cpu_limit: [reuse_connections, server_keepalive, rarer_checks, replicas, cpu_limit]
+  threads: [reuse_connections, server_keepalive, replicas, processes]
+  workers: [reuse_connections, workers, replicas]
+  memory: [stop_first, memory_limit, nodes]
+  backlog: [backlog, prefetch]
+  open_files: [connections, smaller_pools]
+  connections: [connections, smaller_pools, quota]
+  client_pool: [pool]
+  rate_limit: [call_limit, no_retries, quota]
+  concurrency_limit: [hold_per_request, call_limit]
+  queue_full: [queue_size, prefetch]
+  health_check: [tolerant_check]
+  timeout: [longer_connect_timeout, keep_alive, timeout]
+  external: [longer_connect_timeout, keep_alive, dns_cache, timeout, parallel_calls]
+  retry_storm: [no_retries]
+  # Some tasks of a service get far more requests than others. It precedes the cause that it explains.
+  imbalance: [usual_scheduler, any_address, balancer_algorithm, round_robin, max_age, random_tasks,
+    least_connections, resolve_again]
+
+  # The network
+  link: [balancer_algorithm, bond_hash, host_mode, entry_nodes, remove_constraints, same_site, usual_mtu,
+    fair_queueing, spines, packet_rate, nic_rate, edge_nodes, fabric_rate]
+  buffer: [receive_buffer, switch_buffers]
+  burst_credit: [balancer_algorithm, host_mode, entry_nodes, baseline]
+  receive_queue: [receive_buffer, ring, rx_queues, offloads]
+  conntrack: [keep_alive, server_keepalive]
+  ports: [port_range, keep_alive, server_keepalive, reuse_time_wait]
+  port_reuse: [keep_alive]
+  gateway_ports: [keep_alive, gateway_ports]
+  gateway_timeout: [tcp_keepalive]
+  ipvs_timeout: [tcp_keepalive]
+  connection_reset: [server_keepalive, tcp_keepalive, idle, detect_close, longer_user_timeout, call_retries]
+  mtu: [mtu, physical_mtu]
+  dns: [keep_alive, dns_cache]
+  blocked: [unblock, open_firewall]
+  engine_defect: [unblock]
+  wan_latency: [same_site, host_mode, entry_nodes, keep_alive, server_keepalive, parallel_calls]
+  slow_start: [keep_window, keep_alive, server_keepalive]
+  # A latency that consists of handshakes, or of calls that wait for each other.
+  round_trips: [keep_alive, server_keepalive, dns_cache, parallel_calls]
+  link_down: [convergence, link_monitoring, balancer_check, faster_balancer_check, faster_active_check,
+    active_check, proxy_retries, call_retries, retries, spines]
+  partition: [faster_active_check, active_check, proxy_retries, call_retries, retries]
+  packet_loss: [passive_check, proxy_retries, call_retries, timeout, retries]
+
+  # Missing tasks and nodes
+  no_majority: [managers]
+  no_suitable_node: [stop_first, remove_constraints, replicas_per_node, cpu_reservation, memory_reservation,
+    standby, nodes]
+  port_taken: [stop_first, routing_mesh]
+  no_address: [subnet]
+  unhealthy: [start_period, tolerant_check]
+  exit_code: [restart_policy, rollback]
+  restart_policy: [restart_policy]
+  # A threshold on the time to recover is missed, or the recovery outlasts the run.
+  slow_recovery: [usual_heartbeat, usual_restart_delay, usual_grace_period, update_delay, start_interval,
+    faster_balancer_check, faster_vrrp, heartbeat]
+
+  # Requests that fail during an event
+  not_ready: [enable_healthcheck, healthcheck]
+  single_replica: [start_first, one_at_a_time, usual_heartbeat, usual_restart_delay, spread, first_replica,
+    second_replica, remove_constraints]
+  task_stopped: [detect_close, serve_after_sigterm, graceful_shutdown, one_at_a_time, faster_balancer_check,
+    proxy_retries, call_retries, retries]
+  grace_period: [grace_period]
+  undetected_node: [balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, usual_heartbeat,
+    usual_polling, faster_active_check, active_check, proxy_retries, entry_nodes, call_retries, retries]
+  stale_backends: [proxy_vip, serve_after_sigterm, resolve_again, any_address, poll_faster, faster_active_check,
+    active_check, proxy_retries]
+  dead_connection: [close_on_timeout, client_options, call_timeouts, follow_primary, no_retries, call_retries, nodes]
+  no_backend: [first_replica, lenient_active_check, lenient_passive_check, start_first, one_at_a_time, routing_mesh,
+    call_retries]
+  reconnect_backoff: [shorter_backoff]
+  degraded_task: [faster_active_check, active_check, passive_check, least_connections, call_retries, retries]
+  dockerd: [balancer_check, faster_balancer_check, dns_cache, retries]
+  unreachable: [balancer_check, routing_mesh]
+  overload: &overload [start_first, one_at_a_time, no_retries, usual_heartbeat, usual_restart_delay, spread,
+    spare_replicas, cpu_limit, workers, spines, nodes]
+  threshold: *overload
+  low_throughput: *overload
+  # It also precedes the cause of requests that wait for a busy resource during an event.
+  unserved: [start_first, one_at_a_time, call_timeouts, no_retries, spare_replicas, nodes]
+  # Only for an update that must lose nothing: any such update, and that of a service with one task.
+  update: [start_first, one_at_a_time]
+  restart: [retry_until_restarted]
+
+  # The setting behind the longest phase of an outage
+  healthcheck.interval: [start_interval, check_interval]
+  healthcheck.start_interval: [start_interval]
+  restart_policy.delay: [restart_delay]
+  stop_grace_period: [earlier_kill]
+  swarm.dispatcher_heartbeat: [heartbeat]
+
+  # Replica sets, jobs and sessions
+  failover: [faster_failover, follow_primary]
+  jobs_lost: [job_delivery]
+  slow_redelivery: [job_delivery]
+  dead_sessions: [pings]
+  sessions_closed: [keep_reconnecting]
+  reconnect_storm: [reconnect_jitter]
+
+# What a report says about a cause that has no remedy, or none that is safe and helps.
+reasons:
+  single_replica: no_change.one_task
+  no_suitable_node: no_change.pinned
+  external: no_change.external
+  degraded_task: no_change.degraded
+  no_image: no_change.no_image
+  rejoin_failed: no_change.by_hand
+  stays_exited: no_change.by_hand
+  stale_endpoints: no_change.by_hand
+  old_address: no_change.by_hand
+  permanent_fault: no_change.permanent_fault
+  run_ended: no_change.run_ended
+  member_lost: no_change.members
+  no_primary: no_change.members
+  stalled_consumer: no_change.stalled_consumer
+  sessions_down: no_change.sessions_down
+  unexplained: no_change.unexplained
+
+# The causes that can be behind a large component of a latency that misses its threshold.
+delays:
+  wire: [wan_latency, round_trips]
+  outside: [external, round_trips]
+  app.wait: [external, round_trips]
+  app.work: [round_trips]
+  tls.handshake: [round_trips]
+  nic.tx: [link]
+  switch: [link]
+  retry: [timeout, connection_reset]
+  syn.retry: [backlog, buffer, gateway_ports, round_trips]
+  dns.retry: [dns]
+  dns.query: [dns]
+  dns.answer: [dns]
+  queue:cpu: [cpu_limit, cpu]
+  queue:threads: [threads]
+  queue:workers: [workers]
+  queue:connection: [client_pool]
+  queue:nic_tx: [link]
+  queue:nic_rx: [receive_queue]
+  queue:switch: [link]
+  queue:tcp_window: [buffer, slow_start, link]
+  queue:other: [rate_limit, concurrency_limit]
+
+# The changes, by the code of the message that describes each one.
 #
-#   cost:         free (a setting), resources (more of the existing nodes is used) or hardware.
-#                 Cheaper changes are tried first, and otherwise those that come first here.
-#                 Changes to the clients come after all that need no hardware.
-#   causes:       The causes of failed requests, during or after an event, that it addresses.
-#   bottlenecks:  The limits on the load that it raises. The bottleneck decides its size.
-#                 A change with neither key is an alternative to one of its neighbors.
-#   side_effects: The codes of messages that are shown with it. They get its parameters.
-#   manual:       What must be changed by hand, if no stack file or scenario can do it:
-#                 application, clients, hosts or data.
-#
-# The cause `unserved` also stands for the causes of requests that wait for a busy resource, and
-# `undetected_node` for those of a node that is cut off. `restart` is the update of a service that
-# must not have a second task. `update` is any update that fails requests: while tasks are missing,
-# the others build queues, whose loss has other causes. Only `netsim fix` looks for remedies for these.
+#   cost:          free (a setting, the default), resources (more of the nodes is used) or hardware.
+#   side_effects:  The codes of messages that are shown with it. They get its parameters.
+#   manual:        What must be changed by hand, if no stack file or scenario can do it:
+#                  application, clients, hosts or data.
+#   is_workaround: It hides the cause instead of removing it, or needs new application code.
+changes:
+  # Never recommended: the alternative to a guess, with which `netsim fix` repeats a goal
+  change.assume: {manual: application}
 
-# Never recommended: the alternative to a guess, with which `netsim fix` repeats a goal
-change.assume: {cost: free, manual: application}
+  # The longest phase of an outage
+  change.start_interval: {side_effects: [change.needs_engine_25]}
+  change.check_interval: {}
+  change.restart_delay: {}
+  change.earlier_kill: {side_effects: [change.ignores_sigterm]}
+  change.heartbeat: {side_effects: [change.false_node_failures], manual: hosts}
 
-# The longest phase of an outage. Their cause is the setting that it names.
-change.start_interval:
-  cost: free
-  causes: [healthcheck.interval, healthcheck.start_interval]
-  side_effects: [change.needs_engine_25]
-change.check_interval: {cost: free, causes: [healthcheck.interval]}
-change.restart_delay: {cost: free, causes: [restart_policy.delay]}
-change.earlier_kill: {cost: free, causes: [stop_grace_period], side_effects: [change.ignores_sigterm]}
-change.heartbeat:
-  {cost: free, causes: [swarm.dispatcher_heartbeat], side_effects: [change.false_node_failures], manual: hosts}
+  # Updates and shutdown
+  change.proxy_vip: {side_effects: [change.vip_per_connection]}
+  change.start_first: {side_effects: [change.two_at_once]}
+  change.stop_first: {}
+  change.one_at_a_time: {side_effects: [change.slower_update]}
+  change.healthcheck: {side_effects: [change.healthcheck_test]}
+  change.start_period: {}
+  change.tolerant_check: {side_effects: [change.slower_detection]}
+  change.grace_period: {side_effects: [change.slower_update]}
+  change.serve_after_sigterm: {side_effects: [change.delay_sigterm], manual: application}
+  change.graceful_shutdown: {manual: application}
 
-# Updates and shutdown
-change.proxy_vip: {cost: free, causes: [stale_backends], side_effects: [change.vip_per_connection]}
-change.start_first:
-  cost: free
-  causes: [single_replica, overload, unserved, update]
-  side_effects: [change.two_at_once]
-change.stop_first: {cost: free, causes: [no_suitable_node, port_taken, memory]}
-change.one_at_a_time:
-  cost: free
-  causes: [single_replica, overload, unserved, update]
-  side_effects: [change.slower_update]
-change.healthcheck: {cost: free, causes: [not_ready], side_effects: [change.healthcheck_test]}
-change.start_period: {cost: free, causes: [unhealthy]}
-change.tolerant_check:
-  cost: free
-  causes: [health_check]
-  bottlenecks: [health_check]
-  side_effects: [change.slower_detection]
-change.grace_period: {cost: free, causes: [grace_period], side_effects: [change.slower_update]}
-change.serve_after_sigterm:
-  cost: free
-  causes: [task_stopped, stale_backends]
-  side_effects: [change.delay_sigterm]
-  manual: application
-change.graceful_shutdown: {cost: free, causes: [task_stopped], manual: application}
+  # Networks
+  change.host_mode: {side_effects: [change.host_mode_needs_task]}
+  change.routing_mesh: {}
+  change.entry_nodes: {manual: hosts}
+  change.offloads: {manual: hosts}
+  change.dnsrr: {}
+  change.mtu: {side_effects: [change.recreate_network]}
+  change.subnet: {side_effects: [change.recreate_network]}
+  change.gateway_mode: {}
+  change.open_firewall: {manual: hosts}
+  change.vpn_endpoints: {manual: hosts}
+  change.enable_ipvs: {manual: hosts}
+  change.no_checksum_offload: {manual: hosts}
+  change.rx_queues: {manual: hosts}
+  docker_release.same_release: {manual: hosts}
 
-# Networks
-change.host_mode: {cost: free, bottlenecks: [link, wan_latency], side_effects: [change.host_mode_needs_task]}
-change.keep_window: {cost: free, bottlenecks: [slow_start]}
-change.dnsrr: {cost: free, bottlenecks: [blocked]}
-change.mtu: {cost: free, bottlenecks: [mtu], side_effects: [change.recreate_network]}
-change.subnet: {cost: free, causes: [no_address], side_effects: [change.recreate_network]}
-change.gateway_mode: {cost: free, bottlenecks: [blocked]}
-change.open_firewall: {cost: free, causes: [blocked], manual: hosts}
-change.vpn_endpoints: {cost: free, manual: hosts}
-change.enable_ipvs: {cost: free, bottlenecks: [blocked], manual: hosts}
-change.no_checksum_offload: {cost: free, bottlenecks: [blocked], manual: hosts}
-change.rx_queues: {cost: free, bottlenecks: [receive_queue], manual: hosts}
-docker_release.same_release: {cost: free, bottlenecks: [engine_defect], manual: hosts}
+  # Placement
+  change.remove_constraints: {side_effects: [change.any_node]}
+  change.restart_policy: {side_effects: [change.restarts_forever]}
+  change.replicas_per_node: {}
+  change.cpu_reservation: {}
+  change.memory_reservation: {}
+  change.to_workers: {side_effects: [change.no_manager_api]}
+  change.same_site: {side_effects: [change.one_site]}
+  change.spread: {}
+  change.no_spread: {}
 
-# Placement
-change.remove_constraints:
-  {cost: free, causes: [no_suitable_node], side_effects: [change.any_node]}
-change.restart_policy: {cost: free, causes: [restart_policy], side_effects: [change.restarts_forever]}
-change.replicas_per_node: {cost: free, causes: [no_suitable_node]}
-change.cpu_reservation: {cost: free, causes: [no_suitable_node]}
+  # Proxies and clients
+  change.resolve_again: {manual: application}
+  change.poll_faster: {manual: application}
+  change.client_options: {manual: application}
+  change.connection_keepalive: {manual: application}
+  change.call_timeouts: {side_effects: [change.callers_hang], manual: application}
+  change.no_retries: {side_effects: [change.retry_budget], manual: application}
+  change.retries: {side_effects: [change.must_be_idempotent], manual: clients}
+  change.retry_until_restarted: {side_effects: [change.must_be_idempotent], manual: application}
+  change.connect_timeout: {manual: application}
+  change.call_tasks: {manual: application}
+  change.round_robin: {manual: application}
+  change.reuse_connections: {manual: application}
+  change.keep_alive: {manual: clients}
+  change.tcp_keepalive: {manual: application}
+  change.pool: {manual: application}
+  change.idle: {manual: application}
+  change.smaller_pools: {manual: application}
+  change.streams: {manual: application}
+  change.timeout: {manual: application, is_workaround: true}
+  change.rate_limit: {manual: application}
+  change.concurrency_limit: {manual: application}
 
-# Proxies and clients
-change.resolve_again: {cost: free, causes: [stale_backends], manual: application}
-change.poll_faster: {cost: free, causes: [stale_backends], manual: application}
-change.client_options: {cost: free, causes: [dead_connection], manual: application}
-change.connection_keepalive: {cost: free, manual: application}
-change.call_timeouts:
-  cost: free
-  causes: [unserved, dead_connection]
-  side_effects: [change.callers_hang]
-  manual: application
-change.no_retries:
-  cost: free
-  causes: [unserved, dead_connection]
-  side_effects: [change.retry_budget]
-  manual: application
-change.retries:
-  cost: free
-  causes: [undetected_node, task_stopped]
-  side_effects: [change.must_be_idempotent]
-  manual: clients
-change.retry_until_restarted:
-  cost: free
-  causes: [restart]
-  side_effects: [change.must_be_idempotent]
-  manual: application
-change.connect_timeout: {cost: free, manual: application}
-change.call_tasks: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
-change.round_robin: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
-change.max_age: {cost: free, bottlenecks: [cpu, cpu_limit, threads, workers], manual: application}
-change.reuse_connections: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}
-change.max_idle: {cost: free, bottlenecks: [cpu, cpu_limit, threads], manual: application}
-change.keep_alive: {cost: free, bottlenecks: [ports, gateway_ports, conntrack, dns], manual: application}
-change.tcp_keepalive: {cost: free, bottlenecks: [ipvs_timeout, gateway_timeout], manual: application}
-change.pool: {cost: free, bottlenecks: [client_pool], manual: application}
-change.smaller_pools: {cost: free, bottlenecks: [connections], manual: application}
-change.streams: {cost: free, bottlenecks: [client_pool], manual: application}
-change.timeout: {cost: free, bottlenecks: [timeout], manual: application}
-change.dns_cache: {cost: free, bottlenecks: [dns], manual: application}
-change.rate_limit: {cost: free, bottlenecks: [rate_limit], manual: application}
-change.concurrency_limit: {cost: free, bottlenecks: [concurrency_limit], manual: application}
+  # Servers
+  change.open_files: {}
+  change.backlog: {manual: application}
+  change.connections: {manual: application}
+  change.faster_failover: {side_effects: [change.false_failovers], manual: application}
 
-# Servers
-change.open_files: {cost: free, bottlenecks: [open_files]}
-change.backlog: {cost: free, bottlenecks: [backlog], manual: application}
-change.connections:
-  {cost: free, causes: [connections], bottlenecks: [connections], manual: application}
-change.faster_failover:
-  {cost: free, causes: [failover], side_effects: [change.false_failovers], manual: application}
+  # Jobs and sessions
+  jobs.set_options: {manual: application}
+  jobs.set_keys: {manual: application}
+  sessions.set_options: {manual: clients}
+  sessions.add_pings: {manual: clients}
+  sessions.keep_reconnecting: {manual: clients}
+  sessions.add_delay: {manual: clients}
 
-# Jobs and sessions
-jobs.set_options: {cost: free, causes: [jobs_lost, slow_redelivery], manual: application}
-jobs.set_keys: {cost: free, manual: application}
-sessions.set_options: {cost: free, manual: clients}
-sessions.add_pings: {cost: free, causes: [dead_sessions], manual: clients}
-sessions.keep_reconnecting: {cost: free, causes: [sessions_closed], manual: clients}
-sessions.add_delay: {cost: free, causes: [reconnect_storm], manual: clients}
+  # Size
+  change.add_cpu_limit: {}
+  change.replicas: {cost: resources}
+  change.spare_replicas: {cost: resources}
+  change.workers: {cost: resources}
+  change.processes: {cost: resources, side_effects: [change.processes_need_support]}
+  change.cpu_limit: {cost: resources}
+  change.memory_limit: {cost: resources}
+  change.standby: {cost: resources, side_effects: [change.standby_assumptions], manual: data}
 
-# Size
-change.add_cpu_limit: {cost: free, bottlenecks: [cpu]}
-change.replicas:
-  cost: resources
-  causes: [single_replica]
-  bottlenecks: [cpu, cpu_credits, cpu_limit, threads, workers]
-change.spare_replicas: {cost: resources, causes: [overload, unserved]}
-change.workers: {cost: resources, bottlenecks: [workers]}
-change.processes:
-  {cost: resources, bottlenecks: [threads], side_effects: [change.processes_need_support]}
-change.cpu_limit: {cost: resources, bottlenecks: [cpu_limit]}
-change.memory_limit: {cost: resources, causes: [memory], bottlenecks: [memory, workers]}
-change.standby:
-  cost: resources
-  causes: [no_suitable_node]
-  side_effects: [change.standby_assumptions]
-  manual: data
+  # Hardware
+  change.managers: {cost: hardware}
+  change.spines: {cost: hardware}
+  change.nodes: {cost: hardware}
+  change.cores: {cost: hardware}
+  change.machine: {cost: hardware}
+  change.hypervisor_cores: {cost: hardware}
+  change.nic_rate: {cost: hardware}
+  change.fabric_rate: {cost: hardware}
+  change.gateway_ports: {cost: hardware}
+  change.baseline: {cost: hardware}
+  change.quota: {cost: hardware, manual: hosts}
 
-# Hardware
-change.managers: {cost: hardware, causes: [no_majority]}
-change.spines: {cost: hardware, causes: [overload, link, link_down]}
-change.nodes:
-  cost: hardware
-  causes: [no_suitable_node, memory, overload, unserved, dead_connection]
-  bottlenecks: [cpu, cpu_credits, cpu_limit, threads, workers, link]
-change.cores: {cost: hardware, bottlenecks: [cpu, cpu_credits]}
-change.machine: {cost: hardware, bottlenecks: [cpu, cpu_credits]}
-change.hypervisor_cores: {cost: hardware, bottlenecks: [cpu]}
-change.nic_rate: {cost: hardware, bottlenecks: [link]}
-change.fabric_rate: {cost: hardware, bottlenecks: [link]}
-change.gateway_ports: {cost: hardware, bottlenecks: [gateway_ports]}
-change.baseline: {cost: hardware, bottlenecks: [burst_credit]}
+  # Changes that only set keys. Their values are the defaults of Docker, Linux or the scenario
+  # reference where those have one, and otherwise chosen (low confidence).
+  #
+  #   scope:    Whose keys they are, among all that the cause concerns: services, udp_servers, callers, calls,
+  #             proxies (calls with discovery), clients (calls and workloads), nodes, networks,
+  #             queues or scenario.
+  #   requires: Keys that must be set. `unless` lists keys that must not be.
+  #   set:      New values. `at_least` and `at_most` give bounds; an unset key counts as unlimited.
+
+  # Balancing
+  change.usual_scheduler: {scope: services, set: {ipvs.scheduler: rr, ipvs.persistence: null, ipvs.flags: []}, manual: hosts}
+  change.random_tasks: {scope: services, set: {endpoint_mode: dnsrr}, side_effects: [change.no_vip]}
+  change.any_address: {scope: calls, set: {dns.cache: false, dns.once: false, dns.address_selection: any}, manual: application}
+  change.max_age:
+    scope: clients
+    requires: [connection.max_kept_connections]
+    unless: [discovery]
+    at_most: {connection.max_age: 5s}
+    side_effects: [change.connections_stay]
+    manual: application
+  change.least_connections: {scope: proxies, set: {algorithm: least-connections}, manual: application}
+  change.balancer_algorithm: {scope: scenario, set: {outside.load_balancer.algorithm: round-robin}, manual: hosts}
+
+  # Detection of failures
+  change.balancer_check:
+    scope: scenario
+    unless: [outside.load_balancer.healthcheck]
+    set: {outside.load_balancer.healthcheck: {interval: 1s, failures: 2}}
+    manual: hosts
+  change.faster_balancer_check:
+    scope: scenario
+    at_most:
+      outside.load_balancer.healthcheck.interval: 2s
+      outside.load_balancer.healthcheck.failures: 3
+      outside.load_balancer.healthcheck.timeout: 1s
+    manual: hosts
+  change.faster_vrrp: {scope: scenario, at_most: {outside.load_balancer.vrrp.advert_int: 1s}, manual: hosts}
+  change.active_check:
+    scope: proxies
+    unless: [active_check]
+    set: {active_check: {interval: 2s, timeout: 1s, failures: 1}}
+    side_effects: [change.parallel_probes]
+    manual: application
+  change.faster_active_check:
+    {scope: calls, at_most: {active_check.interval: 2s, active_check.timeout: 1s, active_check.failures: 2}, manual: application}
+  change.lenient_active_check: {scope: calls, at_least: {active_check.timeout: 1s, active_check.failures: 2}, manual: application}
+  change.passive_check:
+    {scope: proxies, unless: [passive_check], set: {passive_check: {max_fails: 1, fail_timeout: 10s}}, manual: application}
+  change.lenient_passive_check:
+    scope: calls
+    set: {passive_check.eject_single: false}
+    at_least: {passive_check.max_fails: 5}
+    at_most: {passive_check.fail_timeout: 10s}
+    manual: application
+  change.usual_polling: {scope: proxies, at_most: {discovery: 15s}, manual: application}
+  change.usual_heartbeat: {scope: scenario, requires: [faults], at_most: {swarm.dispatcher_heartbeat: 5s}, manual: hosts}
+  change.convergence: {scope: scenario, at_most: {fabric.leaf_spine.convergence: 200ms}, manual: hosts}
+  change.link_monitoring: {scope: nodes, at_most: {nic.bond.miimon: 100ms}, manual: hosts}
+
+  # Tasks
+  change.usual_restart_delay: {scope: services, at_most: {restart_policy.delay: 5s}}
+  change.usual_grace_period: {scope: services, unless: [image.shutdown_time], at_most: {stop_grace_period: 10s}}
+  change.update_delay: {scope: services, at_most: {update_config.delay: 1s}}
+  change.rollback: {scope: services, set: {update_config.failure_action: rollback}}
+  change.enable_healthcheck: {scope: services, set: {healthcheck.disable: false}}
+  change.rarer_checks: {scope: services, at_least: {healthcheck.interval: 5s}}
+  change.server_keepalive: {scope: services, at_least: {work.keepalive_timeout: 120s}, manual: application}
+  change.receive_buffer: {scope: udp_servers, set: {work.receive_buffer: 8MiB}, manual: application}
+  change.queue_size: {scope: queues, at_least: {size: 10000}, manual: application}
+  change.prefetch: {scope: queues, at_most: {prefetch: 1}, manual: application}
+
+  # Calls
+  change.proxy_retries:
+    scope: proxies
+    unless: [retries.max, retries.try_all_backends]
+    set: {retries: {max: 2, retry_on: no-connection}}
+    at_most: {connect_timeout: 250ms}
+    manual: application
+  change.call_retries:
+    scope: calls
+    unless: [retries.max, retries.try_all_backends]
+    set: {retries: 2}
+    at_most: {connect_timeout: 250ms}
+    side_effects: [change.must_be_idempotent]
+    manual: application
+    is_workaround: true
+  change.parallel_calls:
+    {scope: calls, set: {parallel: true}, side_effects: [change.must_be_independent], manual: application, is_workaround: true}
+  change.dns_cache: {scope: calls, unless: [dns.cache, dns.once, connection.max_kept_connections], set: {dns.cache: true}, manual: application}
+  change.longer_connect_timeout: {scope: clients, at_least: {connect_timeout: 1s}, manual: application}
+  change.longer_user_timeout:
+    {scope: clients, at_least: {connection.user_timeout: 5s, connection.keepalive.timeout: 5s}, manual: application}
+  change.detect_close: {scope: calls, unless: [client], set: {connection.detect_close: idle}, manual: application}
+  change.close_on_timeout:
+    {scope: calls, requires: [timeout, connection.on_timeout], unless: [client], set: {connection.on_timeout: close}, manual: application}
+  change.follow_primary: {scope: calls, requires: [to.is_replica_set], unless: [client], set: {connection.on_promotion: close}, manual: application}
+  change.shorter_backoff:
+    {scope: clients, at_most: {connection.reconnect.backoff: 100ms, connection.reconnect.max_backoff: 1s}, manual: application}
+  change.hold_per_request: {scope: calls, set: {limit.hold: request}, manual: application}
+
+  # Kernels, NICs and switches
+  change.keep_window: {scope: services, set: {sysctls.tcp_slow_start_after_idle: 0}}
+  change.port_range: {scope: callers, set: {sysctls.ip_local_port_first: null, sysctls.ip_local_port_last: null}, manual: hosts}
+  change.reuse_time_wait: {scope: callers, set: {sysctls.tcp_tw_reuse: 1}}
+  change.usual_mtu: {scope: networks, at_least: {mtu: 1300}, side_effects: [change.recreate_network]}
+  change.physical_mtu: {scope: scenario, at_least: {fabric.mtu: 9000}, manual: hosts, is_workaround: true}
+  change.kernel_vpn: {scope: scenario, requires: [underlay.vpn], set: {underlay.vpn: wireguard}, manual: hosts}
+  change.ring: {scope: nodes, at_least: {nic.ring: 4096}, manual: hosts}
+  change.fair_queueing: {scope: nodes, set: {nic.qdisc: fq_codel}, manual: hosts}
+  change.bond_hash: {scope: nodes, set: {nic.bond.mode: balance, nic.bond.xmit_hash_policy: encap3+4}, manual: hosts}
+  change.packet_rate: {cost: hardware, scope: nodes, unless: [machine], set: {nic.pps: null, nic.flow_rate: null}, manual: hosts}
+  change.switch_buffers:
+    cost: resources
+    scope: scenario
+    at_least: {fabric.buffer: 12MiB, fabric.leaf_spine.buffer: 12MiB, fabric.wan.buffer: 12MiB}
+    side_effects: [change.buffers_are_fixed]
+    manual: hosts

@@ -1,6 +1,7 @@
 # The values that recommended changes start from. Each change is simulated before it is shown, so a
 # poor value costs a recommendation, but does not make one wrong.
 # Confidence: high (a documented value), medium (calculated) or low (chosen).
+backlog: {value: 4096, unit: connections, source: "the default of net.core.somaxconn since Linux 5.4", confidence: high}
 call_timeout_s: {value: 1, unit: s, source: "chosen: far longer than a normal call, and far shorter than TCP keeps retransmitting", confidence: low}
 client_retries: {value: 2, unit: retries, source: "chosen: reaches another task, and at most triples the load", confidence: low}
 delay_s: {value: 1, unit: s, source: "chosen: for restart_policy.delay and healthcheck.start_interval, which default to 5 s", confidence: low}
@@ -10,6 +11,7 @@ grace_period_s: {value: 3, unit: s, source: "chosen: Docker's default is 10 s", 
 healthcheck_interval_s: {value: 5, unit: s, source: "chosen: Docker's default is 30 s", confidence: low}
 heartbeat_s: {value: 2, unit: s, source: "chosen: SwarmKit's default is 5 s", confidence: low}
 idle_connections: {value: 20, unit: connections, source: "chosen: the pool of a call that opens connections to an expensive server", confidence: low}
+idle_s: {value: 60, unit: s, source: "the default of keepalive_timeout in an nginx upstream", confidence: high}
 keepalive_interval_s: {value: 10, unit: s, source: "gRPC does not allow a shorter interval", confidence: high}
 keepalive_timeout_s: {value: 5, unit: s, source: "chosen: half of the interval", confidence: low}
 max_age_s: {value: 5, unit: s, source: "chosen: moves a connection before the queue of its task has grown long", confidence: low}
@@ -22,4 +24,5 @@ ping_interval_s: {value: 10, unit: s, source: "chosen: the same as keepalive_int
 ping_timeout_s: {value: 5, unit: s, source: "chosen: half of the interval", confidence: low}
 pool_size: {value: 200, unit: connections, source: "chosen: replaces a new connection for each request", confidence: low}
 redelivery_timeout_s: {value: 30, unit: s, source: "chosen: for the jobs of a consumer that was lost", confidence: low}
+requests_per_connection: {value: 1000, unit: requests, source: "the default of keepalive_requests in nginx", confidence: high}
 tcp_keepalive_time_s: {value: 600, unit: s, source: "chosen: below the 900 s after which IPVS forgets an idle connection", confidence: low}

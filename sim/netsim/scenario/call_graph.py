@@ -390,6 +390,15 @@ def iter_callers(scenario: Scenario) -> Iterator[tuple[PathTuple, CallSpec | Wor
     yield from ((path, call) for path, _, call in iter_endpoint_calls(scenario))
 
 
+def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, ClientSpec]]:
+    """Return the workloads and calls that send requests to a service, with their key paths."""
+    return [
+        (path, caller)
+        for path, caller in iter_callers(scenario)
+        if resolve_target_to_endpoint(scenario, caller.to) == service
+    ]
+
+
 def has_conditional_calls(scenario: Scenario) -> bool:
     """Return whether requests can differ in which calls they cause or how backends are chosen.
 

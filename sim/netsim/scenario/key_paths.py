@@ -35,6 +35,13 @@ def select_override_path_problems(error: ScenarioError) -> list[Problem]:
     ]
 
 
+def parse_key_path(text: str) -> PathTuple:
+    """Split a path such as `services.web.ports[0]` whose keys contain no dots."""
+    return tuple(
+        int(index) if index else key for index, key in re.findall(r"\[(\d+)]|([^.[]+)", text)
+    )
+
+
 def apply_overrides(tree: YamlNode, overrides: Overrides, problems: list[Problem]) -> None:
     """Write overrides into the tree: first the additions, then the replacements.
 

@@ -211,6 +211,25 @@ def _confine_named_files(
     return scope
 
 
+def override_input(scenario: Scenario, values: Mapping[str, str]) -> Scenario:
+    """Return a copy whose input has further `--set` options. Its values are not loaded again."""
+    changed, tree = scenario.model_copy(), scenario._tree
+    if tree and isinstance(tree.value, dict):
+        changed._tree = replace(tree, value=tree.value.copy())
+        apply_overrides(changed._tree, Overrides(values), [])
+    return changed
+
+
+def parse_input(scenario: Scenario, driver_checks: DriverCheckerFactory) -> Scenario | None:
+    """Return the values that a scenario's input and the presets give, or None if it is invalid."""
+    problems: list[Problem] = []
+    built = scenario._tree and _build_scenario(scenario._tree, driver_checks, problems)
+    if not built or problems:
+        return None
+    built._tree, built._source = scenario._tree, scenario.source
+    return apply_presets(resolve_node_port_targets(built))
+
+
 def add_event(
     scenario: Scenario,
     key: EventListKey,

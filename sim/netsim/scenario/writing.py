@@ -38,6 +38,19 @@ def iter_overrides(old: Any, new: Any, path: PathTuple = ()) -> Iterator[tuple[s
             yield format_key_path((*path, key)), format_flow_yaml(_to_data(after, field))
 
 
+def iter_changed_values(
+    old: Any, new: Any, path: PathTuple = ()
+) -> Iterator[tuple[PathTuple, Any]]:
+    """Yield the key paths and stored values in which a scenario, or a part of one, has changed."""
+    for key, before, after, _ in _pair_children(old, new):
+        if before == after:
+            continue
+        if isinstance(after, ConnectionPolicy) or _has_same_shape(before, after):
+            yield from iter_changed_values(before, after, (*path, key))
+        else:
+            yield (*path, key), after
+
+
 def format_flow_yaml(data: object) -> str:
     """Return lists, mappings and scalars as one line of YAML."""
     text: str = yaml.safe_dump(data, default_flow_style=True, sort_keys=False, width=math.inf)

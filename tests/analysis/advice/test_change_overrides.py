@@ -9,8 +9,6 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.advice.catalog import load_change_catalog
-from netsim.analysis.advice.client_settings import change_connection
-from netsim.analysis.advice.remedies import PROPOSERS
 from netsim.analysis.advice.remedies.updates import propose_smaller_batches
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.loading import load, loads

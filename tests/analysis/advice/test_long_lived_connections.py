@@ -5,10 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.advice.client_settings import (
-    format_connection_as_yaml,
-    propose_dead_connection_detection,
-)
+from netsim.analysis.advice.remedies.client_settings import propose_dead_connection_detection
 from netsim.analysis.loading import loads
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.client_presets import list_client_presets, load_client_preset
@@ -129,12 +126,6 @@ def test_failure_matrix_names_the_dead_connection_and_the_real_setting(
 )
 def test_printed_settings_load_as_the_simulated_ones(client: str) -> None:
     scenario = load_crash(client=client)
-    policy = scenario.load["calls"].connection
-    if policy.kind == "pool":
-        assert (
-            load_crash(connection=format_connection_as_yaml(policy)).load["calls"].connection
-            == policy
-        )
     changes = list(propose_dead_connection_detection(scenario, "api"))
     assert bool(changes) == ("dead_connection" in load_client_preset(client).get("fixes", {}))
     for change in changes:

@@ -16,10 +16,10 @@ from netsim.analysis.advice.change import (
     change_workers,
 )
 from netsim.analysis.advice.patch import Patcher, convert_overrides_to_changes
-from netsim.analysis.advice.remedies import PROPOSERS
 from netsim.analysis.loading import load
 from netsim.core.errors import InputFileError
 from netsim.scenario.schema.root import Scenario
+from tests.analysis.advice.remedies import propose
 
 STACK = """\
 version: "3.8"
@@ -52,7 +52,7 @@ ADDED_LINES: dict[str, tuple[Propose, list[str]]] = {
     "variable": (lambda _: change_replicas("web", 3, 5), ["replicas: ${WEB_REPLICAS:-5}  # Busy."]),
     "workers": (lambda s: change_workers(s, "web", 6), ["command: gunicorn app:app --workers 6"]),
     "label": (
-        lambda s: next(PROPOSERS["change.proxy_vip"](s, "web")),
+        lambda s: propose("proxy_vip", s, "web")[0],
         ["- traefik.swarm.lbswarm=true"],
     ),
     "nodes": (
@@ -93,7 +93,7 @@ def test_git_applies_the_patch_and_other_users_of_an_anchor_stay(scenario: Scena
 
 
 def test_health_check_is_a_manual_step_because_its_command_is_unknown(scenario: Scenario) -> None:
-    (change,) = PROPOSERS["change.healthcheck"](scenario, "web")
+    (change,) = propose("healthcheck", scenario, "web")
     patcher = Patcher(scenario)
 
     assert patcher.edit([change]).manual == (change,)
@@ -103,7 +103,7 @@ def test_health_check_is_a_manual_step_because_its_command_is_unknown(scenario: 
 
 def test_serving_after_sigterm_overrides_the_preset(scenario: Scenario) -> None:
     update = {"operations": "[{at: 1s, update: {web: {image: shop:2}}}]"}
-    (change,) = PROPOSERS["change.serve_after_sigterm"](load("swarm.yaml", update), "web")
+    (change,) = propose("serve_after_sigterm", load("swarm.yaml", update), "web")
 
     changed = load("swarm.yaml", {**update, **change.cli_overrides})
 

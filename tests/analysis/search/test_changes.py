@@ -8,9 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from netsim.analysis.advice.catalog import load_change_catalog
 from netsim.analysis.advice.change import ScenarioChange, change_replicas, join_changes
-from netsim.analysis.advice.remedies import PROPOSERS
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
@@ -18,6 +16,7 @@ from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
 from netsim.analysis.search.changes import Assessment, Changes, ChangeSearch, Goal
 from netsim.scenario.schema.root import Scenario
+from tests.analysis.advice.remedies import propose
 
 SCENARIO = loads("""netsim: 1
 nodes: {node: {role: manager, memory: 10GiB}}
@@ -93,7 +92,7 @@ def test_change_that_risks_data_repeats_work_or_exceeds_memory_is_not_tried(name
 
 def test_second_change_of_a_setting_starts_from_the_original_value() -> None:
     twice = change_replicas("a", 1, 2)
-    (spare,) = PROPOSERS["change.spare_replicas"](twice.apply_to(SCENARIO), "a")
+    (spare,) = propose("spare_replicas", twice.apply_to(SCENARIO), "a")
 
     (step,) = join_changes([twice, spare]).instructions
 
@@ -101,8 +100,8 @@ def test_second_change_of_a_setting_starts_from_the_original_value() -> None:
 
 
 def test_nodes_that_are_added_twice_are_counted_from_the_original_size() -> None:
-    (quorum,) = PROPOSERS["change.managers"](SCENARIO, "")
-    more = next(PROPOSERS["change.nodes"](quorum.apply_to(SCENARIO), "a"))
+    (quorum,) = propose("managers", SCENARIO, "")
+    more = propose("nodes", quorum.apply_to(SCENARIO), "a")[0]
 
     (step,) = join_changes([quorum, more]).instructions
 
@@ -121,17 +120,13 @@ def test_change_that_helped_by_luck_is_removed_by_a_better_experiment() -> None:
     assert (len(changes), search.prune([], changes)) == (1, ())
 
 
-def test_every_change_that_addresses_a_cause_can_be_proposed() -> None:
-    assert {name for name, kind in load_change_catalog().items() if kind.causes} == set(PROPOSERS)
-
-
 def test_client_retries_come_after_swarm_changes_and_never_join_them() -> None:
     scenario = loads("""netsim: 1
 nodes: {node: {role: manager}}
 services: {a: {ports: ["80:80"]}}
 load: {users: {from: outside, to: "a:80", rate: 1/s}}
 """)
-    (retries,), replicas = PROPOSERS["change.retries"](scenario, ""), change_replicas("a", 1, 2)
+    (retries,), replicas = propose("retries", scenario, ""), change_replicas("a", 1, 2)
 
     class EitherHelps(Row):
         def propose_changes(self) -> Iterator[ScenarioChange]:
@@ -152,7 +147,7 @@ def test_only_a_probe_ignores_the_settings_for_another_update(
 ) -> None:
     class NeedsCheck(Row):
         def propose_changes(self) -> Iterator[ScenarioChange]:
-            yield from PROPOSERS["change.healthcheck"](SCENARIO, "a")
+            yield from propose("healthcheck", SCENARIO, "a")
 
     search, read = ChangeSearch(Experiment(SCENARIO).with_changes, 4), Mock()
     own = create_goal(lambda x: NeedsCheck(int(not x.services["a"].healthcheck), ""))

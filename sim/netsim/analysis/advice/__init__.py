@@ -2,6 +2,7 @@
 
 - `trial` lists the candidates from `bottlenecks`, and `explain` says why a load failed. `slowdowns`
   explains the delays and the imbalance that no utilization shows.
-- `remedies` proposes a `change` from the `catalog` for each cause of failed requests.
-  `memory_budget` keeps changes within the nodes' memory, and `patch` writes them into files.
+- `diagnosis` gives bottlenecks, delays and the causes of errors one form. For each, `remedies`
+  proposes every `change` that the `catalog` lists.
+- `memory_budget` keeps changes within the nodes' memory, and `patch` writes them into files.
 """

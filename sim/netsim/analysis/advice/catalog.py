@@ -1,35 +1,37 @@
-"""The catalog of changes in `data/changes.yaml`: their cost, causes and side effects."""
+"""The table in `data/changes.yaml`: the remedies for each cause, and what each change costs."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
+from netsim.core.messages import Message
 
 COSTS = ("free", "resources", "hardware")
-#: Causes that share the remedies of another one.
-CAUSE_ALIASES = dict.fromkeys(
-    ("backlog", "low_throughput", "cpu", "cpu_limit", "threads", "workers", "client_pool"),
-    "unserved",
-) | dict.fromkeys(("link_down", "partition"), "undetected_node")
 
 
 class ChangeKind(NamedTuple):
-    """An entry of the catalog. The data file describes the fields."""
+    """An entry of `changes`. The data file describes the fields."""
 
-    cost: str
-    causes: Sequence[str] = ()
-    bottlenecks: Sequence[str] = ()
+    cost: str = "free"
     side_effects: Sequence[str] = ()
     manual: str | None = None
+    is_workaround: bool = False
+    scope: str | None = None
+    requires: Sequence[str] = ()
+    unless: Sequence[str] = ()
+    set: Mapping[str, Any] = {}
+    at_least: Mapping[str, Any] = {}
+    at_most: Mapping[str, Any] = {}
 
 
 @cache
 def load_change_catalog() -> dict[str, ChangeKind]:
-    """Return the kinds of change by the code of their message, in the order of the file."""
-    return {code: ChangeKind(**row) for code, row in load_data_table("changes.yaml").items()}
+    """Return the kinds of change by the code of their message."""
+    rows = load_data_table("changes.yaml")["changes"]
+    return {code: ChangeKind(**row) for code, row in rows.items()}
 
 
 def get_proposed(name: str) -> int:
@@ -37,7 +39,17 @@ def get_proposed(name: str) -> int:
     return int(load_data_table("proposals.yaml")[name]["value"])
 
 
-def list_changes_for_cause(code: str) -> list[str]:
-    """Return the kinds of change that address a cause of failed requests."""
-    code = CAUSE_ALIASES.get(code, code)
-    return [name for name, kind in load_change_catalog().items() if code in kind.causes]
+def list_remedies(code: str) -> list[str]:
+    """Return the names of the remedies for a cause, the most promising first."""
+    return list(load_data_table("changes.yaml")["remedies"].get(code, ()))
+
+
+def list_causes_of_delay(component: str) -> list[str]:
+    """Return the causes that can be behind a component of the latency."""
+    return list(load_data_table("changes.yaml")["delays"].get(component, ()))
+
+
+def explain_lack_of_remedy(code: str, where: str) -> Message | None:
+    """Return why no setting can remove a cause, if the table says so."""
+    reason = load_data_table("changes.yaml")["reasons"].get(code)
+    return Message(code=reason, params={"where": where}) if reason else None

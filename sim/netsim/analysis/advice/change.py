@@ -9,18 +9,23 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import reduce
 from typing import Any, NamedTuple
 
+import yaml
+
 from netsim.analysis.advice.catalog import COSTS, ChangeKind, load_change_catalog
 from netsim.core.messages import Message, message
 from netsim.core.units import parse_memory
 from netsim.network.build import build_model
+from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.limits.cpu_limits import find_smallest_node
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import meets_constraints
 from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.key_paths import parse_key_path
+from netsim.scenario.loader import override_input, parse_input
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint
-from netsim.scenario.replace import replace_values
+from netsim.scenario.replace import iter_values_along_key_path, replace_values
 from netsim.scenario.safety import (
     can_add_copies,
     can_move,
@@ -30,8 +35,11 @@ from netsim.scenario.safety import (
 )
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
 from netsim.scenario.software_presets import apply_connection_limits
+from netsim.scenario.writing import format_flow_yaml, iter_changed_values
 
+MAX_WORKERS_PER_TASK = 100_000
 _REPLICA_CHANGES = {"change.replicas", "change.spare_replicas"}
 _KEYS_THAT_CHANGE_THE_PRICE = (("cores",), ("memory",), ("nic", "rate"), ("nic", "burst"))
 
@@ -132,14 +140,34 @@ class ScenarioChange(NamedTuple):
             if path[0] == "nodes" and path[2:4] in _KEYS_THAT_CHANGE_THE_PRICE
         }
         changed = replace_values(scenario, {**unknown_prices, **self.values_by_key_path})
+        changed = override_input(changed, self.cli_overrides)
         has_new_pool = any("connection" in path for path in self.values_by_key_path)
         return apply_connection_limits(changed) if has_new_pool else changed
+
+    def expand_short_forms(self, scenario: Scenario) -> ScenarioChange:
+        """Return the change with options that also work below a short form such as `retries: 2`."""
+        overrides, sections = dict[str, str](), dict[str, dict[str, Any]]()
+        for name, text in self.cli_overrides.items():
+            parent, _, key = name.rpartition(".")
+            written = scenario.get_input_at(path := parse_key_path(parent))
+            if written is None or isinstance(written, dict | list):
+                overrides[name] = text
+                continue
+            *_, spec = iter_values_along_key_path(scenario, path)
+            section = sections.setdefault(parent, dict(spec.expand_short_form(written)))
+            section[key] = yaml.safe_load(text)
+            overrides[parent] = format_flow_yaml(
+                {k: x for k, x in section.items() if x is not None}
+            )
+        parts = tuple(each.expand_short_forms(scenario) for each in self.parts)
+        return self._replace(cli_overrides=overrides, parts=parts)
 
     def is_allowed(self, scenario: Scenario) -> bool:
         """Return False if this could lose data, repeat work, or alter an assumed service."""
         if [step.code for step in self.instructions] == ["change.proxy_vip"]:
             return True  # The label is on the user's own service.
-        return all(
+        scaled = (str(path[3]) for path in self.values_by_key_path if path[2:3] == ("scale",))
+        return all(can_scale(scenario, name) for name in scaled) and all(
             _is_service_change_safe(scenario, str(path[1]), path[2:], value)
             for path, value in self.values_by_key_path.items()
             if path[0] == "services"
@@ -176,6 +204,23 @@ class ScenarioChange(NamedTuple):
         return step.model_copy(update={"params": step.params | old})
 
 
+def propose_settings(
+    scenario: Scenario, values: Mapping[PathTuple, Any], step: Message
+) -> Iterator[ScenarioChange]:
+    """Yield the change that writes values in scenario notation, if it is valid and has an effect.
+
+    The input is loaded with them, so the change includes whatever the presets derive from them.
+    """
+    texts = {format_key_path(path): format_flow_yaml(value) for path, value in values.items()}
+    change = ScenarioChange({}, texts, (step,)).expand_short_forms(scenario)
+    if not texts:
+        return
+    inputs = scenario, override_input(scenario, change.cli_overrides)
+    old, new = (parse_input(each, NetworkDriverValidator) for each in inputs)
+    if old and new and (changed := dict(iter_changed_values(old, new))):
+        yield change._replace(values_by_key_path=changed)
+
+
 def add_change(
     changes: Sequence[ScenarioChange], new: ScenarioChange
 ) -> tuple[ScenarioChange, ...]:
@@ -203,7 +248,10 @@ def _is_service_change_safe(scenario: Scenario, name: str, key: PathTuple, value
         return False
     if value == "start-first" and any(p.mode == "host" for p in scenario.services[name].ports):
         return False  # The old task holds the port, so the new one would wait or change nodes.
-    if key[:1] == ("ports",) and scenario.services[name].update_config.order == "start-first":
+    if (
+        getattr(value, "mode", None) == "host"
+        and scenario.services[name].update_config.order == "start-first"
+    ):
         return False
     if key[:1] in (("replicas",), ("mode",), ("autoscale",)) or value == "start-first":
         return can_scale(scenario, name)
@@ -224,6 +272,16 @@ def change_replicas(service: str, old: int, new: int) -> ScenarioChange:
     return ScenarioChange.from_keys_and_value([("services", service, "replicas")], new, step)
 
 
+def list_scaled_counts(scenario: Scenario, service: str) -> list[tuple[PathTuple, int]]:
+    """Return the key path and replicas of each operation that scales a service, in time order."""
+    steps = sorted(enumerate(scenario.operations), key=lambda item: item[1].at)
+    return [
+        (("operations", index, "scale", service), step.scale[service])
+        for index, step in steps
+        if step.scale and service in step.scale
+    ]
+
+
 def get_process_setting(scenario: Scenario, name: str) -> str | None:
     """Return the program's setting for its number of workers, if each of them is a process."""
     work = scenario.endpoints[name].work
@@ -238,6 +296,21 @@ def change_workers(scenario: Scenario, name: str, new: int) -> ScenarioChange:
     path = (*scenario.get_endpoint_path(name), "work", "workers")
     change = ScenarioChange.from_keys_and_value([path], new, step)
     return add_memory_for_processes(scenario, name, change, new / old) if setting else change
+
+
+def change_processes(scenario: Scenario, name: str, scale: float) -> ScenarioChange:
+    """Return the change that multiplies a task's processes, and so its workers, by `scale`."""
+    path, work = scenario.get_endpoint_path(name), scenario.endpoints[name].work
+    workers, threads = work.workers, work.threads or 1
+    new = min(MAX_WORKERS_PER_TASK, max(threads + 1, math.ceil(threads * scale)))
+    values: dict[PathTuple, int] = {(*path, "work", "threads"): new}
+    if workers < UNLIMITED_WORKERS:
+        values[(*path, "work", "workers")] = min(MAX_WORKERS_PER_TASK, -(-workers * new // threads))
+    return ScenarioChange(
+        values,
+        {format_key_path(key): str(value) for key, value in values.items()},
+        (message("change.processes", service=name, old=threads, new=new),),
+    )
 
 
 def add_memory_for_processes(

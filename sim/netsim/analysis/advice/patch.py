@@ -7,7 +7,6 @@ the file. Every other change is a manual step, which is simulated with `--set`.
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -19,6 +18,7 @@ from netsim.analysis.loading import loads
 from netsim.core.file_patch import FilePatch
 from netsim.core.yaml_edit import YamlEditError, parse_spans, set_value
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER
+from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 from netsim.scenario.replace import iter_values_along_key_path
@@ -197,13 +197,6 @@ def convert_overrides_to_changes(
         ScenarioChange({path: _get_value(changed, path)}, {name: str(overrides[name])}, ())
         for name, path in paths.items()
     ]
-
-
-def parse_key_path(text: str) -> PathTuple:
-    """Split a path such as `services.web.ports[0]` whose keys contain no dots."""
-    return tuple(
-        int(index) if index else key for index, key in re.findall(r"\[(\d+)]|([^.[]+)", text)
-    )
 
 
 def _build_key(changes: Sequence[ScenarioChange]) -> str:

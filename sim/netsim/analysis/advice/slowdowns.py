@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import math
 from collections import Counter
 from collections.abc import Iterator
 from statistics import fmean
 
 from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
 from netsim.analysis.advice.bottlenecks.delays import list_largest_delays
-from netsim.core.criteria import MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
+from netsim.analysis.advice.bottlenecks.imbalance import measure_excessive_task_share
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
-from netsim.network.flows import list_weights
 from netsim.network.limits.alignment import ROUND_ROBINS
 from netsim.results.metrics.node_groups import explain_busiest_nodes
 from netsim.results.schema.summary import Slowdown
@@ -27,6 +25,7 @@ MIN_MESH_SHARE, MIN_BUSY_LINK_UTILIZATION = 0.1, 0.3
 def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
     """Return what delayed requests or wasted capacity in the runs, as `slowdown.*` messages."""
     return (
+        *_explain_idle_new_tasks(trial),
         *_explain_missed_latency(trial),
         *explain_busiest_nodes(trial.model, trial.metrics.nodes),
         *_explain_syn_retransmissions(trial),
@@ -76,7 +75,9 @@ def _explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Slowdown]
 def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Slowdown]:
     connections = trial.records[0].connections
     callers = group_by_key((each.callee, place) for place, each in connections.items())
-    endpoints = trial.records[0].endpoints
+    endpoints, scenario = trial.records[0].endpoints, trial.scenario
+    is_autoscaled = any(spec.autoscale for spec in scenario.services.values())
+    has_events = is_autoscaled or scenario.faults or any(x.scale for x in scenario.operations)
     cpu_ps = {name: each.sum_over_tasks("cpu_ps") for name, each in endpoints.items()}
     for service, places in sorted(callers.items(), key=lambda item: -cpu_ps.get(item[0], 0)):
         place = max(places, key=lambda each: connections[each].requests)
@@ -90,7 +91,12 @@ def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Slowdown]:
         )
         if takes_turns and not is_reused and usage.balancer != "dns":
             continue  # A short run ends before each node has given every task its turn.
-        if usage.balancer and (share := _measure_excessive_task_share(trial, service)):
+        # Tasks that stop or start during a run also get unequal shares.
+        if has_events or len(endpoints[service].tasks if service in endpoints else ()) != len(
+            trial.model.tasks_of(service)
+        ):
+            continue
+        if usage.balancer and (share := measure_excessive_task_share(trial, service)):
             yield Slowdown.at(
                 service,
                 message(
@@ -107,29 +113,18 @@ def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Slowdown]:
             )
 
 
-def _measure_excessive_task_share(trial: TrialMeasurements, service: str) -> float | None:
-    """Return the busiest task's share of the requests, unless chance or an event explains it."""
-    count = len(trial.model.tasks_of(service))
-    runs = [run.endpoints[service] for run in trial.records if service in run.endpoints]
-    has_events = trial.scenario.faults or any(each.scale for each in trial.scenario.operations)
-    is_autoscaled = any(spec.autoscale for spec in trial.scenario.services.values())
-    if has_events or is_autoscaled or {len(run.tasks) for run in runs} != {count}:
-        return None
-    # With weights, the task that is furthest above its intended share counts.
-    names = [task.name for task in trial.model.tasks_of(service)]
-    weights = dict(zip(names, list_weights(trial.model, names), strict=True))
-    tops = [
-        max(
-            ((x.requests, weights.get(k, 1)) for k, x in run.tasks.items()),
-            key=lambda x: x[0] / (x[1] or 1),
-        )
-        for run in runs
-    ]
-    busiest, weight = map(fmean, zip(*tops, strict=True))
-    total = fmean(run.sum_over_tasks("requests") for run in runs)
-    fair = total * weight / sum(weights.values())
-    is_excessive = busiest > MIN_IMBALANCE_RATIO * fair + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(fair)
-    return busiest / total if is_excessive else None
+def _explain_idle_new_tasks(trial: TrialMeasurements) -> Iterator[Slowdown]:
+    record = trial.records[0]
+    for name, step in {k: x for x in trial.scenario.operations for k in x.scale or ()}.items():
+        old = {task.name for task in trial.model.tasks_of(name)}
+        tasks = record.endpoints[name].tasks if name in record.endpoints else {}
+        new = [each.requests for task, each in tasks.items() if task not in old]
+        share = sum(new) / max(1, sum(each.requests for each in tasks.values()))
+        expected = len(new) / max(1, len(tasks)) * min(1, 1 - step.at / record.duration_ps)
+        usages = [x for x in record.connections.values() if x.callee == name]
+        if share < expected / 4 and any(x.balancer and x.requests >= 2 * x.opened for x in usages):
+            text = message("slowdown.idle_new_tasks", service=name, tasks=len(new), share=share)
+            yield Slowdown.at(name, text)
 
 
 def _explain_throttling(trial: TrialMeasurements) -> Iterator[Slowdown]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from copy import copy
 from dataclasses import dataclass
 from functools import cached_property
 from weakref import WeakKeyDictionary
@@ -62,18 +61,6 @@ class Trial(TrialMeasurements):
         demand = self.get_demand(candidate) if is_open else 0.0
         is_overloaded = demand > 1 and candidate.utilization >= BUSY_UTILIZATION
         return max(candidate.utilization, demand) if is_overloaded else candidate.utilization
-
-    def find_bottlenecks_with_fixes_for_overload(
-        self, overload: float
-    ) -> list[BottleneckCandidate]:
-        """Return the possible bottlenecks, each with fixes large enough to remove an overload.
-
-        `overload` is the current load divided by the maximum load. The proposed fixes, such as
-        adding CPU cores, are scaled up by this factor.
-        """
-        scaled = copy(self)
-        scaled.load_to_capacity_ratio = overload
-        return find_bottleneck_candidates(scaled)
 
     @property
     def max_utilization(self) -> float:

@@ -66,11 +66,14 @@ class Effort:
     advice_ratio: float = 3
     min_advice_events: float = 9e6
     max_advice_events: float = 60e6
+    #: A verdict that fails gets at least this.
+    min_cure_events: float = 20e6
+    #: A row of the failure matrix gets no advice if the plain run to confirm it has more work.
+    max_confirmation_events: float = 80e6
     #: No change for more capacity is tested if the max load rests on more events than this.
     max_advised_search_events: float = 150e6
     max_suspects: int = 3
     max_recommendations: int = 1
-    max_remedies: int = 2
     max_rows_with_fixes: int = 2
     #: The changes that a search tries for one step, and its steps for a goal or a recommendation.
     max_tries: int = 10
@@ -110,7 +113,7 @@ EFFORTS: dict[str, Effort] = {
         max_advised_search_events=1e10,
         max_suspects=8,
         max_recommendations=4,
-        max_remedies=4,
+        max_confirmation_events=1e9,
         max_rows_with_fixes=6,
         screened_tasks=300_000,
     ),

@@ -28,9 +28,17 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.outcome import is_missed
-from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureCase
+from netsim.results.schema.failure_matrix import (
+    LEADER_TARGET,
+    MIN_COMPARED_OUTAGE_S,
+    FailureCase,
+    FailureImpact,
+)
 from netsim.results.schema.summary import Summary
-from netsim.results.thresholds.failure_matrix import does_threshold_cover_case
+from netsim.results.thresholds.failure_matrix import (
+    does_threshold_cover_case,
+    evaluate_failure_matrix_threshold,
+)
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
@@ -181,6 +189,12 @@ class FailureMatrix:
             id(row) for row in leaders[1:] if row is not most_harmful and not self._is_covered(row)
         }
         return [pair for pair in rows if id(pair[0]) not in hidden]
+
+    def misses_threshold(self, row: FailureImpact) -> bool:
+        """Return whether a row is beyond the limit of a threshold on the matrix."""
+        alone = Summary(failure_matrix=(row,))
+        covering = (x for x in self._thresholds if does_threshold_cover_case(x, row))
+        return any(is_missed(evaluate_failure_matrix_threshold(x, alone)) for x in covering)
 
     def _is_covered(self, case: FailureCase) -> bool:
         is_named = any(does_threshold_cover_case(each, case) for each in self._thresholds)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from netsim.analysis.advice.catalog import get_proposed
-from netsim.analysis.advice.client_settings import list_callers_of
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
 from netsim.core.time_units import PS_PER_S
@@ -13,6 +12,7 @@ from netsim.network.limits.alignment import find_target_that_stays_aligned, list
 from netsim.network.model.entities import Model
 from netsim.results.schema.summary import RenewedConnections
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.call_graph import list_callers_of
 from netsim.scenario.schema.work import CallSpec
 
 #: Balancing sets the max load if renewed connections raise it by this factor.

@@ -10,9 +10,11 @@ It is greedy because each step costs simulations.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import chain
+from functools import cmp_to_key, partial
+from itertools import chain, groupby, islice
 from typing import Any, Generic, Self, TypeVar
 
 from netsim.analysis.advice.catalog import COSTS
@@ -23,8 +25,11 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.network.build import build_model
 from netsim.scenario.problems import ScenarioError
+from netsim.simulation.runner.executor import Executor
 
 Changes = tuple[ScenarioChange, ...]
+#: So many changes are simulated at once. It is fixed, so that no result depends on the cores.
+BATCH_SIZE = 2
 #: The keys of a service that matter only while its tasks are replaced.
 _UPDATE_KEYS = ("update_config", "stop_grace_period")
 
@@ -98,10 +103,11 @@ def _is_first_or_in_swarm(earlier: Changes, new: ScenarioChange) -> bool:
     return not (new.cli_additions or (earlier and changes_clients))
 
 
-def _rank(change: ScenarioChange) -> tuple[bool, bool, int, bool]:
-    """Sort by cost, except that an operator has less control over clients than over resources."""
+def _rank(change: ScenarioChange) -> tuple[bool, bool, bool, int]:
+    """Sort by cost, except that workarounds and the clients' settings come just before hardware."""
     is_for_clients = any(kind.manual == "clients" for kind in change.kinds)
-    return change.cost == "hardware", is_for_clients, COSTS.index(change.cost), change.is_manual
+    is_workaround = any(kind.is_workaround for kind in change.kinds)
+    return change.cost == "hardware", is_for_clients, is_workaround, COSTS.index(change.cost)
 
 
 @dataclass
@@ -114,6 +120,7 @@ class ChangeSearch:
         stop: Returns True if no further change should be tried.
         admits: Decides whether a change may be added to the earlier ones.
         on_try: Receives each change before it is simulated.
+        executor: If given, equally cheap changes are simulated at the same time.
     """
 
     apply: Callable[[Changes], Experiment]
@@ -121,9 +128,11 @@ class ChangeSearch:
     stop: Callable[[], bool] = lambda: False
     admits: Callable[[Changes, ScenarioChange], bool] = _is_first_or_in_swarm
     on_try: Callable[[ScenarioChange], None] = lambda change: None
+    executor: Executor | None = None
     _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
     #: The problem that an attempt has left in place. Other premises with it need no new attempt.
     _futile: dict[object, Assessment] = field(default_factory=dict)
+    _rejected: set[tuple[Goal[Any], str]] = field(default_factory=set)
     _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
 
     def remember(self, goal: Goal[AssessmentT], changes: Changes, known: AssessmentT) -> None:
@@ -158,24 +167,11 @@ class ChangeSearch:
         With `looks_ahead`, a change that only trades one problem for another is judged together
         with a remedy for the new one.
         """
-        before, tries, helpful = self.assess(goal, changes), 0, list[set[str]]()
-        if before is None:
+        before, helpful = self.assess(goal, changes), list[set[str]]()
+        if before is None or self.stop():
             return
-        system = self.apply(changes).system
-        adapted = (adapt_to_autoscalers(each, system) for each in before.propose_changes())
-        proposed = {repr(each.cli_overrides): each for each in adapted}
-        for change in sorted(proposed.values(), key=_rank):
-            if tries == self.max_tries or self.stop():
-                return
-            is_larger = any(keys <= change.cli_overrides.keys() for keys in helpful)
-            if is_larger or not self._can_add(changes, change):
-                continue
+        for change in self._iter_tried(goal, changes, before, helpful, may_buy=looks_ahead):
             extended = add_change(changes, change)
-            attempt = goal.gather, goal.rule, self._build_key(goal, extended)[1]
-            if goal.premises and attempt in self._futile and before.is_like(self._futile[attempt]):
-                continue
-            tries += 1
-            self.on_try(change)
             after = self.assess(goal, extended)
             steps: Iterable[Changes] = [extended]
             if looks_ahead and after and after.has_other_cause(before):
@@ -184,8 +180,53 @@ class ChangeSearch:
                 helpful.append(set(change.cli_overrides))
                 self._reasons |= {repr(x.cli_overrides): goal for x in step if x not in changes}
                 yield step
-            elif after and not (after.is_met or after.has_other_cause(before)):
-                self._futile.setdefault(attempt, before)
+                continue
+            self._rejected.add((goal, repr(change.cli_overrides)))
+            if after and not (after.is_met or after.has_other_cause(before)):
+                self._futile.setdefault(self._identify_attempt(goal, extended), before)
+
+    def _iter_tried(
+        self,
+        goal: Goal[Any],
+        changes: Changes,
+        before: Assessment,
+        helpful: Sequence[set[str]],
+        *,
+        may_buy: bool,
+    ) -> Iterator[ScenarioChange]:
+        """Simulate the proposed changes in batches of equal cost. Yield the best of each first."""
+
+        def is_worth_trying(change: ScenarioChange) -> bool:
+            if any(keys <= change.cli_overrides.keys() for keys in helpful):
+                return False
+            futile = self._futile.get(self._identify_attempt(goal, add_change(changes, change)))
+            is_futile = goal.premises and futile and before.is_like(futile)
+            return not is_futile and self._can_add(changes, change)
+
+        def rank(change: ScenarioChange) -> tuple[int, ...]:
+            is_hardware, *cost = _rank(change)
+            return is_hardware, (goal, repr(change.cli_overrides)) in self._rejected, *cost
+
+        def compare(one: ScenarioChange, other: ScenarioChange) -> int:
+            return -self._is_better(goal, add_change(changes, one), add_change(changes, other))
+
+        system, tries = self.apply(changes).system, Counter[int]()
+        adapted = (adapt_to_autoscalers(each, system) for each in before.propose_changes())
+        proposed = {repr(x.cli_overrides): x for x in adapted if may_buy or x.cost != "hardware"}
+        for (is_hardware, *_), equal in groupby(sorted(proposed.values(), key=rank), rank):
+            wanted = filter(is_worth_trying, equal)
+            # Settings that do not help must leave tries for the hardware that would.
+            while tries[is_hardware] < self.max_tries and not self.stop():
+                if not (batch := list(islice(wanted, BATCH_SIZE if self.executor else 1))):
+                    break
+                tries[is_hardware] += len(batch)
+                self.on_try(batch[0])
+                variants = [add_change(changes, each) for each in batch]
+                (self.executor or Executor()).map(partial(self.assess, goal), variants)
+                yield from sorted(batch, key=cmp_to_key(compare))
+
+    def _identify_attempt(self, goal: Goal[Any], changes: Changes) -> object:
+        return goal.gather, goal.rule, self._build_key(goal, changes)[1]
 
     def improve(
         self, goal: Goal[Any], changes: Changes, max_steps: int, guards: Sequence[Goal[Any]] = ()

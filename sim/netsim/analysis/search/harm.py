@@ -9,20 +9,26 @@ from functools import cached_property
 from typing import Any, Literal
 
 from netsim.analysis.advice.change import ScenarioChange, join_changes
+from netsim.analysis.advice.diagnosis import (
+    Diagnosis,
+    choose_cause_to_fix,
+    iter_event_causes,
+    iter_phase_settings,
+    list_main_causes,
+)
 from netsim.analysis.advice.patch import describe_edits
-from netsim.analysis.advice.remedies import choose_cause_to_fix, propose_remedies
-from netsim.analysis.advice.remedies.phases import split_setting
+from netsim.analysis.advice.remedies import propose_changes
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.search.changes import Assessment, ChangeSearch, Goal
+from netsim.analysis.search.changes import Assessment, Changes, ChangeSearch, Goal
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
 from netsim.results.cost import estimate_price
-from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.metrics.health_checks import list_unhealthy_services
+from netsim.results.impact.outcome import is_missed
+from netsim.results.metrics.failovers import summarize_event
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.summary import Performance, Recommendation
@@ -30,13 +36,12 @@ from netsim.scenario.schema.root import Scenario
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
 MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY = 0.01
-# A recommendation is complete once it leaves less than this fraction of the failed requests.
-MAX_FAILURES_LEFT_BY_REMEDY_FRACTION = 0.5
+# A recommendation is complete once it leaves this fraction of the harm. Hardware and changes to the
+# clients are added only while more than the second fraction is left.
+MAX_FAILURES_LEFT_BY_REMEDY_FRACTION, MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION = 0.15, 0.5
 # One change helps if it leaves less than this fraction of the harm. A count of failed requests must
 # also fall by this many standard deviations.
 MAX_HARM_LEFT_BY_STEP_FRACTION, MIN_FAILURE_DROP_Z_SCORE = 0.75, 2
-# Causes with a smaller share of the failed requests get no remedy.
-MIN_CAUSE_SHARE = 0.1
 RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 #: For causes that do not show as failed requests: the figure that a remedy must reduce.
 JOB_OR_SESSION_METRIC_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
@@ -79,9 +84,8 @@ class Harm(Assessment):
         runner: Extends the runs, if they are compared with longer ones.
         evidence: The runs with the event.
         event_index: Its position among the faults and operations, in time order.
-        cause: The only cause to address. By default, all recorded causes are addressed.
+        cause: Decides which harm is measured. By default, that is the failed requests.
         max_harm: The failed requests, or the harm that `cause` stands for, that are acceptable.
-        metric_cause: The cause that decides which harm is measured. Defaults to `cause`.
     """
 
     runner: Runner
@@ -89,7 +93,6 @@ class Harm(Assessment):
     event_index: int = 0
     cause: Cause | None = None
     max_harm: float = 0.0
-    metric_cause: Cause | None = None
 
     @cached_property
     def impact(self) -> Performance:
@@ -99,7 +102,7 @@ class Harm(Assessment):
     @property
     def harm(self) -> float:
         """The failed requests, or the figure of jobs or sessions that the cause stands for."""
-        return _measure_harm(self.impact, self.metric_cause or self.cause)
+        return _measure_harm(self.impact, self.cause)
 
     @property
     def is_met(self) -> bool:
@@ -112,7 +115,7 @@ class Harm(Assessment):
     def improves_on(self, before: Harm) -> bool:
         """Return whether the outcome is better, or the harm is clearly smaller."""
         old = replace(before, evidence=match_length(self.runner, before.evidence, self.evidence))
-        return _has_less_harm(self.impact, old.impact, self.metric_cause, self.evidence.runs)
+        return _has_less_harm(self.impact, old.impact, self.cause, self.evidence.runs)
 
     def has_other_cause(self, before: Harm) -> bool:
         """Return whether requests still fail, but no longer for the main reason of `before`."""
@@ -126,9 +129,11 @@ class Harm(Assessment):
 
     def list_causes(self) -> list[Cause]:
         """Return what kept the swarm from recovering, and the main causes of the harm."""
-        return (
-            [self.cause] if self.cause else [c for x in self._events for c in list_main_causes(x)]
-        )
+        found = [cause for each in self._events for cause in list_main_causes(each)]
+        if not self.cause:
+            return found
+        is_other = self.is_about_jobs_or_sessions
+        return [x for x in found if (x.code in JOB_OR_SESSION_METRIC_BY_CAUSE) == is_other] or found
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         """Yield the remedies for the causes and, if nothing may be lost, those for any update."""
@@ -136,19 +141,24 @@ class Harm(Assessment):
             self.evidence.scenario,
             [(x.code.value, x.where) for x in self.list_causes()],
         )
+        # Fewer failures than this can disappear by chance, whatever the change is.
+        is_clear = self.harm * self.evidence.runs >= MIN_FAILURE_DROP_Z_SCORE**2
         if self._must_be_lossless:
             restarts = [("restart", where) for code, where in causes if code == "single_replica"]
-            # Fewer failures than this can disappear by chance, whatever the change is.
-            is_clear = self.harm * self.evidence.runs >= MIN_FAILURE_DROP_Z_SCORE**2
             causes += [("update", "")] * is_clear + restarts * bool(scenario.operations)
-            phases = (each.longest_phase for each in self._events if is_clear)
-            causes += [split_setting(each.setting) for each in phases if each and each.setting]
-        for code, where in causes:
-            yield from propose_remedies(scenario, code, where)
+        if is_clear and not self.is_about_jobs_or_sessions:
+            causes += (x for each in self._events for x in iter_phase_settings(each))
+        for code, where in dict.fromkeys(iter_event_causes(causes)):
+            yield from propose_changes(Diagnosis(scenario, code, where))
+
+    @property
+    def is_about_jobs_or_sessions(self) -> bool:
+        """Whether `harm` is something other than failed requests."""
+        return bool(self.cause and self.cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE)
 
     @cached_property
     def _events(self) -> Sequence[FailoverMetrics]:
-        return compute_failover_metrics(self.evidence.records)[self.event_index :][:1]
+        return _list_events(self.evidence)[self.event_index :][:1]
 
     @property
     def _must_be_lossless(self) -> bool:
@@ -182,19 +192,28 @@ def find_remedy(
     known: Evidence,
     cause: Cause,
     event_index: int,
-    max_tries: int,
+    budget: float,
     workload: str | None = None,
+    *,
+    guide: Evidence | None = None,
+    guards: Sequence[Goal[Any]] = (),
 ) -> Recommendation | None:
-    """Simulate up to `max_tries` fixes for an event, and recommend the first that helps, if any.
+    """Search for changes that remove most of the harm of an event, and confirm them in plain runs.
 
-    The goal is half the harm that the event at `event_index`, in time order, did in `known`. The
-    latency and errors of `workload` are reported.
+    Args:
+        runner: Decides the experiments.
+        known: The runs with the event.
+        cause: Decides which harm is measured.
+        event_index: The position of the event in time order.
+        budget: The events after which no further change is tried.
+        workload: The one whose latency and errors are reported.
+        guide: A cheaper experiment with the same event, on which the changes are chosen.
+        guards: What a change must not make worse.
     """
+    guide, effort = guide or known, runner.effort
     # The age of a polled task list at the time of the event is random, so one run is too few.
-    runs = (
-        min(runner.effort.min_runs_to_average, known.runs) if cause.code == "stale_backends" else 1
-    )
-    before = Harm(runner, repeat(runner, known, runs), event_index, cause)
+    runs = min(effort.min_runs_to_average, guide.runs) if cause.code == "stale_backends" else 1
+    before = Harm(runner, repeat(runner, guide, runs), event_index, cause)
     max_harm = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * before.harm
 
     def gather(experiment: Experiment, rule: StoppingRule) -> list[Evidence]:
@@ -204,37 +223,38 @@ def find_remedy(
         return [runner.decide(experiment.await_recovery(), rule) if is_unfinished else found]
 
     def read(found: Sequence[Evidence]) -> Harm | None:
-        return Harm(runner, found[0], event_index, None, max_harm, cause) if found[0].runs else None
+        return Harm(runner, found[0], event_index, cause, max_harm) if found[0].runs else None
+
+    def admits(earlier: Changes, new: ScenarioChange) -> bool:
+        left = search.assess(goal, earlier) or before
+        is_halved = left.harm < MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION * before.harm
+        is_enough = is_halved or left.impact.outcome == "recovered" != before.impact.outcome
+        is_costly = new.cost == "hardware" or any(
+            x.manual == "clients" or x.is_workaround for x in new.kinds
+        )
+        return not (new.cli_additions or (is_enough and is_costly))
 
     goal = Goal(gather, read, StoppingRule.exactly(runs))
-    search = ChangeSearch(known.experiment.with_changes, max_tries)
+    search = ChangeSearch(
+        guide.experiment.with_changes,
+        effort.max_tries,
+        runner.allow(budget),
+        admits,
+        executor=runner.executor,
+    )
     search.remember(goal, (), before)
-    for changes in search.iter_steps(goal):
-        changes = search.improve(goal, changes, 1)
-        after = search.assess(goal, changes)
-        assert after is not None
-        fix = recommend(runner, known, join_changes(changes), after.evidence, workload, event_index)
-        if _has_less_harm(fix.after, fix.before, cause):  # The first run can be a lucky one.
-            return fix
-    return None
-
-
-def find_remedy_for_unhealthy_tasks(
-    runner: Runner, known: Evidence, cause: Cause, workload: str | None
-) -> Recommendation | None:
-    """Recommend the first fix that keeps the tasks of `cause.where` healthy without more errors.
-
-    Each is tried on the first run that had an unhealthy task.
-    """
-    first = next(x for x in known.records if cause.where in list_unhealthy_services([x]))
-    for change in propose_remedies(known.scenario, cause.code, cause.where):
-        if change.is_allowed(known.scenario):
-            experiment = known.experiment.with_changes([change])
-            tried = runner.decide(replace(experiment, first_run=first.replication))
-            if tried.runs and cause.where not in list_unhealthy_services(tried.records):
-                fix = recommend(runner, known, change, runner.decide(experiment), workload)
-                if (fix.after.error_rate or 0.0) <= (fix.before.error_rate or 0.0):
-                    return fix
+    for changes in search.iter_steps(goal, (), guards):
+        changes = search.improve(goal, changes, effort.max_further_steps - 1, guards)
+        changes = replace(search, stop=lambda: False).prune([], changes) or changes
+        found = search.assess(goal, changes)
+        assert found is not None
+        after = found.evidence
+        if isinstance(event := after.experiment.event, Event) and event.sample:
+            after = runner.decide(after.experiment.during(event.case))
+        if after.runs:
+            fix = recommend(runner, known, join_changes(changes), after, workload, event_index)
+            if _has_less_harm(fix.after, fix.before, cause):  # The first run can be a lucky one.
+                return fix
     return None
 
 
@@ -249,13 +269,12 @@ def recommend(
     """Describe a fix, after adding runs to `after` so that the comparison rests on averages."""
     is_extended = after.experiment.period != known.experiment.period
     runs = min(runner.effort.min_runs_to_average, known.runs)
+    if known.records[0].events > runner.effort.cheap_events:
+        runs = after.runs
     if not is_extended and runner.effort.is_cheap_to_repeat(known.records):
         runs = known.runs
     after = repeat(runner, after, runs)
-    old, new = (
-        measure_performance(each, workload, event_index)
-        for each in (match_length(runner, known, after), after)
-    )
+    old, new = compare_performance(match_length(runner, known, after), after, workload, event_index)
     return build_recommendation("fault", known.experiment.system, change, old, new).model_copy(
         update={
             "failover_index": event_index,
@@ -265,16 +284,8 @@ def recommend(
     )
 
 
-def list_main_causes(event: FailoverMetrics) -> list[Cause]:
-    """Return the causes of an event's harm that are worth a remedy, the most important first."""
-    large = (each for each in event.causes if (each.share or 0) >= MIN_CAUSE_SHARE)
-    return list(
-        dict.fromkeys(filter(None, (choose_cause_to_fix(event), *large, *event.other_causes)))
-    )
-
-
 def build_recommendation(
-    goal: Literal["capacity", "fault"],
+    goal: Literal["thresholds", "capacity", "fault"],
     scenario: Scenario,
     change: ScenarioChange,
     before: Performance,
@@ -294,6 +305,21 @@ def build_recommendation(
     )
 
 
+def compare_performance(
+    before: Evidence, after: Evidence, workload: str | None, event_index: int | None = None
+) -> list[Performance]:
+    """Return the figures without and with a change, and the thresholds that either one misses."""
+    missed = {
+        x.text for each in (before, after) for x in each.checks if is_missed(x) and not x.implicit
+    }
+    return [
+        measure_performance(each, workload, event_index).model_copy(
+            update={"thresholds": tuple(x for x in each.checks if x.text in missed)}
+        )
+        for each in (before, after)
+    ]
+
+
 def measure_performance(
     evidence: Evidence, workload: str | None, event_index: int | None = None
 ) -> Performance:
@@ -304,12 +330,19 @@ def measure_performance(
     if event_index is not None:
         # A change can prevent the event itself, such as an OOM kill.
         figures |= {"outcome": "recovered", "failed_requests": 0.0}
-        for event in compute_failover_metrics(evidence.records)[event_index:][:1]:
+        for event in _list_events(evidence)[event_index:][:1]:
             keys = ("outcome", "jobs", "sessions")
             figures |= {key: getattr(event, key) for key in keys}
             figures["failed_requests"] = event.count_failed(*WORK_KINDS)
             figures["recovered_s"] = event.recovered_s.value
     return Performance(**figures)
+
+
+def _list_events(evidence: Evidence) -> Sequence[FailoverMetrics]:
+    """Return the metrics of each event. Those of a sample are scaled up."""
+    if runs := evidence.case_runs:
+        return [summarize_event(evidence.records, 0, [each.impact for each in runs])]
+    return evidence.metrics.failovers if evidence.metrics else ()
 
 
 def _measure_harm(impact: Performance, cause: Cause | None) -> float:

@@ -3,14 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from itertools import chain
 
-from netsim.analysis.advice.remedies import choose_cause_to_fix, has_safe_remedy
-from netsim.analysis.failure_matrix.build import FailureMatrix
-from netsim.analysis.failure_matrix.series import Rows
-from netsim.analysis.search.harm import JOB_OR_SESSION_METRIC_BY_CAUSE, find_remedy
+from netsim.analysis.advice.catalog import explain_lack_of_remedy
+from netsim.analysis.advice.diagnosis import choose_cause_to_fix
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.failure_matrix.build import MIN_SAVING_FACTOR, FailureMatrix
+from netsim.analysis.failure_matrix.estimates import plan_estimate
+from netsim.analysis.failure_matrix.series import CaseSeries, Rows
+from netsim.analysis.search.harm import (
+    JOB_OR_SESSION_METRIC_BY_CAUSE,
+    build_recommendation,
+    compare_performance,
+    find_remedy,
+)
+from netsim.analysis.search.threshold_fixes import create_goal, iter_cures
 from netsim.core.cause import Cause
-from netsim.results.schema.summary import Recommendation
+from netsim.core.messages import message
+from netsim.results.schema.summary import OpenProblem, Recommendation
 
 #: A row that recovers needs a fix only if it loses the requests of this many seconds.
 MIN_OUTAGE_TO_SEEK_FIX_S = 1
@@ -18,48 +30,112 @@ MIN_OUTAGE_TO_SEEK_FIX_S = 1
 MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
 
 
-def iter_matrix_fixes(matrix: FailureMatrix) -> Iterator[Recommendation]:
-    """Repeat the worst cases with the changes that their causes suggest, and yield what helps."""
+def iter_matrix_fixes(matrix: FailureMatrix) -> Iterator[Recommendation | OpenProblem]:
+    """Yield changes for the worst rows, or else why the worst of all has none."""
     runner, rows = matrix.runner, matrix.list_rows()
     wanted = chain(_iter_outages(matrix, rows), _iter_harm_to_jobs_and_sessions(rows))
+    explained = set[bool]()  # The outage of an external service must not hide the swarm's worst.
     for index, cause in wanted if runner.effort.max_rows_with_fixes else ():
-        known = rows[index][1].during
-        if known and (fix := find_remedy(runner, known, cause, 0, runner.effort.max_remedies)):
+        series = rows[index][1]
+        is_external = series.row.kind == "external"
+        is_affordable = series.work <= runner.effort.max_confirmation_events
+        if is_affordable and (fix := _fix_row(runner, series, cause)):
             place = {"failover_index": None, "failure_matrix_index": index}
             yield fix.model_copy(update={"goal": "failure_matrix", **place})
+        elif is_external not in explained:
+            usual = (
+                message("no_change.none_helped")
+                if is_affordable
+                else message("no_change.too_large")
+            )
+            reason = explain_lack_of_remedy(cause.code, cause.where) or usual
+            yield OpenProblem(reason=reason, failure_matrix_index=index)
+        explained |= {is_external, True}
+
+
+def _fix_row(runner: Runner, series: CaseSeries, cause: Cause) -> Recommendation | None:
+    """Return a change for the thresholds that a row leaves missed, or else for its outage."""
+    effort, known = runner.effort, series.during or series.estimate
+    if cause.code == "threshold" and (after := series.after or series.hot_spot):
+        goal = create_goal(runner, [after.experiment], effort.change.at_most(after.runs))
+        for change, result in iter_cures(
+            runner, after.experiment, {goal: None}, effort.min_advice_events
+        ):
+            figures = compare_performance(after, result.evidence[0], None)
+            return build_recommendation("fault", series.peak.system, change, *figures)
+        return None
+    if known is None or series.row.kind == "external":
+        return None
+    calm = create_goal(runner, [replace(series.peak, scope="users")], effort.probe)
+    guide = _choose_guide(runner, series, known)
+    budget = max(effort.min_advice_events, effort.advice_ratio * guide.records[0].events)
+    return find_remedy(
+        runner,
+        known,
+        cause,
+        0,
+        min(budget, effort.max_advice_events),
+        guide=guide,
+        guards=[replace(calm, stopped=())],
+    )
+
+
+def _choose_guide(runner: Runner, series: CaseSeries, known: Evidence) -> Evidence:
+    """Return a sample of an expensive case if it shows most of the harm, or else a plain run."""
+    plan, harm = plan_estimate(series, runner.effort.cheap_events), series.row.failed.value or 0
+    if plan.sample and series.work > MIN_SAVING_FACTOR * plan.work:
+        # A change can alter the batches of an update, and the time to recover.
+        sample = plan.sample._replace(
+            recovery_s=None, tasks=0, batch_size=0, batches=0, lag_batches=0
+        )
+        guide = runner.decide(series.peak.during(series.case, sample))
+        if guide.runs and guide.case_runs[0].impact.failed >= harm / 2:
+            return guide
+    plain = series.during or runner.decide(series.peak.during(series.case))
+    return plain if plain.runs else known
 
 
 def _iter_outages(matrix: FailureMatrix, rows: Rows) -> Iterator[tuple[int, Cause]]:
-    """Yield the most harmful rows, each with a different cause.
+    """Yield the rows that miss a threshold, and then the most harmful, each with another cause.
 
-    The worst update that has a remedy comes in addition, because updates happen far more often than
-    crashes. Only that and the first row may exceed the budget.
+    The worst update comes in addition, because updates happen far more often than crashes. Only
+    that and the first row that can be helped may exceed the budget.
     """
-    tried, has_tried_update = set[tuple[str, ...]](), False
-    for index, (_, series) in enumerate(rows):
-        # Fixes address the outage itself, and not the thresholds that are missed afterward.
-        row = series.build_row(()) if series.after else series.row
-        cause = choose_cause_to_fix(row)
-        is_first_update = row.kind == "update" and not has_tried_update
-        is_affordable = not tried or matrix.work <= matrix.budget
-        is_affordable &= len(tried) < matrix.runner.effort.max_rows_with_fixes
+    tried, has_tried_update, started = set[tuple[str, str]](), False, matrix.work
+    effort, failing = matrix.runner.effort, [matrix.misses_threshold(row) for row, _ in rows]
+    for index in sorted(range(len(rows)), key=lambda x: not failing[x]):
+        row, series = rows[index]
+        cause, is_first_update = (
+            choose_cause_to_fix(row),
+            row.kind == "update" and not has_tried_update,
+        )
         min_failed = MIN_OUTAGE_TO_SEEK_FIX_S * series.load_rps
         if is_first_update:
             min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)
-        is_minor = series.work > matrix.budget / 2 or (row.failed.value or 0) < min_failed
+        is_minor = (
+            row.outcome in ("recovered", "unaffected") and (row.failed.value or 0) < min_failed
+        )
+        is_minor &= not (failing[index] or row.may_be_overloaded)
         if (
-            cause
-            and series.during
-            and row.kind in ("node", "update")
-            and (is_first_update or is_affordable)
-            and cause.code not in JOB_OR_SESSION_METRIC_BY_CAUSE
-            and (row.kind, cause.code, cause.where) not in tried
-            and not (row.outcome == "recovered" and is_minor)
-            and has_safe_remedy(series.during.scenario, cause)
+            not (cause and series.figure_runs)
+            or is_minor
+            or cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE
         ):
-            tried.add((row.kind, cause.code, cause.where))
-            has_tried_update |= is_first_update
+            continue
+        is_cheap = series.work <= matrix.budget / 2
+        has_room = (
+            matrix.work - started <= effort.min_advice_events
+            and len(tried) < effort.max_rows_with_fixes
+        )
+        key = cause.code, cause.where * (cause.where in series.peak.system.endpoints)
+        if key not in tried and (
+            matrix.work == started or (is_cheap and (has_room or is_first_update))
+        ):
+            work = matrix.work
             yield index, cause
+            if matrix.work > work:  # Otherwise it had no remedy to try.
+                tried.add(key)
+                has_tried_update |= is_first_update
 
 
 def _iter_harm_to_jobs_and_sessions(rows: Rows) -> Iterator[tuple[int, Cause]]:

@@ -1,118 +1,169 @@
-"""The search for changes that raise the max load."""
+"""Recommendations for a verdict that fails, and for more headroom."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.advice.change import ScenarioChange, join_changes
+from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.runner import Runner, check_deployment
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
-from netsim.analysis.search.changes import ChangeSearch, Goal
-from netsim.analysis.search.harm import build_recommendation, measure_performance, repeat
+from netsim.analysis.search.changes import Goal
+from netsim.analysis.search.harm import (
+    build_recommendation,
+    compare_performance,
+    find_harmful_faults_and_operations,
+    recommend,
+    repeat,
+)
 from netsim.analysis.search.root_cause import (
     BOTTLENECK_TEST_OVERLOAD_FACTOR,
     MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR,
 )
-from netsim.analysis.search.shortfall import Shortfall
+from netsim.analysis.search.threshold_fixes import Misses, create_goal, iter_cures
 from netsim.core.messages import message
 from netsim.results.schema.summary import Performance, Recommendation, Summary
 
 # A change must multiply the maximum load by this much to be recommended.
 MIN_CAPACITY_GAIN_FACTOR = 1.1
-# Half a remedy for an overload is of little use, so completing one may exceed the budget.
-OVERLOAD_BUDGET_FACTOR = 2
 
 
-def iter_capacity_recommendations(
-    runner: Runner,
-    written: Evidence,
-    before: MaxLoad,
-    summary: Summary,
-    suspects: Sequence[BottleneckCandidate],
-    budget: float,
-) -> Iterator[Recommendation]:
-    """Yield alternative ways to relieve the confirmed bottlenecks, the cheapest first.
+class CapacityLimit(NamedTuple):
+    """A max load, the summary with it, and the resources that recommendations should relieve."""
 
-    Args:
+    found: MaxLoad
+    summary: Summary
+    suspects: list[BottleneckCandidate]
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether the current load is not sustained even while all nodes are up."""
+        return self.summary.load_status in ("overloaded", "failing")
+
+    @property
+    def events(self) -> int:
+        """The events of the search. That after a change costs about as many."""
+        return sum(x.events for each in self.found.evidence.values() for x in each.records)
+
+
+@dataclass
+class Advisor:
+    """Finds changes, and measures their effect.
+
+    Attributes:
         runner: Decides the experiments.
-        written: The evidence of the scenario's own runs.
-        before: Its max load.
-        summary: Its main workload and its load.
-        suspects: The bottlenecks.
+        verdict: The evidence of `Runner.iter_verdict`.
+        workload: The one whose latency and errors are reported.
         budget: The events after which no further change is tried.
     """
-    effort, system = runner.effort, written.experiment.system
-    can_repeat = effort.is_cheap_to_repeat(written.records) and not system.has_task_changes
-    for change in _iter_changes(runner, before, suspects, budget):
-        if before.factor.value == 0 and _fails_all_requests(runner, before, change):
-            continue
+
+    runner: Runner
+    verdict: Sequence[Evidence]
+    workload: str | None
+    budget: float
+
+    def iter_verdict_fixes(self, limit: CapacityLimit | None) -> Iterator[Recommendation]:
+        """Yield alternative ways to pass at the current load, the cheapest first."""
+        runner, effort, written = self.runner, self.runner.effort, self.verdict[0]
+        # The max load is that of the swarm before it is scaled.
+        is_scaled = any(each.scale for each in written.experiment.system.operations)
+        limit = limit if limit and limit.is_exceeded and not is_scaled else None
+        goals = self._aim_at(limit, 1.0, effort.change) if limit else {}
+        experiments = [written.experiment, *(x.experiment for x in self.verdict[1:] if not limit)]
+        goals[create_goal(runner, experiments, effort.change.at_most(written.runs))] = None
+        if self._can_repeat:  # The failure may be too rare for the first run.
+            rule = StoppingRule.exactly(written.runs)._replace(may_extend=bool(written.longer))
+            goals[create_goal(runner, experiments, rule)] = None
+        budget = max(self.budget, effort.min_cure_events)
+        for change, result in iter_cures(runner, written.experiment, goals, budget):
+            notes = () if result.is_met else (message("change.not_enough"),)
+            change, after = change._replace(notes=change.notes + notes), result.evidence[0]
+            event_index = None if limit else _find_worst_event(written)
+            fix = recommend(runner, written, change, after, self.workload, event_index)
+            if event_index is None:
+                fix = fix.model_copy(update={"goal": "thresholds"})
+            # On a large swarm, the thresholds say enough.
+            if limit and not (limit.found.is_coarse and fix.before.thresholds):
+                fix = self._add_max_load(fix, limit, change) or fix
+            if fix.goal != "thresholds" or Misses(self.verdict).unmet:
+                yield fix
+
+    def iter_headroom_fixes(self, limit: CapacityLimit) -> Iterator[Recommendation]:
+        """Yield alternative ways to relieve the confirmed bottlenecks, the cheapest first."""
+        runner, written = self.runner, self.verdict[0]
+        if not limit.suspects or limit.events > runner.effort.max_advised_search_events:
+            return
+        # A higher load is only a direction, and no promise.
+        goals = self._aim_at(limit, _choose_load(limit.found), runner.effort.change.at_most(1))
+        for change, result in iter_cures(runner, written.experiment, goals, self.budget):
+            if pool := result.find_full_client_pool():
+                note = message("change.next_limit", resource=pool.description)
+                change = change._replace(notes=(*change.notes, note))
+            figures = [Performance()] * 2
+            for after in self._repeat_with(change):
+                figures = compare_performance(
+                    written, repeat(runner, after, written.runs), limit.summary.workload
+                )
+            fix = build_recommendation("capacity", written.experiment.system, change, *figures)
+            if with_gain := self._add_max_load(fix, limit, change):
+                yield with_gain
+
+    @property
+    def _can_repeat(self) -> bool:
+        return self.runner.effort.is_cheap_to_repeat(self.verdict[0].records)
+
+    def _repeat_with(self, change: ScenarioChange) -> list[Evidence]:
+        """Return a run of the scenario with a change, if it is cheap and shows the steady state."""
+        written = self.verdict[0].experiment
+        is_useful = self._can_repeat and not written.system.has_task_changes
+        return [self.runner.decide(written.with_changes([change]))] if is_useful else []
+
+    def _aim_at(
+        self, limit: CapacityLimit, load: float, rule: StoppingRule
+    ) -> dict[Goal[Misses], Misses | None]:
+        """Return the goal that all peaks pass at a load, starting with the bottlenecks."""
+        peaks, known = limit.found.peaks, limit.found.evidence.get(load)
+        goal = create_goal(self.runner, [each.at_load(load) for each in peaks], rule)
+        start = Misses([known]) if known and known.runs and not peaks[1:] else goal.assess(peaks[0])
+        return {goal: start and replace(start, suspects=limit.suspects)}
+
+    def _add_max_load(
+        self, fix: Recommendation, limit: CapacityLimit, change: ScenarioChange
+    ) -> Recommendation | None:
+        """Return a recommendation with the max load before and after, if it clearly rises."""
+        before, effort = limit.found, self.runner.effort
+        is_hopeless = not before.factor.value and fix.after.error_rate == 1
+        if is_hopeless or limit.events > effort.max_advised_search_events:
+            return None
         peaks = [each.with_changes([change]) for each in before.peaks]
-        rule = effort.load.at_most(effort.change.runs)
-        known = [runner.decide(written.experiment.with_changes([change]))] if can_repeat else []
         tolerance = effort.coarse_change_tolerance if before.is_coarse else effort.change_tolerance
-        after = LoadSearch(runner, peaks, rule, tolerance, may_be_coarse=True).run(known)
-        if not _is_gain(before, after):
-            continue
-        figures = [Performance()] * 2
-        if known:
-            both = written, repeat(runner, known[0], written.runs)
-            figures = [measure_performance(each, summary.workload) for each in both]
-        old, new = (
-            each.model_copy(
-                update={"factor": x.factor, "rps": x.compute_rps(summary.load_rps or 0)}
-            )
-            for each, x in zip(figures, (before, after), strict=True)
+        search = LoadSearch(
+            self.runner,
+            peaks,
+            effort.load.at_most(effort.change.runs),
+            tolerance,
+            may_be_coarse=True,
         )
-        yield build_recommendation("capacity", system, change, old, new)
+        after, load_rps = search.run(self._repeat_with(change)), limit.summary.load_rps or 0
+        if after.sustained <= MIN_CAPACITY_GAIN_FACTOR * before.sustained:
+            return None
+        old, new = (
+            figures.model_copy(update={"factor": x.factor, "rps": x.compute_rps(load_rps)})
+            for figures, x in ((fix.before, before), (fix.after, after))
+        )
+        return fix.model_copy(update={"goal": "capacity", "before": old, "after": new})
 
 
-def _fails_all_requests(runner: Runner, before: MaxLoad, change: ScenarioChange) -> bool:
-    """Return whether still no request succeeds, so that a search for a max load is hopeless."""
-    after = runner.decide(before.limiting_peak.with_changes([change]))
-    lowest = after.experiment.at_load(min(before.evidence))
-    return not any(x.completed for x in after.workloads.values()) and (
-        runner.decide(lowest).leaning == "fail"
-    )
-
-
-def _iter_changes(
-    runner: Runner, before: MaxLoad, suspects: Sequence[BottleneckCandidate], budget: float
-) -> Iterator[ScenarioChange]:
-    """Yield changes toward the current load or, if that is sustained, a load above the maximum."""
-    effort, load, seen = runner.effort, _choose_load(before), []
-
-    def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
-        if blocked := check_deployment(base):
-            return [blocked]
-        return [runner.decide(each.on(base).at_load(load), rule) for each in before.peaks]
-
-    # A higher load is only a direction, and no promise.
-    goal = Goal(gather, Shortfall, effort.change if load == 1 else effort.change.at_most(1), ())
-    search = ChangeSearch(before.peaks[0].with_changes, effort.max_tries, runner.allow(budget))
-    finisher = replace(search, stop=runner.allow(budget * OVERLOAD_BUDGET_FACTOR ** (load == 1)))
-    if (known := before.evidence.get(load)) and known.runs and not before.peaks[1:]:
-        search.remember(goal, (), Shortfall([known]))
-    if not (suspects and (start := search.assess(goal))):
-        return
-    search.remember(goal, (), replace(start, suspects=suspects))
-    for changes in search.iter_steps(goal):
-        changes = finisher.improve(goal, changes, effort.max_further_steps)
-        changes = (finisher.prune([], changes) if changes[1:] else ()) or changes
-        change, result = join_changes(changes), search.assess(goal, changes)
-        if change.cli_overrides in seen:  # Different first steps can have the same end.
-            continue
-        seen.append(change.cli_overrides)
-        if result and (pool := result.find_full_client_pool()):
-            note = message("change.next_limit", resource=pool.description)
-            change = change._replace(notes=(*change.notes, note))
-        elif result and load == 1 and not result.is_met:
-            change = change._replace(notes=(*change.notes, message("change.not_enough")))
-        yield change
+def _find_worst_event(written: Evidence) -> int | None:
+    """Return the index of the fault or operation that did the most harm, if any did."""
+    events = written.metrics.failovers if written.metrics else ()
+    failing = (index for index, each in enumerate(events) if each.failed_requests)
+    harmful = [*find_harmful_faults_and_operations(written).values(), *failing]
+    return max(harmful, key=lambda index: events[index].failed_requests, default=None)
 
 
 def _choose_load(before: MaxLoad) -> float:
@@ -123,12 +174,3 @@ def _choose_load(before: MaxLoad) -> float:
         return MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
     target = BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
     return max((x for x in before.list_failing_loads() if capacity < x <= target), default=target)
-
-
-def _is_gain(before: MaxLoad, after: MaxLoad) -> bool:
-    """Return whether the max load has risen, or users no longer see any problem."""
-    statuses = [each.evidence[1.0].for_users.leaning for each in (before, after)]
-    return after.sustained > MIN_CAPACITY_GAIN_FACTOR * before.sustained or statuses == [
-        "fail",
-        "pass",
-    ]

@@ -52,6 +52,7 @@ BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
     "threads",
     "memory",
     "link",
+    "buffer",
     "burst_credit",
     "receive_queue",
     "open_files",

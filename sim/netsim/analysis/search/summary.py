@@ -6,10 +6,11 @@ import operator
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import islice
-from typing import Any, NamedTuple
+from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
-from netsim.analysis.advice.catalog import CAUSE_ALIASES
+from netsim.analysis.advice.catalog import explain_lack_of_remedy
+from netsim.analysis.advice.diagnosis import QUEUEING_CAUSES
 from netsim.analysis.advice.explain import explain_failure, list_failing_workloads
 from netsim.analysis.advice.placement_range import add_placement_range
 from netsim.analysis.advice.slowdowns import explain_slowdowns
@@ -32,13 +33,13 @@ from netsim.analysis.search.assumption_ranges import (
 )
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad, list_capacity_caveats
 from netsim.analysis.search.harm import (
+    JOB_OR_SESSION_METRIC_BY_CAUSE,
     find_harmful_faults_and_operations,
     find_remedy,
-    find_remedy_for_unhealthy_tasks,
 )
 from netsim.analysis.search.limits import rank_limits
 from netsim.analysis.search.matrix_fixes import iter_matrix_fixes
-from netsim.analysis.search.recommendations import iter_capacity_recommendations
+from netsim.analysis.search.recommendations import Advisor, CapacityLimit
 from netsim.analysis.search.retry_storm import find_retry_storm
 from netsim.analysis.search.root_cause import (
     RootCause,
@@ -49,17 +50,23 @@ from netsim.analysis.search.root_cause import (
 )
 from netsim.core.cause import Cause
 from netsim.core.criteria import BUSY_UTILIZATION
-from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.results.cost import compute_monthly_cost
+from netsim.results.impact.outcome import is_missed
 from netsim.results.metrics.causes import measure_causes
 from netsim.results.metrics.health_checks import (
     explain_health_check_timeouts,
-    is_health_check_cause,
     list_unhealthy_services,
 )
 from netsim.results.records.accounts import Place
-from netsim.results.schema.summary import Capacity, CurvePoint, LoadStatus, Recommendation, Summary
+from netsim.results.schema.summary import (
+    Capacity,
+    CurvePoint,
+    LoadStatus,
+    OpenProblem,
+    Recommendation,
+    Summary,
+)
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.peaks import get_peak_rates, has_constant_load
 from netsim.scenario.schema.root import Scenario
@@ -69,14 +76,6 @@ from netsim.scenario.schema.root import Scenario
 CURVE_LOAD_FRACTIONS, CURVE_REQUEST_FRACTION = (0.5, 0.8, 0.25), 1 / 3
 #: A step of a ramp that is closer than this to another point would only add noise.
 MIN_CURVE_GAP = 0.12
-
-
-class _Limit(NamedTuple):
-    """A max load, the summary with it, and the resources that recommendations should relieve."""
-
-    found: MaxLoad
-    summary: Summary
-    suspects: list[BottleneckCandidate]
 
 
 def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
@@ -138,7 +137,8 @@ class Summarizer:
     runner: Runner
     verdict: Sequence[Evidence]
     summary: Summary
-    _limits: list[_Limit] = field(default_factory=list)
+    _limits: list[CapacityLimit] = field(default_factory=list)
+    _cures: Sequence[Recommendation] = ()
 
     def add_max_load(self) -> None:
         """Add the max load and its bottleneck, without any workloads that fail at every load."""
@@ -162,20 +162,19 @@ class Summarizer:
             summary = summary.model_copy(update={**others, "failing_workloads": base.left_out})
 
     def add_recommendations(self) -> None:
-        """Add changes that raise the max load, remedies for events, and the curve."""
+        """Add changes for the verdict, for harmful events and for more headroom, and the curve."""
         effort, is_spent = self.runner.effort, self.runner.allow(self._budget)
-        for limit in self._limits:
+        first = self._limits[0] if self._limits else None
+        if (first and first.is_exceeded) or any(
+            is_missed(x) for each in self.verdict for x in each.checks
+        ):
+            self._cure(first)
+        remedies = self._find_remedies()
+        self.summary = _add_causes(self.summary, remedies)
+        self._add_fixes(filter(None, remedies.values()))
+        for limit in (x for x in self._limits if not (x is first and x.is_exceeded)):
             if limit.summary.load_status != "ok" or effort.level == "full":
                 self._raise_max_load(limit)
-        remedies = self._find_remedies(1 if is_spent() else effort.max_remedies)
-        self.summary = _add_causes(self.summary, remedies)
-        by_change = group_by_key((repr(x.set), x) for x in remedies.values() if x)
-        self._update(
-            recommendations=(
-                *(same[0] for same in by_change.values()),
-                *self.summary.recommendations,
-            )
-        )
         for found, summary, _ in self._limits[-1:]:
             self._fill_curve(found, is_spent)
             self._update(curve=_draw_curve(found, summary.workload))
@@ -186,7 +185,10 @@ class Summarizer:
         An interruption keeps its rows.
         """
         runner, left_out = self.runner.fork(), self.summary.failing_workloads
-        base, fixes = replace(self.verdict[0].experiment, left_out=left_out), list[Recommendation]()
+        base, fixes = (
+            replace(self.verdict[0].experiment, left_out=left_out),
+            list[Recommendation | OpenProblem](),
+        )
         matrix = FailureMatrix(runner, base, self.verdict[0])
 
         def advise() -> None:
@@ -206,10 +208,28 @@ class Summarizer:
         if not is_valid:  # The search has found workloads that fail at any load.
             self.add_failure_matrix()
 
-    def _add_fixes(self, fixes: Iterable[Recommendation]) -> None:
+    def _cure(self, limit: CapacityLimit | None) -> None:
+        # An overload often has two cures, such as more replicas or more processes.
+        has_choice = bool(limit and limit.is_exceeded and not limit.found.is_coarse)
+        count = self.runner.effort.max_recommendations + has_choice
+        self._add_fixes(islice(self._advisor.iter_verdict_fixes(limit), count))
+        self._cures = self.summary.recommendations
+        if not self._cures:
+            reasons = (explain_lack_of_remedy(x.code, x.where) for x in self.summary.causes[:1])
+            self._add_fixes(
+                [OpenProblem(reason=next(reasons, None) or message("no_change.none_helped"))]
+            )
+
+    def _add_fixes(self, fixes: Iterable[Recommendation | OpenProblem]) -> None:
+        """Add each new one in its place: for the verdict, for a failure, or for headroom."""
         for fix in fixes:
-            if all(fix.set != other.set for other in self.summary.recommendations):
-                self._update(recommendations=(*self.summary.recommendations, fix))
+            known = self.summary.recommendations
+            if isinstance(fix, OpenProblem):
+                self._update(open_problems=(*self.summary.open_problems, fix))
+            elif not any(fix.set.items() <= other.set.items() for other in known):
+                headroom = [x for x in known if x.goal == "capacity" and x not in self._cures]
+                at = len(known) - len(headroom) * (fix.goal in ("fault", "failure_matrix"))
+                self._update(recommendations=(*known[:at], fix, *known[at:]))
 
     def _make_room_for_lost_zone(self, matrix: FailureMatrix) -> None:
         # A swarm that is spread over racks or zones is meant to have room without one of them.
@@ -231,21 +251,20 @@ class Summarizer:
             max(effort.min_advice_events, effort.advice_ratio * events), effort.max_advice_events
         )
 
-    def _raise_max_load(self, limit: _Limit) -> None:
-        # The search after a change cannot be cut short, and costs about as much as the first.
-        events = sum(x.events for each in limit.found.evidence.values() for x in each.records)
-        if events > self.runner.effort.max_advised_search_events:
-            self._update(notes=(*self.summary.notes, message("summary.too_large_for_advice")))
-            return
-        fixes = iter_capacity_recommendations(self.runner, self.verdict[0], *limit, self._budget)
-        is_failing = limit.found.evidence[1.0].for_users.leaning == "fail"
-        for fix in islice(fixes, self.runner.effort.max_recommendations + is_failing):
-            self._update(recommendations=(*self.summary.recommendations, fix))
+    @property
+    def _advisor(self) -> Advisor:
+        return Advisor(self.runner, self.verdict, self.summary.workload, self._budget)
+
+    def _raise_max_load(self, limit: CapacityLimit) -> None:
+        fixes = self._advisor.iter_headroom_fixes(limit)
+        self._add_fixes(islice(fixes, self.runner.effort.max_recommendations))
+        if limit.events > self.runner.effort.max_advised_search_events:
+            self._add_fixes([OpenProblem(reason=message("no_change.too_large"))])
 
     def _update(self, **values: object) -> None:
         self.summary = self.summary.model_copy(update=values)
 
-    def _explain(self, found: MaxLoad, summary: Summary) -> _Limit:
+    def _explain(self, found: MaxLoad, summary: Summary) -> CapacityLimit:
         """Find the bottleneck of a max load, and how much it depends on assumed inputs."""
         runner, current = self.runner, found.evidence[1.0]
         scenario, load_rps = current.experiment.system, summary.load_rps or 0.0
@@ -297,23 +316,22 @@ class Summarizer:
         # More client connections help only users who wait for them while the swarm has room.
         if not now or (limit and not limit.bottleneck.is_on_load_generator):
             suspects = [each for each in suspects if not each.is_on_load_generator]
-        return _Limit(found, summary.model_copy(update=update), suspects)
+        return CapacityLimit(found, summary.model_copy(update=update), suspects)
 
-    def _find_remedies(self, max_tries: int) -> dict[Cause, Recommendation | None]:
+    def _find_remedies(self) -> dict[Cause, Recommendation | None]:
         runner, written, workload = self.runner, self.verdict[0], self.summary.workload
         storm = find_retry_storm(runner, written, workload)
         remedies: dict[Cause, Recommendation | None] = dict([storm] if storm else [])
         for cause, index in find_harmful_faults_and_operations(written).items():
-            if not (
-                storm and CAUSE_ALIASES.get(cause.code, cause.code) in ("unserved", "overload")
-            ):
-                remedies[cause] = find_remedy(runner, written, cause, index, max_tries, workload)
-        for name in list_unhealthy_services(written.records):
-            spec = written.scenario.services[name]
-            is_known = any(is_health_check_cause(each) and each.where == name for each in remedies)
-            if spec.healthcheck and not is_known:
-                cause = explain_health_check_timeouts(name, spec)
-                remedies[cause] = find_remedy_for_unhealthy_tasks(runner, written, cause, workload)
+            if storm and cause.code in (*QUEUEING_CAUSES, "unserved", "overload"):
+                continue
+            is_cured = any(x.failover_index in (index, None) for x in self._cures)
+            is_cured &= cause.code not in JOB_OR_SESSION_METRIC_BY_CAUSE
+            remedies[cause] = (
+                None
+                if is_cured
+                else find_remedy(runner, written, cause, index, self._budget, workload)
+            )
         return remedies
 
     def _fill_curve(self, found: MaxLoad, is_spent: Callable[[], bool]) -> None:
@@ -349,7 +367,7 @@ def _add_causes(summary: Summary, others: Iterable[Cause]) -> Summary:
     return summary.model_copy(update={"causes": tuple(causes.values())})
 
 
-def _list_workloads_that_hide_capacity(limit: _Limit) -> list[str]:
+def _list_workloads_that_hide_capacity(limit: CapacityLimit) -> list[str]:
     """Return the workloads that fail at any load, if the others have a max load to find."""
     evidence = limit.found.evidence
     failing = list_failing_workloads(evidence[min(evidence)]) * (limit.found.factor.value == 0)

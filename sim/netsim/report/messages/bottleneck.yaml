@@ -2,6 +2,10 @@
 node_cpu: >-
   CPU on {{ "the busiest " ~ group | node if group is defined and group else node }}
   {%- if service %} (mostly used by {{ "background threads of " if is_background }}{{ service }}){% endif %}
+hot_node: >-
+  CPU on the busiest {{ group | node }} (its tasks of {{ services | listed }} get {{ ratio | round(1) }} times their share)
+buffer: buffers of the switch ports, which bursts overflow
+socket_buffer: UDP receive buffer of {{ service }}
 hypervisor_cpu: CPU on hypervisor {{ hypervisor }}
 cpu_limit: >-
   CPU limit of {{ service }} ({{ replicas | plural("replica") }} x {{ cpus | number }} {{ "CPU" if cpus == 1 else "CPUs" }})
@@ -48,6 +52,6 @@ dns: lost DNS queries of {{ services | listed }}
 mtu: >-
   MTU of network {{ network }} ({{ packet_bytes }}-byte packets, but {{ node }} accepts only {{ max_bytes }})
 blocked: blocked traffic ({{ reason }})
-wan_hops: latency of the WAN{{ ", over which the routing mesh forwards connections" if is_mesh }}
+wan_hops: latency of the WAN
 slow_start: TCP slow start on the idle connections of {{ services | listed }}
 external: response time of the external service {{ service }} ({{ time_s | duration }})

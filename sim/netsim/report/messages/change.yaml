@@ -16,10 +16,7 @@ workers: >-
   give each {{ service }} replica {{ new }} {{ "worker processes" if process_setting else "workers" }} instead of {{ old }}
   {%- if process_setting %} ({{ process_setting }}){% endif %}
 processes: run {{ new }} processes in each replica of {{ service }} instead of {{ old }}
-max_idle: >-
-  let {{ client }} keep {{ new }} idle connections to {{ callee }} instead of {{ old }} (max_idle)
-reuse_connections: >-
-  let {{ client }} reuse its connections to {{ callee }} (a pool of {{ size | plural("connection") }})
+reuse_connections: let {{ client }} keep its connections to {{ callee }} open ({{ settings | join(", ") }})
 backlog: raise the listen backlog of {{ service }} from {{ old }} to {{ new }}
 cpu_limit: raise the CPU limit of {{ service }} from {{ old | number }} to {{ new | number }}
 add_cpu_limit: set the CPU limit of {{ service }} to {{ cpus | number }}
@@ -41,10 +38,8 @@ connection_keepalive: >-
   {{ timeout_s | duration }} without a reply (keepalive and TCP_USER_TIMEOUT)
 call_tasks: let {{ caller }} call tasks.{{ service }} instead of the VIP
 round_robin: use round_robin load balancing in {{ caller }}
-max_age: let {{ caller }} replace its connections to {{ service }} every {{ age_s | duration }}
-keep_alive: >-
-  enable keep-alive for {% if is_workload %}clients in the "{{ client }}" workload{% else %}the calls made by {{ client }}{% endif %}
-  (a pool of {{ size | plural("connection") }})
+keep_alive: let clients in the "{{ workload }}" workload keep their connections open ({{ settings | join(", ") }})
+idle: let the callers of {{ service }} close idle connections after {{ idle_s | duration }}, before it does
 timeout: >-
   raise the timeout of {% if callee %}calls from {{ client }} to {{ callee }}{% else %}workload "{{ client }}"{% endif %}
   to {{ new_s | duration }} instead of {{ old_s | duration }}
@@ -55,7 +50,6 @@ tcp_keepalive: >-
   enable SO_KEEPALIVE in {{ services | listed }}, and set the sysctl net.ipv4.tcp_keepalive_time to {{ seconds }}
 gateway_ports: >-
   give the NAT gateway {{ new | plural("port") }}{{ " per node" if per_node }} instead of {{ old | number }}
-dns_cache: cache DNS responses in {{ services | listed }}
 mtu: set the MTU of network {{ network }} to {{ mtu }}
 subnet: enlarge network {{ network }} from /{{ old }} to /{{ new }}
 nic_rate: >-
@@ -95,7 +89,6 @@ check_interval: check the health of {{ service }} every {{ period_s | duration }
 restart_delay: set the restart delay of {{ service }} to {{ period_s | duration }}
 earlier_kill: lower the stop_grace_period of {{ service }} to {{ period_s | duration }}
 heartbeat: run `docker swarm update --dispatcher-heartbeat {{ period_s }}s`
-keep_window: set the sysctl net.ipv4.tcp_slow_start_after_idle=0 in {{ services | listed }}
 one_at_a_time: update {{ "one task" if count == 1 else count ~ " tasks" }} of {{ service }} at a time
 host_mode: publish the ports of {{ service }} in host mode
 restart_policy: let Swarm replace the tasks of {{ service }} any number of times
@@ -103,22 +96,85 @@ replicas_per_node: allow {{ new }} replicas of {{ service }} per node instead of
 cpu_reservation: lower the CPU reservation of {{ service }} from {{ old | number }} to {{ new | number }}
 standby: add a standby for {{ service }} on another node, with automatic failover
 poll_faster: let {{ caller }} refresh its task list every second
+routing_mesh: publish the ports of {{ service }} through the routing mesh
+entry_nodes: let the load balancer use all {{ groups | listed }} nodes
+offloads: turn the usual NIC offloads on again on the {{ groups | listed }} nodes
+memory_reservation: lower the memory reservation of {{ service }} from {{ old_bytes | bytes }} to {{ new_bytes | bytes }}
+to_workers: run {{ service }} only on workers
+same_site: run {{ service }} in {{ label }} {{ site }}, with {{ other }}
+spread: spread {{ service }} over {{ label }}
+no_spread: remove the spread preference of {{ service }}
+quota: get a limit of {{ new | number }} {{ "connections" if kind == "connections" else "req/s" }} at {{ service }}
+
+# Titles of the changes that only set keys. All get the same parameters.
+usual_scheduler: balance {{ names | listed(limit=3) }} by plain round robin, as Docker does
+random_tasks: "set endpoint_mode: dnsrr for {{ names | listed(limit=3) }}"
+any_address: let {{ names | listed(limit=3) }} look up {{ callees | listed(limit=3) }} anew for each connection, and take the first address
+max_age: let {{ names | listed(limit=3) }} replace the connections to {{ callees | listed(limit=3) }} regularly ({{ settings | join(", ") }})
+least_connections: let {{ names | listed(limit=3) }} send each request to the task of {{ callees | listed(limit=3) }} with the fewest connections
+balancer_algorithm: let the load balancer choose nodes by round robin
+balancer_check: let the load balancer check the nodes ({{ settings | join(", ") }})
+faster_balancer_check: let the load balancer detect a lost node sooner ({{ settings | join(", ") }})
+faster_vrrp: let keepalived move the VIP sooner ({{ settings | join(", ") }})
+active_check: let {{ names | listed(limit=3) }} check the health of each {{ callees | listed(limit=3) }} task ({{ settings | join(", ") }})
+faster_active_check: let the health check of {{ names | listed(limit=3) }} detect a lost task sooner ({{ settings | join(", ") }})
+lenient_active_check: let the health check of {{ names | listed(limit=3) }} tolerate slow responses ({{ settings | join(", ") }})
+passive_check: let {{ names | listed(limit=3) }} eject the tasks of {{ callees | listed(limit=3) }} that fail ({{ settings | join(", ") }})
+lenient_passive_check: let {{ names | listed(limit=3) }} eject tasks less readily ({{ settings | join(", ") }})
+usual_polling: let {{ names | listed(limit=3) }} refresh its task list more often ({{ settings | join(", ") }})
+usual_heartbeat: restore Swarm's default heartbeat ({{ settings | join(", ") }})
+convergence: let the switches reroute sooner ({{ settings | join(", ") }})
+link_monitoring: monitor the bonded links of the {{ names | listed(limit=3) }} nodes more often ({{ settings | join(", ") }})
+usual_restart_delay: restore the default restart delay of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
+usual_grace_period: restore the default grace period of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
+update_delay: shorten the pause between the update batches of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
+rollback: roll back a failed update of {{ names | listed(limit=3) }}
+enable_healthcheck: turn on the health check of {{ names | listed(limit=3) }}
+rarer_checks: check the health of {{ names | listed(limit=3) }} less often ({{ settings | join(", ") }})
+server_keepalive: let {{ names | listed(limit=3) }} keep idle connections open for longer ({{ settings | join(", ") }})
+receive_buffer: enlarge the UDP receive buffer of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
+queue_size: enlarge the queue {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
+prefetch: let the consumers of {{ names | listed(limit=3) }} reserve fewer messages ({{ settings | join(", ") }})
+proxy_retries: let {{ names | listed(limit=3) }} try another task if it cannot connect ({{ settings | join(", ") }})
+call_retries: let {{ names | listed(limit=3) }} retry the calls to {{ callees | listed(limit=3) }} ({{ settings | join(", ") }})
+parallel_calls: let {{ names | listed(limit=3) }} make the calls to {{ callees | listed(limit=3) }} in parallel
+dns_cache: cache DNS responses in {{ names | listed(limit=3) }}
+longer_connect_timeout: give {{ names | listed(limit=3) }} more time to connect to {{ callees | listed(limit=3) }} ({{ settings | join(", ") }})
+longer_user_timeout: let {{ names | listed(limit=3) }} wait longer before it closes a silent connection ({{ settings | join(", ") }})
+detect_close: let {{ names | listed(limit=3) }} discard pooled connections that {{ callees | listed(limit=3) }} has closed
+close_on_timeout: let {{ names | listed(limit=3) }} close a connection on which a request has timed out
+follow_primary: let {{ names | listed(limit=3) }} close its connections when another member becomes the primary
+shorter_backoff: let {{ names | listed(limit=3) }} reconnect sooner ({{ settings | join(", ") }})
+hold_per_request: let {{ names | listed(limit=3) }} release its place after each request, as in transaction pooling
+keep_window: set the sysctl net.ipv4.tcp_slow_start_after_idle=0 in {{ names | listed(limit=3) }}
+port_range: restore the default range of ephemeral ports in {{ names | listed(limit=3) }}
+reuse_time_wait: set the sysctl net.ipv4.tcp_tw_reuse=1 in {{ names | listed(limit=3) }}
+usual_mtu: raise the MTU of network {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
+physical_mtu: let the switches forward larger packets ({{ settings | join(", ") }})
+kernel_vpn: use the kernel's WireGuard as the VPN
+ring: enlarge the receive rings of the {{ names | listed(limit=3) }} nodes ({{ settings | join(", ") }})
+fair_queueing: use the fq_codel qdisc on the {{ names | listed(limit=3) }} nodes
+bond_hash: spread the traffic of the {{ names | listed(limit=3) }} nodes over their bonded links ({{ settings | join(", ") }})
+packet_rate: use {{ names | listed(limit=3) }} nodes without a limit on packets or single flows
+switch_buffers: give each switch port a larger buffer ({{ settings | join(", ") }})
 
 # Notes on recommendations: complete sentences.
 restarts_forever: Swarm then also keeps restarting a task of {{ service }} that always fails.
 processes_need_memory: Each worker process of {{ service }} needs its own memory.
 processes_need_support: >-
   The program must support this, as gunicorn --workers and pm2 -i do. More cores alone do not help.
-connect_cpu: Accepting connections to {{ service }} takes {{ fraction | percent }} of the CPU time.
 timeout_keeps_connection: >-
   Without pings, a dead connection stays open after a request times out. The server must allow pings
   at this rate.
-imbalance: >-
-  One of the {{ tasks }} tasks of {{ service }} gets {{ share | percent }} of the requests, because
-  all requests use one connection. Also set a maximum connection age, so that clients find new tasks.
-uneven_pools: >-
-  The busiest task of {{ service }} gets {{ ratio | round(1) }} times its share of the requests,
-  because a pooled connection stays with one task.
+find_new_tasks: Also set a maximum connection age, so that clients find new tasks.
+connections_stay: A kept connection stays with one task, so some tasks get far more requests than others.
+no_vip: Each connection then goes to a random task. Callers must not cache DNS answers.
+parallel_probes: >-
+  This needs parallel probes, as in HAProxy and Caddy. Traefik probes one task after another, which takes longer.
+must_be_independent: Do this only if no call needs the result of another.
+buffers_are_fixed: If the switches cannot give a port that much, this needs other switches.
+no_manager_api: Do this only if {{ service }} does not use the Docker API of a manager.
+one_site: "{{ service }} is then down if that site is lost."
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: The check must fail until the task can serve requests.

@@ -12,11 +12,12 @@ imbalance: >-
   {% set chooser = {"vip": "a VIP", "ingress": "the routing mesh", "dns": "DNS round robin"}[balancer] -%}
   {% if is_reused %}{{ chooser }} balances connections, not requests, and {{ caller }} reuses
   {{ connections | plural("connection") }} for {{ requests | plural("request") }}.
-  {% if balancer == "ingress" %}Use more connections{% else %}Let it balance requests over tasks.{{ service }}{% endif %},
-  or reconnect regularly.
   {%- else %}{{ caller }} opens {{ connections | plural("connection") }}, but
   {% if balancer == "dns" %}keeps choosing the same address from the DNS answer
   {%- else %}the IPVS scheduler or its persistence keeps choosing the same task{% endif %}.{% endif %}
+idle_new_tasks: >-
+  The {{ tasks | plural("task") }} added to {{ service }} got only {{ share | percent(2) }} of its requests, because kept
+  connections stay with the old tasks.
 throttled: >-
   CPU limits throttle {{ services | listed }} in {{ "up to " if services[1:] }}{{ share | percent(2) }} of CFS periods.
   Requests then wait for the next period, even if the node has idle CPUs.

@@ -26,4 +26,3 @@ no_think_time: >-
   {% if resource %}They saturate the {{ resource }}, so the current load is the maximum.
   {%- elif is_delayed %}SYN retransmissions hold them back.
   {%- else %}Nothing is saturated, so more users would raise the throughput.{% endif %}
-too_large_for_advice: Testing changes would take minutes at this size; use --advice full to get recommendations.

@@ -9,6 +9,7 @@ from netsim.core.formatting import (
     format_duration,
     format_number,
     format_percent,
+    format_quantity,
     join_with_conjunction,
 )
 from netsim.core.portability import quote_arguments
@@ -22,10 +23,10 @@ from netsim.report.presentation.failure_matrix import (
     round_to_row_precision,
 )
 from netsim.report.presentation.phrases import format_max_load, to_sentence
-from netsim.report.presentation.verdict import find_absolute_threshold_for_metric
 from netsim.report.presentation.view import RecommendationEffect, RecommendationView
+from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
-from netsim.results.schema.summary import Recommendation
+from netsim.results.schema.summary import Performance, Recommendation
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
@@ -42,18 +43,21 @@ _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], st
 
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
-    """Describe the recommended changes to the scenario, in the order in which to show them.
-
-    If the cluster can handle the current load, changes that only add capacity come after the
-    others. Changes that break a threshold come last.
-    """
-    summary = result.summary
-    is_sustained = summary.load_status in ("ok", "near_capacity")
-    ordered = sorted(
-        summary.recommendations, key=lambda each: is_sustained and each.goal == "capacity"
-    )
-    views = (describe_recommendation(result, each) for each in ordered)
+    """Describe the recommended changes in their order. Those that break a threshold come last."""
+    views = (describe_recommendation(result, each) for each in result.summary.recommendations)
     return sorted(views, key=lambda view: bool(view.warning))
+
+
+def list_open_problems(result: ResultData) -> list[str]:
+    """Say why the verdict or the worst failure has no recommendation."""
+    texts = []
+    for each in result.summary.open_problems:
+        reason = render(each.reason)
+        if (index := each.failure_matrix_index) is not None:
+            condition = format_failure_condition(result.summary.failure_matrix[index])
+            reason = f"{to_sentence(condition).removesuffix('.')}: {reason}"
+        texts.append(reason)
+    return texts
 
 
 def describe_recommendation(
@@ -86,7 +90,7 @@ def describe_recommendation(
         if each.before != each.after
     ]
     title = to_sentence(render(recommendation.title))
-    warning = _describe_broken_threshold(result, recommendation)
+    warning = _describe_broken_threshold(recommendation)
     return RecommendationView(
         title,
         " ".join(notes),
@@ -99,13 +103,10 @@ def describe_recommendation(
     )
 
 
-def _describe_broken_threshold(result: ResultData, recommendation: Recommendation) -> str:
-    """Return a warning if a change raises the p99 latency above its threshold, or ""."""
-    p99 = find_absolute_threshold_for_metric(result, f"{result.summary.workload}.latency.p99")
-    before_s, after_s = recommendation.before.p99_s, recommendation.after.p99_s
-    if p99 and before_s and after_s and before_s <= p99.limit < after_s:
-        return f"Warning: this change breaks your threshold {p99.text}."
-    return ""
+def _describe_broken_threshold(recommendation: Recommendation) -> str:
+    """Return a warning if a change misses a threshold that was met, or ""."""
+    met = [x.text for x in recommendation.before.thresholds if not is_missed(x)]
+    return f"Warning: this change breaks your threshold {met[0]}." if met else ""
 
 
 def _format_condition(result: ResultData, recommendation: Recommendation) -> str:
@@ -128,6 +129,14 @@ def _is_clearly_higher(value: float | None, reference: float | None) -> bool:
     )
 
 
+def _iter_threshold_effects(
+    before: Performance, after: Performance, condition: str
+) -> Iterator[RecommendationEffect]:
+    for old, new in zip(before.thresholds, after.thresholds, strict=False):
+        values = [format_quantity(each.value, each.unit) for each in (old, new)]
+        yield RecommendationEffect(old.metric + condition, values[0], values[1], not is_missed(old))
+
+
 def _iter_recommendation_effects(
     result: ResultData, recommendation: Recommendation
 ) -> Iterator[RecommendationEffect]:
@@ -138,14 +147,16 @@ def _iter_recommendation_effects(
         max_loads = [format_max_load(rps, digits) for rps in (before.rps, after.rps)]
         is_lower = _is_clearly_higher(before.rps.value, after.rps.value)
         yield RecommendationEffect("Max load", max_loads[0], max_loads[1], is_lower)
-    if before.failed_requests is None:
+    condition = _format_condition(result, recommendation)
+    yield from _iter_threshold_effects(before, after, condition * (before.failed_requests is None))
+    shown = {each.kind for each in before.thresholds}
+    if before.failed_requests is None and "errors" not in shown:
         yield RecommendationEffect(
             "Error rate",
             format_percent(before.error_rate),
             format_percent(after.error_rate),
             _is_clearly_higher(after.error_rate, before.error_rate),
         )
-    condition = _format_condition(result, recommendation)
     index = recommendation.failure_matrix_index
     row = None if index is None else result.summary.failure_matrix[index]
     if condition and before.outcome != after.outcome:
@@ -175,9 +186,9 @@ def _iter_recommendation_effects(
             yield RecommendationEffect(
                 caption + condition, format_value(old_value), format_value(new_value), is_worse
             )
-    if before.p99_s and after.p99_s:
+    if before.p99_s and after.p99_s and "latency" not in shown:
         is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s
-        if is_slower or recommendation.goal == "capacity":
+        if is_slower or recommendation.goal in ("thresholds", "capacity"):
             yield RecommendationEffect(
                 "p99 latency",
                 format_duration(before.p99_s),

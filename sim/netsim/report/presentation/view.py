@@ -266,7 +266,8 @@ class RunView(NamedTuple):
         availability_notes: What it leaves out.
         costs: The item, amount and monthly cost of each part of the bill, if traffic has a price.
         cost_note: How they were calculated.
-        recommendations: The simulated changes, those against failures first.
+        open_problems: Why the verdict or the worst failure has no recommendation.
+        recommendations: The simulated changes, those for the largest harm first.
         assumptions: The assumed inputs, the most influential first.
         assumption_notes: Sentences on assumptions that are not values, such as an added proxy.
         next_step: How to replace the most influential assumption, or an empty string.
@@ -292,6 +293,7 @@ class RunView(NamedTuple):
     availability_notes: list[str]
     costs: list[tuple[str, str, str]]
     cost_note: str
+    open_problems: list[str]
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     assumption_notes: list[str]

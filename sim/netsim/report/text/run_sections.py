@@ -511,6 +511,9 @@ def _list_recommendations(
             *[UnwrappedCommandText(each.flags)] * (verbose or each.is_manual or not each.diff),
         ]
         yield ListEntry(f"{number}.", each.title, details)
+    yield from view.open_problems
+    if view.open_problems:
+        return
     if not shown and summary.capacity is not None and summary.is_load_assumed:
         if not any(row.is_prominent and row.fix for row in view.findings):
             yield "Specify your load (--load) to get recommendations on capacity."

@@ -15,7 +15,7 @@ from netsim.results.schema.base import ResultModel
 from netsim.results.schema.failovers import JobImpact, RecoveryState
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.sessions import SessionImpact
-from netsim.results.schema.thresholds import OverallResult
+from netsim.results.schema.thresholds import OverallResult, ThresholdResult
 from netsim.scenario.assumptions import GuessKind
 from netsim.scenario.findings import Finding
 
@@ -163,14 +163,16 @@ class Performance(ResultModel):
     """The effect of the fault on the jobs of message queues. Null if there was none."""
     sessions: SessionImpact | None = None
     """The effect on connections that stay open. Null if there was none."""
+    thresholds: tuple[ThresholdResult, ...] = ()
+    """The scenario's thresholds that are missed before or after the change."""
 
 
 class Recommendation(ResultModel):
     """A change to the scenario that helped when it was simulated."""
 
-    goal: Literal["capacity", "fault", "failure_matrix"]
-    """What it improves: the maximum load, the impact of one of the scenario's faults or operations,
-    or a row of the failure matrix."""
+    goal: Literal["thresholds", "capacity", "fault", "failure_matrix"]
+    """What it improves: the thresholds at the current load, the maximum load, the impact of one of
+    the scenario's faults or operations, or a row of the failure matrix."""
     title: Message
     """The change, as an instruction."""
     notes: tuple[Message, ...] = ()
@@ -196,6 +198,15 @@ class Recommendation(ResultModel):
     duration_s: RoundedFloat | None = None
     """The duration of the runs before and after the change, if both were extended to see the
     recovery. Otherwise the figures before the change are those of the result."""
+
+
+class OpenProblem(ResultModel):
+    """A failing verdict, a lack of headroom or the worst failure, without a recommendation."""
+
+    reason: Message
+    """Why it has none."""
+    failure_matrix_index: int | None = None
+    """For a failure: the index of its row in summary.failure_matrix."""
 
 
 class AssumedInput(ResultModel):
@@ -304,7 +315,9 @@ class Summary(ResultModel):
     """Why requests failed in all runs, with shares that add up to 1. Other problems at the current
     load and after faults or operations follow, without a share."""
     recommendations: tuple[Recommendation, ...] = ()
-    """Changes that helped: against faults, for capacity, and for the failure matrix."""
+    """Changes that helped: first for the verdict, then against failures, then for headroom."""
+    open_problems: tuple[OpenProblem, ...] = ()
+    """What no recommendation addresses."""
     curve: tuple[CurvePoint, ...] = ()
     """Latency and errors by increasing load."""
     failure_matrix: tuple[FailureImpact, ...] = ()

@@ -1,4 +1,4 @@
-"""Finds the resources that could limit the load, with a relief and possible changes for each.
+"""Finds the resources that could limit the load, with a relief that tests each.
 
 `base` defines a candidate. Each other module covers one kind of resource. To add a kind, write a
 finder, list it in `BOTTLENECK_FINDERS` and add its cause code to
@@ -15,7 +15,6 @@ from netsim.analysis.advice.bottlenecks import (
     delays,
     egress,
     health_checks,
-    imbalance,
     links,
     memory,
     timeouts,
@@ -39,6 +38,7 @@ BOTTLENECK_FINDERS = (
     health_checks.find_health_check_bottlenecks,
     links.find_node_link_bottlenecks,
     links.find_fabric_link_bottlenecks,
+    links.find_buffer_bottlenecks,
     links.find_cloud_baseline_rate_bottlenecks,
     links.find_receive_queue_bottlenecks,
     memory.find_memory_limit_bottlenecks,
@@ -56,8 +56,6 @@ BOTTLENECK_FINDERS = (
 def find_bottleneck_candidates(trial: TrialMeasurements) -> list[BottleneckCandidate]:
     """Return the resources and settings that could limit a simulated load, the busiest first."""
     candidates = [candidate for find in BOTTLENECK_FINDERS for candidate in find(trial)]
-    candidates = [imbalance.add_max_age_proposal(trial, each) for each in candidates]
-    candidates = imbalance.add_round_robin_proposals(trial, candidates)
     return sorted(
         candidates, key=lambda each: (-each.utilization, each.cause_code, each.owner_name)
     )

@@ -4,22 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property, reduce
+from functools import cached_property
 from itertools import chain
 from typing import Any
 
-from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
+from netsim.results.records.accounts import ConnectionUsage, Place
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.summary import BottleneckPart
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import CallSpec
 
 # A relief multiplies a resource by this factor, which is more than any trial needs.
 SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK = 8
@@ -28,6 +30,7 @@ TARGET_UTILIZATION = 0.7
 _PER_REPLICA_CAUSES = ("cpu_limit", "threads", "workers")
 _CAUSES_DETECTED_BY_ERRORS = (
     "backlog",
+    "buffer",
     "timeout",
     "retry_storm",
     "dns",
@@ -58,7 +61,6 @@ class BottleneckCandidate:
         utilization: The fraction of it that is in use. 1 means saturated.
         overrides_that_remove_bottleneck: Scenario values, by key path, that remove this limit and
             no other. Simulating them tests whether it is the real bottleneck.
-        proposed_changes: Realistic changes that raise the limit, the most promising first.
         is_utilization_analytical_estimate: Whether `utilization` comes from a formula. This is so
             for resources that take longer to run out than a short simulation lasts.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
@@ -66,7 +68,11 @@ class BottleneckCandidate:
         parts: If it stands for several limits that are reached together, those limits.
         top_service: For the CPUs of a node, the service whose requests use most of them.
         background_service: The service whose background threads use even more.
-        resource: For the link of a node, its name.
+        resource: For a link, its name.
+        demand: The multiple of it that the load needs, if the demand model does not know that.
+        node: The node that it belongs to.
+        services: The services that it concerns, if that is not its owner.
+        calls: The key paths of the calls and workloads that it concerns.
     """
 
     cause_code: str
@@ -74,7 +80,6 @@ class BottleneckCandidate:
     description: Message
     utilization: float
     overrides_that_remove_bottleneck: Mapping[PathTuple, Any]
-    proposed_changes: Sequence[ScenarioChange] = ()
     is_utilization_analytical_estimate: bool = False
     is_on_load_generator: bool = False
     is_throttling: bool = False
@@ -82,6 +87,10 @@ class BottleneckCandidate:
     top_service: str | None = None
     background_service: str | None = None
     resource: str | None = None
+    demand: float = 0.0
+    node: str | None = None
+    services: Sequence[str] = ()
+    calls: Sequence[PathTuple] = ()
 
     @classmethod
     def join(cls, parts: Sequence[BottleneckCandidate]) -> BottleneckCandidate:
@@ -90,17 +99,12 @@ class BottleneckCandidate:
         The result takes its cause code, location and utilization from the first of `parts`.
         Limits on each replica of one service count as one, because more replicas raise them all.
         """
-        limits = _merge_limits(parts)
-        changes = _combine_first_changes(limits)
-        if len(limits) < len(parts):  # Not every program can have more replicas.
-            changes += _combine_first_changes(parts)
-        names = [each.description for each in limits]
+        names = [each.description for each in _merge_limits(parts)]
         relief = (part.overrides_that_remove_bottleneck.items() for part in parts)
         return replace(
             parts[0],
             description=message("bottleneck.together", limits=names) if names[1:] else names[0],
             overrides_that_remove_bottleneck=dict(chain.from_iterable(relief)),
-            proposed_changes=changes,
             parts=tuple(parts),
         )
 
@@ -162,18 +166,10 @@ def _merge_limits(parts: Sequence[BottleneckCandidate]) -> list[BottleneckCandid
     return [_merge_per_replica_limits(group) for group in groups.values()]
 
 
-def _combine_first_changes(parts: Sequence[BottleneckCandidate]) -> list[ScenarioChange]:
-    changes = [part.proposed_changes[0] for part in parts if part.proposed_changes]
-    return [reduce(ScenarioChange.combine, changes)] if changes else []
-
-
 def _merge_per_replica_limits(parts: Sequence[BottleneckCandidate]) -> BottleneckCandidate:
-    """Name several limits of one service as one, and propose the replicas that all of them need."""
+    """Name several limits of one service as one."""
     if len(parts) == 1:
         return parts[0]
-    path = ("services", parts[0].owner_name, "replicas")
-    changes = [c for part in parts for c in part.proposed_changes if path in c.values_by_key_path]
-    changes.sort(key=lambda change: -change.values_by_key_path[path])
     params = {key: value for part in parts for key, value in part.description.params.items()}
     return replace(
         parts[0],
@@ -184,7 +180,6 @@ def _merge_per_replica_limits(parts: Sequence[BottleneckCandidate]) -> Bottlenec
             threads=params.get("threads"),
             workers=params.get("workers"),
         ),
-        proposed_changes=changes or _combine_first_changes(parts),
     )
 
 
@@ -196,15 +191,11 @@ class TrialMeasurements:
         scenario: The modified scenario.
         model: The nodes, networks and tasks that were built from it.
         records: One record for each run.
-        load_to_capacity_ratio: The simulated load divided by the maximum load, but at least 1.
-            Proposed increases, such as more cores, are multiplied by it, because a utilization of
-            100% does not show how large the overload is.
     """
 
     scenario: Scenario
     model: Model
     records: Sequence[RunRecord]
-    load_to_capacity_ratio: float = 1.0
 
     @cached_property
     def metrics(self) -> RunMetrics:
@@ -216,12 +207,24 @@ class TrialMeasurements:
         """The simulated seconds of one run that are measured, which excludes the warm-up."""
         return self.records[0].duration_ps / PS_PER_S
 
-    def compute_scale_up_factor(self, utilization: float) -> float:
-        """Return the factor by which a resource must grow to be only 70% utilized.
+    @property
+    def has_mesh_traffic(self) -> bool:
+        """Whether the routing mesh has forwarded anything between nodes."""
+        return any(any(record.mesh_bytes.values()) for record in self.records)
 
-        `utilization` is its measured utilization, from 0 to 1. The factor also covers any overload.
-        """
-        return utilization * self.load_to_capacity_ratio / TARGET_UTILIZATION
+    def list_places(self, code: str) -> set[str]:
+        """Return where requests have failed with a cause."""
+        return {x.cause.where for run in self.records for x in run.failures if x.cause.code == code}
+
+    def get_connection_usage(self, path: PathTuple, client: ClientSpec) -> ConnectionUsage | None:
+        """Return how the call or workload at a key path used its connections in the first run."""
+        name = str(path[1])
+        place = (
+            Place.of_call(self.scenario, name, client)
+            if isinstance(client, CallSpec)
+            else Place("workload", name)
+        )
+        return self.records[0].connections.get(place)
 
     def get_task_rps(self, task: str) -> float:
         """Return the requests per second that reached a task, averaged over the runs."""

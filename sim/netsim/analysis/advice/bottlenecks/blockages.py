@@ -5,11 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.network.path.blockages import list_traffic_blockages
-from netsim.scenario.overrides import to_yaml_text
-from netsim.scenario.problems import format_key_path
 
 
 def find_blocked_traffic_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -18,16 +15,6 @@ def find_blocked_traffic_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottl
     An example is a node without IPVS. Problems that affect no traffic in the scenario are left out.
     """
     for cause, _, repairs, _, is_in_use in list_traffic_blockages(trial.model):
-        changes = [
-            ScenarioChange(
-                values,
-                {format_key_path(path): to_yaml_text(value) for path, value in values.items()},
-                (instruction,),
-            )
-            for instruction, values in repairs
-        ]
         if is_in_use:
             description = message("bottleneck.blocked", reason=cause.message)
-            yield BottleneckCandidate(
-                cause.code, cause.where, description, 1.0, repairs[-1].values, changes
-            )
+            yield BottleneckCandidate(cause.code, cause.where, description, 1.0, repairs[-1].values)

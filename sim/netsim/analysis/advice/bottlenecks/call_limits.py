@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.advice.catalog import get_proposed
-from netsim.analysis.advice.change import ScenarioChange
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
-from netsim.core.units import MAX_EVENT_RATE_PER_S
 from netsim.network.demand import compute_demand
 from netsim.scenario.call_graph import iter_calls
-from netsim.scenario.problems import PathTuple, format_key_path
-from netsim.scenario.schema.call_limits import MAX_CALLS, CallLimit, RateLimit
+from netsim.scenario.schema.call_limits import CallLimit, RateLimit
 
 
 def find_call_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -47,7 +42,8 @@ def find_call_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottleneck
                 ),
                 rank,
                 dict.fromkeys(calls),
-                [_propose_higher_limit(trial, caller, limit, list(calls))],
+                calls=[path[:-1] for path in calls],
+                demand=max(x.calls / max(1, x.calls - x.rejected) for x in records),
             )
 
 
@@ -55,28 +51,3 @@ def _is_overloaded_in_the_long_run(trial: TrialMeasurements, caller: str, limit:
     """Return whether the demand exceeds such a limit, which a large `burst` can hide in a run."""
     names = {f"{task.name}/{limit.kind}" for task in trial.model.tasks_of(caller)}
     return any(x.name in names and x.utilization > 1 for x in compute_demand(trial.model).limiting)
-
-
-def _propose_higher_limit(
-    trial: TrialMeasurements, caller: str, limit: CallLimit, paths: list[PathTuple]
-) -> ScenarioChange:
-    scale = max(2.0, trial.compute_scale_up_factor(1.0))
-    if isinstance(limit, RateLimit):
-        # With too small a bucket, the overload says nothing about the rate, but the calls do.
-        calls = (x.calls for r in trial.records for x in r.call_limits if x.limit == limit)
-        needed = min(limit.rate * scale, 2 * max(calls) / trial.duration_s)
-        rate = math.ceil(min(max(limit.rate, needed), MAX_EVENT_RATE_PER_S))
-        values = {"rate": rate, "burst": max(limit.burst, get_proposed("min_burst"))}
-        step = message("change.rate_limit", service=caller, rate=rate, burst=values["burst"])
-    else:
-        values = {"concurrency": min(math.ceil(limit.concurrency * scale), MAX_CALLS)}
-        step = message(
-            "change.concurrency_limit", service=caller, concurrency=values["concurrency"]
-        )
-    by_path = {(*path, key): value for path in paths for key, value in values.items()}
-    return ScenarioChange(
-        by_path,
-        {format_key_path(p): f"{x}/s" if p[-1] == "rate" else str(x) for p, x in by_path.items()},
-        (step,),
-        (message("change.limit_sees_nodes"),) if limit.per == "source" else (),
-    )

@@ -3,16 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
-import math
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
-from functools import reduce
-from itertools import product
 
 from netsim.analysis.advice.bottlenecks.base import (
     SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
-    TARGET_UTILIZATION,
     BottleneckCandidate,
     TrialMeasurements,
 )
@@ -21,8 +16,6 @@ from netsim.analysis.advice.bottlenecks.timeouts import (
     has_errors,
 )
 from netsim.analysis.advice.catalog import get_proposed
-from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.client_settings import change_connection
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -34,32 +27,25 @@ from netsim.network.limits.connections import (
 from netsim.network.limits.conntrack import check_conntrack_table_capacity
 from netsim.network.limits.dns import check_resolver_rate_limit
 from netsim.network.limits.max_connections import (
-    count_servers,
     enforced_connection_limits,
     find_connection_cap,
-    list_pools_to,
 )
 from netsim.network.limits.open_files import open_connections_per_task
-from netsim.network.model.entities import Model, Task
+from netsim.network.model.entities import Task
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
     count_calls_per_request,
     group_calls_by_pool,
-    iter_endpoint_calls,
     resolve_target_to_endpoint,
 )
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import iter_values_along_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
-from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import CallSpec
 from netsim.scenario.time_scales import estimate_handling_ps
 
 MAX_POOL_SIZE = 1_000_000
-# Reusing connections is proposed if accepting them takes this fraction of the CPU time.
-MIN_CONNECT_CPU_FRACTION = 0.1
 
 
 def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -89,9 +75,7 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
         if demand < SATURATED_UTILIZATION:  # More load fills it only once it has stopped growing.
             demand, pool = demand * (pool.size / pool.max_size), pool.replace(pool=pool.max_size)
         description = message("bottleneck.workload_pool", workload=name, size=pool.size)
-        candidate = _build_pool_bottleneck_candidate(
-            [("load", name, "connection")], pool, description, demand, None
-        )
+        candidate = _build_pool_bottleneck_candidate([("load", name)], pool, description, demand)
         yield dataclasses.replace(candidate, is_on_load_generator=True)
 
 
@@ -119,104 +103,26 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             if call.to.name in trial.scenario.external:
                 response_s = estimate_handling_ps(trial.scenario, call.to.name) / PS_PER_S
             yield _build_pool_bottleneck_candidate(
-                [("services", name, *path, "connection") for path in calls],
+                [("services", name, *path) for path in calls],
                 call.connection,
                 message("bottleneck.service_pool", service=name, callee=callee),
-                min(1.0, call_rps * response_s / call.connection.size / call.connection.streams),
-                callee,
+                call_rps * response_s / call.connection.size / call.connection.streams,
             )
 
 
 def _build_pool_bottleneck_candidate(
-    paths: list[PathTuple],
-    pool: ConnectionPolicy,
-    description: Message,
-    demand: float,
-    callee: str | None,
+    calls: list[PathTuple], pool: ConnectionPolicy, description: Message, demand: float
 ) -> BottleneckCandidate:
-    """Build the bottleneck candidate for a connection pool, with a proposal to enlarge it.
-
-    `paths` are the keys that describe the pool. `demand` is the number of connections needed,
-    divided by the size of the pool. `callee` names the service that is called, if any.
-    """
-    client = str(paths[0][1])
+    """Build the candidate for the pool of some calls, which need `demand` times its size."""
+    client, key, size = str(calls[0][1]), "pool", pool.size
     if pool.streams > 1:  # More connections would also change which tasks get the requests.
-        streams = math.ceil(pool.streams * max(demand / TARGET_UTILIZATION, 2.0))
-        step = message("change.streams", client=client, old=pool.streams, new=streams)
-        return BottleneckCandidate(
-            "client_pool",
-            client,
-            message("bottleneck.streams", client=client, streams=pool.streams),
-            min(1.0, demand),
-            {
-                (*path, "streams"): max(1000, pool.streams * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)
-                for path in paths
-            },
-            [
-                ScenarioChange.from_keys_and_value(
-                    [(*path, "streams") for path in paths], streams, step
-                )
-            ],
-        )
-    relief_size = min(MAX_POOL_SIZE, max(1000, pool.size * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
-    size = math.ceil(pool.size * max(demand / TARGET_UTILIZATION, 2.0))
-    step = message("change.pool", client=client, callee=callee, old=pool.size, new=size)
+        key, size = "streams", pool.streams
+        description = message("bottleneck.streams", client=client, streams=size)
+    plenty = min(MAX_POOL_SIZE, max(1000, size * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
+    relief = {(*path, "connection", key): plenty for path in calls}
     return BottleneckCandidate(
-        "client_pool",
-        client,
-        description,
-        min(1.0, demand),
-        dict.fromkeys(paths, pool.replace(pool=relief_size)),
-        [change_connection(paths, pool.replace(pool=size), step)],
+        "client_pool", client, description, min(1.0, demand), relief, calls=calls, demand=demand
     )
-
-
-def propose_connection_reuse(
-    trial: TrialMeasurements, tasks: Sequence[Task]
-) -> Iterator[ScenarioChange]:
-    """Propose connection reuse if accepting connections takes much of these tasks' CPU time."""
-    total_ps, connect_ps = 0, Counter[str]()
-    for task, record in product(tasks, trial.records):
-        if (endpoint := record.endpoints.get(task.endpoint)) and task.name in endpoint.tasks:
-            counters = endpoint.tasks[task.name]
-            total_ps += counters.cpu_ps
-            connect_ps[task.endpoint] += (
-                counters.accepted_connections * task.spec.work.connect_cpu.mean
-            )
-    for callee, cost_ps in connect_ps.most_common(1):
-        if cost_ps <= MIN_CONNECT_CPU_FRACTION * total_ps:
-            return
-        changes = [
-            _propose_keeping_connections(path, call)
-            for path, _, call in iter_endpoint_calls(trial.scenario)
-            if resolve_target_to_endpoint(trial.scenario, call.to) == callee
-            and call.connection.max_kept_connections < call.connection.size
-        ]
-        if changes:
-            fraction = min(1.0, cost_ps / max(1, total_ps))
-            note = message("change.connect_cpu", service=callee, fraction=fraction)
-            yield reduce(ScenarioChange.combine, changes)._replace(notes=(note,))
-
-
-def _propose_keeping_connections(path: PathTuple, call: CallSpec) -> ScenarioChange:
-    """Propose a scenario change that makes a call keep more connections open for reuse.
-
-    A call without a `max_idle` setting gets a connection pool, and any other a higher `max_idle`.
-    `path` is the call's key path in the scenario.
-    """
-    old, client = call.connection, str(path[1])
-    if old.max_idle is None:
-        new = old.replace(pool=get_proposed("idle_connections"), requests=None)
-        step = message(
-            "change.reuse_connections", client=client, callee=call.to.label, size=new.size
-        )
-    else:
-        idle = min(old.size, max(get_proposed("idle_connections"), 4 * old.max_idle))
-        new = old.replace(max_idle=idle)
-        step = message(
-            "change.max_idle", client=client, callee=call.to.label, old=old.max_idle, new=idle
-        )
-    return change_connection([(*path, "connection")], new, step)
 
 
 def _measure_mean_response_time_s(trial: TrialMeasurements, task: Task) -> float:
@@ -224,15 +130,6 @@ def _measure_mean_response_time_s(trial: TrialMeasurements, task: Task) -> float
     requests = trial.sum_worker_counter(task.name, "waits")
     total_ps = sum(trial.sum_worker_counter(task.name, each) for each in ("busy_ps", "wait_sum_ps"))
     return total_ps / requests / PS_PER_S if requests else 0.0
-
-
-def propose_keep_alive(scenario: Scenario, path: PathTuple) -> ScenarioChange:
-    """Propose that the call or workload at a key path keeps its connections open."""
-    *_, caller = iter_values_along_key_path(scenario, path)
-    size = max(caller.connection.size, get_proposed("pool_size"))
-    step = message("change.keep_alive", client=path[1], size=size, is_workload=path[0] == "load")
-    pool = caller.connection.replace(pool=size, requests=None)
-    return change_connection([(*path, "connection")], pool, step)
 
 
 def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -251,14 +148,16 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
         for limit in rule(model):
             if not limit.max:
                 continue
-            change = propose_keep_alive(trial.scenario, limit.key_path)
+            *_, caller = iter_values_along_key_path(trial.scenario, limit.key_path)
+            size = max(caller.connection.size, get_proposed("pool_size"))
+            pool = caller.connection.replace(pool=size, requests=None)
             candidate = BottleneckCandidate(
                 code,
                 str(limit.key_path[1]),
                 resource_label(f"{limit.where}/{kind}"),
                 limit.usage,
-                change.values_by_key_path,
-                [change],
+                {(*limit.key_path, "connection"): pool},
+                calls=[limit.key_path],
                 is_utilization_analytical_estimate=True,
             )
             yield candidate
@@ -288,15 +187,12 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
         if not tasks or (cap := find_connection_cap(trial.model, tasks[0])) is None:
             continue
         old, needed = cap.connections, demands.get(name, 0.0)
-        new = min(MAX_POOL_SIZE, max(2 * old, math.ceil(needed / TARGET_UTILIZATION)))
         if cap.cause_code == "open_files":
-            key, new = ("ulimits", "nofile"), max(new, get_proposed("open_files"))
+            key = ("ulimits", "nofile")
             description = message("bottleneck.open_files", service=name, connections=old)
-            step = message("change.open_files", service=name, new=new)
         else:
             key = ("work", "connections")
             description = message("bottleneck.connections", service=name, connections=old)
-            step = message("change.connections", service=name, old=old, new=new)
         path = (*trial.scenario.get_endpoint_path(name), *key)
         yield BottleneckCandidate(
             cap.cause_code,
@@ -304,31 +200,4 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
             description,
             1.0 if needed > old else PLACEHOLDER_UTILIZATION_FOR_RANKING,
             {path: MAX_POOL_SIZE},
-            [
-                ScenarioChange.from_keys_and_value([path], new, step),
-                *propose_smaller_pools(trial.model, name, old),
-            ],
         )
-
-
-def propose_smaller_pools(model: Model, server: str, limit: int) -> Iterator[ScenarioChange]:
-    """Propose a pool size with which the full pools of all callers fit a server's limit."""
-    pools = [each for each in list_pools_to(model, server) if each.call.connection.kind == "pool"]
-    size = limit * count_servers(model, server) // max(1, sum(each.task_count for each in pools))
-    step = message("change.smaller_pools", service=server, new=size)
-    changes = [
-        change_connection(
-            [(*path, "connection") for path in each.key_paths],
-            _shrink_pool(each.call.connection, size),
-            step,
-        )
-        for each in pools
-        if 0 < size < each.call.connection.size
-    ]
-    if changes:
-        yield reduce(ScenarioChange.combine, changes)._replace(instructions=(step,), parts=())
-
-
-def _shrink_pool(pool: ConnectionPolicy, size: int) -> ConnectionPolicy:
-    larger = [key for key in ("pool", "min_size", "max_idle") if (getattr(pool, key) or 0) > size]
-    return pool.replace(**dict.fromkeys(larger, size))

@@ -9,37 +9,21 @@ from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
     SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
-    TARGET_UTILIZATION,
     BottleneckCandidate,
     TrialMeasurements,
 )
-from netsim.analysis.advice.bottlenecks.connections import propose_connection_reuse
-from netsim.analysis.advice.bottlenecks.workers import propose_more_replicas
-from netsim.analysis.advice.change import (
-    ScenarioChange,
-    can_scale,
-    change_node_count,
-    change_replicas,
-    keep_managers_odd,
-    propose_cpu_limits,
-    propose_larger_machine,
-)
+from netsim.analysis.advice.bottlenecks.imbalance import find_node_hot_spot
 from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.cpu_limits import find_smallest_node
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.root import Scenario
 
-# Larger nodes are rarely sold, and losing one costs too much capacity.
-MAX_RECOMMENDED_CORES = 64
 MAX_NODE_CORES = 1024
 MAX_HYPERVISOR_CORES = 4096
-CPU_LIMIT_STEP_CORES = 0.01
 
 
 def find_node_cpu_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -69,14 +53,14 @@ def find_cpu_credit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottleneck
     for node, ratio in compute_cpu_credit_burn_ratios(trial.metrics):
         top_service, _ = _find_top_cpu_consumers(trial, node)
         baseline = trial.scenario.nodes[node.group].cpu_baseline
-        scale = ratio / TARGET_UTILIZATION  # The ratio can exceed 1, so it includes any overload.
         yield BottleneckCandidate(
             "cpu_credits",
             node.group,
             message("bottleneck.cpu_baseline", node=node.name, baseline=baseline),
             ratio,
             {("nodes", node.group, "cpu_baseline"): 1.0},
-            list(_propose_node_scaling(trial.scenario, node.group, top_service, scale)),
+            top_service=top_service,
+            node=node.name,
             is_utilization_analytical_estimate=True,
         )
 
@@ -86,17 +70,12 @@ def _build_hypervisor_cpu_bottleneck(
 ) -> BottleneckCandidate:
     name = node.machine
     path, cores = ("hypervisors", name, "cores"), trial.scenario.hypervisors[name].cores
-    new = min(
-        MAX_HYPERVISOR_CORES, _scale_core_count(cores, trial.compute_scale_up_factor(utilization))
-    )
-    step = message("change.hypervisor_cores", hypervisor=name, old=cores, new=new)
     return BottleneckCandidate(
         "cpu",
         name,
         message("bottleneck.hypervisor_cpu", hypervisor=name),
         utilization,
         {path: min(MAX_HYPERVISOR_CORES, cores * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)},
-        [ScenarioChange.from_keys_and_value([path], new, step)],
     )
 
 
@@ -112,6 +91,7 @@ def _build_node_cpu_bottleneck(
         ("nodes", node.group, "nic", "rx_queues"): spec.rx_queues(),
     }
     top_service, background_service = _find_top_cpu_consumers(trial, node)
+    hot_spot = None if background_service else find_node_hot_spot(trial, node.group)
     description = message(
         "bottleneck.node_cpu",
         node=node.name,
@@ -119,26 +99,22 @@ def _build_node_cpu_bottleneck(
         service=background_service or top_service,
         is_background=background_service is not None,
     )
-    tasks = [task for task in trial.model.tasks.values() if task.node.name == node.name]
-    changes = [
-        *propose_connection_reuse(trial, tasks),
-        *(
-            _propose_cpu_limit_for_noisy_neighbor(trial, node, background_service)
-            if background_service
-            else ()
-        ),
-        *_propose_node_scaling(
-            trial.scenario, node.group, top_service, trial.compute_scale_up_factor(utilization)
-        ),
-    ]
+    if hot_spot:
+        description = message(
+            "bottleneck.hot_node",
+            group=node.group,
+            services=hot_spot.services,
+            ratio=hot_spot.ratio,
+        )
     return BottleneckCandidate(
         "cpu",
         node.group,
         description,
         utilization,
         relief,
-        changes,
-        top_service=top_service,
+        node=node.name,
+        services=hot_spot.services if hot_spot else (),
+        top_service=hot_spot.services[0] if hot_spot else top_service,
         background_service=background_service,
     )
 
@@ -181,77 +157,6 @@ def _list_service_tasks_on_node(
     return [task for task in trial.model.services.get(service, ()) if task.node.name == node.name]
 
 
-def _propose_cpu_limit_for_noisy_neighbor(
-    trial: TrialMeasurements, node: SwarmNode, service: str
-) -> Iterator[ScenarioChange]:
-    """Propose a CPU limit for a service whose background threads crowd out request handling."""
-    request_cpus = math.fsum(
-        trial.get_task_rps(task.name) * task.spec.work.cpu.mean / PS_PER_S
-        for task in trial.model.tasks.values()
-        if task.node.name == node.name
-    )
-    spare_cpus = node.cores - request_cpus / TARGET_UTILIZATION
-    max_cpus = (find_smallest_node(trial.model, service) or node).cores
-    cpus = min(max_cpus, spare_cpus / len(_list_service_tasks_on_node(trial, service, node)))
-    if cpus >= CPU_LIMIT_STEP_CORES:
-        cpus = round(math.floor(cpus / CPU_LIMIT_STEP_CORES) * CPU_LIMIT_STEP_CORES, 2)
-        path = ("services", service, "resources", "limits", "cpus")
-        step = message("change.add_cpu_limit", service=service, cpus=cpus)
-        yield ScenarioChange.from_keys_and_value([path], cpus, step, f'"{cpus:g}"')
-
-
-def _propose_node_scaling(
-    scenario: Scenario, group: str, top_service: str | None, scale: float
-) -> Iterator[ScenarioChange]:
-    """Propose ways to multiply the CPU capacity of a node group by `scale`.
-
-    The first proposal is more cores per node. The second is more replicas of `top_service`, the
-    service that uses the most CPU, with more nodes if they are needed. The last is a larger type
-    of machine.
-    """
-    spec = scenario.nodes[group]
-    cores = _scale_core_count(spec.cores, scale)
-    larger = list(propose_larger_machine(scenario, group, cores))
-    # A size that the catalog lacks has no price, so it is the last resort.
-    is_stuck = not larger and top_service and not can_scale(scenario, top_service)
-    if (spec.machine is None or is_stuck) and cores <= max(MAX_RECOMMENDED_CORES, 1.5 * spec.cores):
-        step = message("change.cores", group=group, old=spec.cores, new=cores)
-        yield ScenarioChange.from_keys_and_value([("nodes", group, "cores")], cores, step)
-    if top_service:
-        yield from _propose_scaling_out(scenario, group, top_service, scale)
-    yield from larger
-
-
-def _propose_scaling_out(
-    scenario: Scenario, group: str, top_service: str, scale: float
-) -> Iterator[ScenarioChange]:
-    spec = scenario.nodes[group]
-    service = scenario.services[top_service]
-    if any("node.hostname" in text for text in service.placement.constraints):
-        return
-    is_global = service.mode == "global"
-    used_nodes = spec.count if is_global else max(1, min(spec.count, service.replicas))
-    count = used_nodes + max(1, math.ceil(used_nodes * (scale - 1)))
-    change = ScenarioChange({}, {}, ())
-    if count > spec.count:
-        count = keep_managers_odd(scenario, group, count)
-        change = change_node_count(scenario, group, count)
-    if not is_global:
-        replicas = math.ceil(service.replicas * count / used_nodes)
-        change = change.combine(change_replicas(top_service, service.replicas, replicas))
-    if change.instructions:
-        yield change
-
-
-def _scale_core_count(cores: int, scale: float) -> int:
-    """Multiply a number of CPU cores by `scale` and round up to an even number.
-
-    A `scale` below 1.25 is treated as 1.25.
-    """
-    count = math.ceil(cores * max(scale, 1.25))
-    return count + count % 2
-
-
 def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield a bottleneck candidate for each service's CPU limit, based on its busiest task."""
     for name, service in trial.scenario.services.items():
@@ -273,22 +178,11 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         wakeup_cpus = wakeup_ps / PS_PER_S / trial.duration_s / len(tasks)
         demand = max(demand, measured - wakeup_cpus / cpus)
         throttled = fmean(run.endpoints[name].throttled_fraction for run in trial.records)
-        scale = trial.compute_scale_up_factor(
-            min(demand, 1.0) if trial.load_to_capacity_ratio > 1 else demand
-        )
-        sizes = [math.ceil(10 * cpus * max(scale, 1.5)) / 10]
-        is_throttling = throttled >= MIN_THROTTLED_FRACTION and any(rates)
-        replicas = list(propose_more_replicas(trial, name, scale))
-        if is_throttling and demand < TARGET_UTILIZATION:
-            # Bursts are throttled, and a thread runs unhindered only with a whole CPU.
-            sizes, replicas = [max(1.0, 2 * cpus), max(2.0, 4 * cpus)], []
-        changes = [*replicas, *propose_cpu_limits(trial.model, name, *sizes)]
         yield BottleneckCandidate(
             "cpu_limit",
             name,
             message("bottleneck.cpu_limit", service=name, replicas=len(tasks), cpus=cpus),
             demand,
             {("services", name, "resources", "limits", "cpus"): None},
-            [*propose_connection_reuse(trial, tasks), *changes],
-            is_throttling=is_throttling,
+            is_throttling=throttled >= MIN_THROTTLED_FRACTION and any(rates),
         )

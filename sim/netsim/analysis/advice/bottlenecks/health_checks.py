@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.advice.health_checks import propose_tolerant_health_check
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.health_checks import list_unhealthy_services
@@ -29,5 +28,4 @@ def find_health_check_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             message("bottleneck.health_check", service=name, timeout_s=check.timeout / PS_PER_S),
             timeouts / checks,
             {("services", name, "healthcheck", "disable"): True},
-            list(propose_tolerant_health_check(trial.scenario, name)),
         )

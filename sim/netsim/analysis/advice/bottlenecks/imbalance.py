@@ -1,68 +1,71 @@
-"""Adds a proposal to balance requests to bottlenecks that are due to one overloaded task."""
+"""Measures how unevenly the requests of a service reach its tasks, and what that does to a node."""
 
 from __future__ import annotations
 
 import math
-from dataclasses import replace
+from collections import Counter
+from statistics import fmean
+from typing import NamedTuple
 
-from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.advice.catalog import load_change_catalog
-from netsim.analysis.advice.client_settings import propose_max_age, propose_round_robin
-from netsim.core.criteria import BUSY_UTILIZATION, MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
-from netsim.core.messages import message
-from netsim.scenario.call_graph import iter_callers
+from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
+from netsim.core.criteria import MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
+from netsim.core.grouping import sum_by_key
+from netsim.network.flows import list_weights
 
-
-def add_max_age_proposal(
-    trial: TrialMeasurements, candidate: BottleneckCandidate
-) -> BottleneckCandidate:
-    """Add a maximum connection age as a fix, if pools load a busy service unevenly."""
-    service = candidate.top_service or candidate.owner_name
-    endpoint = trial.records[0].endpoints.get(service)
-    if (
-        candidate.cause_code not in load_change_catalog()["change.max_age"].bottlenecks
-        or candidate.utilization < BUSY_UTILIZATION
-        or not (endpoint and trial.model.services.get(service))
-        # Tasks that stop or start during a run also get unequal shares.
-        or trial.scenario.has_task_changes
-    ):
-        return candidate
-    requests = [each.requests for each in endpoint.tasks.values()]
-    busiest, fair = max(requests), sum(requests) / len(requests)
-    if busiest <= max(MIN_IMBALANCE_RATIO * fair, fair + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(fair)):
-        return candidate
-    note = message("change.uneven_pools", service=service, ratio=busiest / fair)
-    fixes = (x._replace(notes=(note,)) for x in propose_max_age(trial.scenario, service))
-    return replace(candidate, proposed_changes=[*candidate.proposed_changes, *fixes])
+#: A node is a hot spot if this part of its CPU time is due to uneven balancing.
+MIN_EXCESS_SHARE = 0.2
 
 
-def add_round_robin_proposals(
-    trial: TrialMeasurements, candidates: list[BottleneckCandidate]
-) -> list[BottleneckCandidate]:
-    """Add client-side round robin as the first fix for bottlenecks caused by uneven balancing.
+class NodeHotSpot(NamedTuple):
+    """The services whose tasks on the busiest node use `ratio` times the CPU time of their mean."""
 
-    A service is unbalanced if its busiest task gets well over its share of the requests. The fix
-    is added to each candidate that belongs to such a service or to the node group of that task.
+    services: list[str]
+    ratio: float
 
-    Returns:
-        All of `candidates`, in the same order.
-    """
-    if not any(caller.connection.is_channel for _, caller in iter_callers(trial.scenario)):
-        return candidates
-    for service, tasks in trial.model.services.items():
-        endpoint = trial.records[0].endpoints.get(service)
-        if not tasks or endpoint is None or not (total := endpoint.sum_over_tasks("requests")):
-            continue
-        requests = [endpoint.tasks[task.name].requests for task in tasks]
-        busiest, share = tasks[requests.index(max(requests))], max(requests) / total
-        if share * len(tasks) < MIN_IMBALANCE_RATIO:
-            continue
-        note = message("change.imbalance", service=service, tasks=len(tasks), share=share)
-        fixes = [c._replace(notes=(note,)) for c in propose_round_robin(trial.scenario, service)]
-        candidates = [
-            replace(each, proposed_changes=[*fixes, *each.proposed_changes])
-            if each.owner_name in (service, busiest.node.group)
-            else each
-            for each in candidates
-        ]
-    return candidates
+
+def measure_excessive_task_share(trial: TrialMeasurements, service: str) -> float | None:
+    """Return the busiest task's share of the requests, unless chance explains it."""
+    runs = [run.endpoints[service] for run in trial.records if service in run.endpoints]
+    names = [task.name for task in trial.model.services.get(service, ())]
+    if not (runs and names):
+        return None
+    # With weights, the task that is furthest above its intended share counts.
+    weights = dict.fromkeys(runs[0].tasks, 1.0)
+    weights |= zip(names, list_weights(trial.model, names), strict=True)
+    tops = [
+        max(
+            ((x.requests, weights.get(k, 1)) for k, x in run.tasks.items()),
+            key=lambda x: x[0] / (x[1] or 1),
+        )
+        for run in runs
+    ]
+    busiest, weight = map(fmean, zip(*tops, strict=True))
+    total = fmean(run.sum_over_tasks("requests") for run in runs)
+    fair = total * weight / sum(weights.values())
+    is_excessive = busiest > MIN_IMBALANCE_RATIO * fair + MIN_SIGNIFICANT_Z_SCORE * math.sqrt(fair)
+    return busiest / total if is_excessive else None
+
+
+def find_node_hot_spot(trial: TrialMeasurements, group: str) -> NodeHotSpot | None:
+    """Return the uneven services that make one node of a group the busiest in each run."""
+    tasks = [task for task in trial.model.tasks.values() if task.node.group == group]
+    if trial.scenario.has_planned_events or len({task.node.name for task in tasks}) < 2:
+        return None
+    used_ps, fair_ps = Counter[str](), Counter[str]()
+    for run in trial.records:
+        cpu_ps = {k: x.cpu_ps for each in run.endpoints.values() for k, x in each.tasks.items()}
+        by_node = sum_by_key((task.node.name, cpu_ps.get(task.name, 0)) for task in tasks)
+        busiest = max(by_node, key=by_node.__getitem__)
+        for task in (x for x in tasks if x.node.name == busiest and x.name in cpu_ps):
+            endpoint = run.endpoints[task.endpoint]
+            used_ps[task.endpoint] += cpu_ps[task.name]
+            fair_ps[task.endpoint] += endpoint.sum_over_tasks("cpu_ps") // len(endpoint.tasks)
+    excess_ps = used_ps - fair_ps
+    large = (k for k, ps in excess_ps.most_common() if ps >= MIN_EXCESS_SHARE * excess_ps.total())
+    names = [name for name in large if measure_excessive_task_share(trial, name)]
+    used, fair = (sum(each[name] for name in names) for each in (used_ps, fair_ps))
+    return (
+        NodeHotSpot(names, used / fair)
+        if used - fair > MIN_EXCESS_SHARE * used_ps.total()
+        else None
+    )

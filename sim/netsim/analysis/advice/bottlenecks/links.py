@@ -12,29 +12,19 @@ from netsim.analysis.advice.bottlenecks.base import (
     BottleneckCandidate,
     TrialMeasurements,
 )
-from netsim.analysis.advice.change import ScenarioChange, change_node_count
+from netsim.analysis.advice.bottlenecks.timeouts import PLACEHOLDER_UTILIZATION_FOR_RANKING
+from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.grouping import group_by_key
-from netsim.core.messages import Message, message
-from netsim.core.units import BIT_RATE_UNITS
+from netsim.core.messages import message
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
-from netsim.scenario.overrides import to_yaml_text
-from netsim.scenario.problems import PathTuple, format_key_path
-from netsim.scenario.schema.nodes import BPS_PER_GBIT
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.root import Scenario
 
-STANDARD_LINK_RATES_BPS = tuple(
-    round(gbit * BPS_PER_GBIT) for gbit in (0.1, 1, 2.5, 5, 10, 25, 40, 50, 100, 200, 400, 800)
-)
+MAX_RX_QUEUES = 256
 # A CPU that is this many times as busy as the node's other CPUs serves a receive queue alone.
 MIN_SOFTIRQ_CPU_IMBALANCE_RATIO = 4.0
-
-
-def _propose_link_rate(path: PathTuple, rate_bps: int, step: Message) -> ScenarioChange:
-    unit = "Gbit" if rate_bps >= BPS_PER_GBIT else "Mbit"
-    return ScenarioChange.from_keys_and_value(
-        [path], rate_bps, step, f"{rate_bps / BIT_RATE_UNITS[unit]:g}{unit}"
-    )
 
 
 def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -51,11 +41,6 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             continue
         path: PathTuple = ("nodes", group, "nic", "rate")
         old_bps = node.nic.rate
-        needed_bps = old_bps * max(trial.compute_scale_up_factor(utilization), 1.5)
-        new_bps = next(
-            (r for r in STANDARD_LINK_RATES_BPS if r >= needed_bps), STANDARD_LINK_RATES_BPS[-1]
-        )
-        step = message("change.nic_rate", group=group, old_bps=old_bps, new_bps=new_bps)
         relief: dict[PathTuple, Any] = {path: old_bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK}
         if node.nic.pps is not None:
             relief["nodes", group, "nic", "pps"] = None
@@ -66,51 +51,20 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             pps=node.nic.pps,
             group=group if len({owners[x] for x in busiest.tied}) > 1 else None,
         )
-        changes = [*propose_host_mode(trial), _propose_link_rate(path, new_bps, step)]
-        if _is_edge_group(trial, group):
-            count = math.ceil(len(nodes) * needed_bps / old_bps)
-            changes.append(change_node_count(trial.scenario, group, count))
         yield BottleneckCandidate(
-            "link", group, description, utilization, relief, changes, resource=resource
+            "link",
+            group,
+            description,
+            utilization,
+            relief,
+            resource=resource,
+            node=owners[resource],
         )
-
-
-def _is_edge_group(trial: TrialMeasurements, group: str) -> bool:
-    """Return whether each new worker of a group would take its own share of outside clients."""
-    return trial.scenario.nodes[group].role == "worker" and any(
-        spec.is_global
-        and any(port.mode == "host" for port in spec.ports)
-        and {task.node.group for task in trial.model.tasks_of(name)} == {group}
-        for name, spec in trial.scenario.services.items()
-    )
-
-
-def propose_host_mode(trial: TrialMeasurements) -> Iterator[ScenarioChange]:
-    """Propose host mode for the ports of services that have one task on each entry node.
-
-    The routing mesh sends most of their traffic over a second link for nothing.
-    """
-    if not any(any(record.mesh_bytes.values()) for record in trial.records):
-        return
-    for name, service in trial.scenario.services.items():
-        nodes = [task.node.name for task in trial.model.tasks_of(name)]
-        ports: dict[PathTuple, Any] = {
-            ("services", name, "ports", index): port.model_copy(update={"mode": "host"})
-            for index, port in enumerate(service.ports)
-            if port.mode != "host" and port.published
-        }
-        if ports and len(set(nodes)) == len(nodes) and set(trial.model.entry_nodes()) <= set(nodes):
-            # A port such as "80:80" can be overridden only as a whole.
-            overrides = {
-                format_key_path(path): to_yaml_text(port.model_dump(exclude_defaults=True))
-                for path, port in ports.items()
-            }
-            yield ScenarioChange(ports, overrides, (message("change.host_mode", service=name),))
 
 
 def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield a bottleneck candidate for the busiest switch, inter-switch link or site link."""
-    fabric, resources = trial.scenario.fabric, trial.metrics.resources
+    resources = trial.metrics.resources
     node_ports = {
         name for node in trial.model.nodes.values() for name in node.switch_port_names_per_link
     }
@@ -118,27 +72,48 @@ def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
     if not links:
         return
     busiest = resources.measure_busiest(links)
-    rates_bps: dict[PathTuple, int] = {}
-    if fabric.rate is not None:
-        rates_bps["fabric", "rate"] = fabric.rate
-    if fabric.leaf_spine is not None:
-        rates_bps["fabric", "leaf_spine", "uplink"] = fabric.leaf_spine.uplink
-    if fabric.wan is not None:
-        rates_bps["fabric", "wan", "rate"] = fabric.wan.rate
-    changes = [
-        _propose_link_rate(
-            path, 2 * bps, message("change.fabric_rate", part=path[1], old_bps=bps, new_bps=2 * bps)
-        )
-        for path, bps in rates_bps.items()
-    ]
-    yield BottleneckCandidate(
-        "link",
-        "fabric",
-        resource_label(busiest.name),
-        busiest.mean,
-        {path: bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK for path, bps in rates_bps.items()},
-        changes,
-    )
+    relief: dict[PathTuple, int] = {
+        path: bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
+        for path, bps in list_fabric_rates_bps(trial.scenario).items()
+    }
+    text = resource_label(busiest.name)
+    yield BottleneckCandidate("link", "fabric", text, busiest.mean, relief, resource=busiest.name)
+
+
+def list_fabric_rates_bps(scenario: Scenario) -> dict[PathTuple, int]:
+    """Return the rates of the switch, the uplinks and the WAN links by key path, if they exist."""
+    fabric = scenario.fabric
+    rates_bps = {
+        ("fabric", "rate"): fabric.rate,
+        ("fabric", "leaf_spine", "uplink"): fabric.leaf_spine and fabric.leaf_spine.uplink,
+        ("fabric", "wan", "rate"): fabric.wan and fabric.wan.rate,
+    }
+    return {path: bps for path, bps in rates_bps.items() if bps}
+
+
+def find_buffer_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the buffers that bursts overflow: those of switch ports and of UDP sockets."""
+    fabric, resources = trial.scenario.fabric, trial.metrics.resources
+    rank, factor = PLACEHOLDER_UTILIZATION_FOR_RANKING, SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
+    dropping = [name for name in resources.list_by_kind("switch") if resources.count_drops(name)]
+    # No buffer is enough for a link that is always busy.
+    if any(resources.get_utilization(name) < BUSY_UTILIZATION for name in dropping):
+        parts = {(): fabric, ("leaf_spine",): fabric.leaf_spine, ("wan",): fabric.wan}
+        usual_bytes = fabric.defaults().buffer
+        relief: dict[PathTuple, int] = {
+            ("fabric", *key, "buffer"): usual_bytes
+            for key, part in parts.items()
+            if getattr(part, "buffer", usual_bytes) < usual_bytes
+        }
+        if relief:
+            yield BottleneckCandidate(
+                "buffer", "fabric", message("bottleneck.buffer"), rank, relief
+            )
+    for name in sorted(trial.list_places("receive_queue").intersection(trial.scenario.services)):
+        size_bytes = factor * max(trial.scenario.services[name].work.receive_buffer or 0, 2**20)
+        relief = {("services", name, "work", "receive_buffer"): size_bytes}
+        text = message("bottleneck.socket_buffer", service=name)
+        yield BottleneckCandidate("buffer", name, text, rank, relief)
 
 
 def find_cloud_baseline_rate_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -152,18 +127,15 @@ def find_cloud_baseline_rate_bottlenecks(trial: TrialMeasurements) -> Iterator[B
         if node is not None and ratio > busiest.get(node.group, (0.0, ""))[0]:
             busiest[node.group] = ratio, node.name
     for group, (ratio, name) in busiest.items():
-        if (burst := trial.scenario.nodes[group].nic.burst) is None:
+        if trial.scenario.nodes[group].nic.burst is None:
             continue
-        needed_bps = burst.baseline * max(trial.compute_scale_up_factor(ratio), 1.5)
-        new_bps = math.ceil(needed_bps / 1e8) * 10**8
-        step = message("change.baseline", group=group, old_bps=burst.baseline, new_bps=new_bps)
         yield BottleneckCandidate(
             "burst_credit",
             group,
             message("bottleneck.burst_baseline", node=name),
             ratio,
             {("nodes", group, "nic", "burst"): None},
-            [_propose_link_rate(("nodes", group, "nic", "burst", "baseline"), new_bps, step)],
+            node=name,
             is_utilization_analytical_estimate=True,
         )
 
@@ -183,17 +155,15 @@ def find_receive_queue_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlen
         name, utilization = max(utilizations.items(), key=lambda item: item[1])
         if not utilization:
             continue
-        old, new = spec.rx_queues(), min(256, spec.cores)
-        path: PathTuple = ("nodes", group, "nic", "rx_queues")
         relief: dict[PathTuple, Any] = {
-            path: new,
+            ("nodes", group, "nic", "rx_queues"): min(MAX_RX_QUEUES, spec.cores),
             ("nodes", group, "nic", "offloads"): tuple(dict.fromkeys((*spec.nic.offloads, "rps"))),
             ("nodes", group, "nic", "ring"): 65_536,
         }
-        step = message("change.rx_queues", group=group, old=old, new=new)
-        changes = [ScenarioChange.from_keys_and_value([path], new, step)] if new > old else []
         description = message("bottleneck.receive_queues", node=name)
-        yield BottleneckCandidate("receive_queue", group, description, utilization, relief, changes)
+        yield BottleneckCandidate(
+            "receive_queue", group, description, utilization, relief, node=name
+        )
 
 
 def _measure_receive_cpu_utilization(

@@ -6,10 +6,8 @@ import math
 from collections.abc import Iterator
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.advice.change import change_memory_limit
 from netsim.core.messages import message
 
-BYTES_PER_MIB = 2**20
 # One peak is enough for a kill. A Poisson number of concurrent requests exceeds its mean by this
 # much for about one request in 10,000.
 PEAK_STANDARD_DEVIATIONS = 4.5
@@ -28,15 +26,12 @@ def find_memory_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
         peak = min(mean + PEAK_STANDARD_DEVIATIONS * math.sqrt(mean), service.work.workers)
         used_bytes = memory.base + memory.per_request * peak
         utilization = used_bytes / limit_bytes
-        scale = max(1.25, trial.compute_scale_up_factor(utilization))
-        new_mib = math.ceil(scale * limit_bytes / BYTES_PER_MIB)
         yield BottleneckCandidate(
             "memory",
             name,
             message("bottleneck.memory_limit", service=name, limit_bytes=limit_bytes),
             utilization,
             {("services", name, "resources", "limits", "memory"): None},
-            [change_memory_limit(name, limit_bytes, new_mib * BYTES_PER_MIB)],
         )
 
 

@@ -12,23 +12,21 @@ from netsim.analysis.advice.bottlenecks.base import (
     TrialMeasurements,
 )
 from netsim.analysis.advice.catalog import get_proposed
-from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.remedies.callers import propose_no_retries
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import list_flows
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
-from netsim.network.model.mtu_checks import iter_largest_packet_per_network, largest_fitting_mtu
+from netsim.network.model.mtu_checks import iter_largest_packet_per_network
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
-from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.call_graph import iter_callers, iter_calls
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.client import RetrySpec
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.time_scales import EXTREME_STANDARD_DEVIATIONS, estimate_handling_ps
 
 # These candidates have no utilization. This value ranks them behind saturated resources.
 PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
-# The factors by which a timeout is raised, until one is enough.
-TIMEOUT_INCREASE_FACTORS = (4, 16, 64)
 
 
 def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -> float:
@@ -75,19 +73,23 @@ def find_late_response_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlen
         for name in sorted(servers)
         if estimate_handling_ps(trial.scenario, name, EXTREME_STANDARD_DEVIATIONS) > idle_ps
     ]:
-        change = ScenarioChange.from_keys_and_value(
-            [("services", name, "sysctls", "tcp_keepalive_time") for name in services],
-            idle_s,
-            message("change.tcp_keepalive", services=services, seconds=idle_s),
-        )
         yield BottleneckCandidate(
             "ipvs_timeout",
             services[0],
             message("bottleneck.ipvs_timeout", services=services),
             PLACEHOLDER_UTILIZATION_FOR_RANKING,
-            change.values_by_key_path,
-            [change],
+            {("services", name, "sysctls", "tcp_keepalive_time"): idle_s for name in services},
+            services=services,
         )
+
+
+def list_repeating_retries(scenario: Scenario) -> list[PathTuple]:
+    """Return the key paths of the retries that can repeat work which a server has begun."""
+    return [
+        (*path, "retries")
+        for path, client in iter_callers(scenario)
+        if client.retries.max and client.retries.retry_on != "no-connection"
+    ]
 
 
 def find_retry_storm_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -95,15 +97,14 @@ def find_retry_storm_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
 
     The server still works on an attempt that has timed out, so each retry adds to its load.
     """
-    for change in propose_no_retries(trial.scenario) if has_errors(trial, "timeout") else ():
-        clients = list(dict.fromkeys(str(path[1]) for path in change.values_by_key_path))
+    if (paths := list_repeating_retries(trial.scenario)) and has_errors(trial, "timeout"):
+        clients = list(dict.fromkeys(str(path[1]) for path in paths))
         yield BottleneckCandidate(
             "retry_storm",
             clients[0],
             message("bottleneck.retry_storm", clients=clients),
             PLACEHOLDER_UTILIZATION_FOR_RANKING,
-            change.values_by_key_path,
-            [change],
+            dict.fromkeys(paths, RetrySpec(max=0)),
         )
 
 
@@ -111,17 +112,15 @@ def _build_timeout_bottleneck_candidate(
     path: PathTuple, timeout_ps: int, callee: str | None
 ) -> BottleneckCandidate:
     client, old_s = str(path[1]), timeout_ps / PS_PER_S
-    changes = []
-    for factor in TIMEOUT_INCREASE_FACTORS:
-        new_s = factor * timeout_ps / PS_PER_S
-        step = message("change.timeout", client=client, callee=callee, old_s=old_s, new_s=new_s)
-        changes.append(
-            ScenarioChange.from_keys_and_value([path], factor * timeout_ps, step, f"{new_s:g}s")
-        )
     description = message("bottleneck.timeout", client=client, callee=callee, timeout_s=old_s)
     relief = {path: timeout_ps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK**2}
     return BottleneckCandidate(
-        "timeout", client, description, PLACEHOLDER_UTILIZATION_FOR_RANKING, relief, changes
+        "timeout",
+        client,
+        description,
+        PLACEHOLDER_UTILIZATION_FOR_RANKING,
+        relief,
+        calls=[path[:-1]],
     )
 
 
@@ -148,16 +147,14 @@ def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     ]
     if paths:
         services = list(dict.fromkeys(str(path[1]) for path in paths))
-        step = message("change.dns_cache", services=services)
-        change = ScenarioChange.from_keys_and_value(paths, value=True, step=step, yaml_value="true")
         description = message("bottleneck.dns", services=services)
         yield BottleneckCandidate(
             "dns",
             services[0],
             description,
             PLACEHOLDER_UTILIZATION_FOR_RANKING,
-            change.values_by_key_path,
-            [change],
+            dict.fromkeys(paths, True),
+            calls=[path[:-2] for path in paths],
         )
 
 
@@ -173,13 +170,6 @@ def find_mtu_mismatch_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             ("nodes", group, "nic", "mtu"): max_mtu for group in scenario.nodes
         }
         relief["fabric", "mtu"] = None
-        changes = []
-        if network in scenario.networks:
-            mtu = largest_fitting_mtu(packet)
-            step = message("change.mtu", network=network, mtu=mtu)
-            changes.append(
-                ScenarioChange.from_keys_and_value([("networks", network, "mtu")], mtu, step)
-            )
         workload = max(
             scenario.load, key=lambda name: _compute_error_rate(trial, name, "mtu", "timeout")
         )
@@ -191,5 +181,5 @@ def find_mtu_mismatch_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             max_bytes=packet.node.effective_mtu_bytes,
         )
         yield BottleneckCandidate(
-            "mtu", workload, description, PLACEHOLDER_UTILIZATION_FOR_RANKING, relief, changes
+            "mtu", workload, description, PLACEHOLDER_UTILIZATION_FOR_RANKING, relief
         )

@@ -1,139 +1,149 @@
-"""Proposes changes that could reduce the impact of a fault or operation.
+"""The one path from a cause to the changes that could remove it.
 
-The catalog lists the causes that each change addresses. `PROPOSERS` has a function for each such
-change, which receives the scenario and the cause's `where`, and yields the change if it applies.
-The functions are in `updates`, `discovery`, `callers`, `services`, `nodes`, `phases`.
+`data/changes.yaml` lists the remedies for each cause. A remedy is either a row of that file, which
+`settings` applies, or a function here that calculates its values.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 
-from netsim.analysis.advice.catalog import list_changes_for_cause
-from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.client_settings import propose_dead_connection_detection
-from netsim.analysis.advice.health_checks import propose_fixes_for_check_timeouts
-from netsim.analysis.advice.jobs import propose_safer_job_delivery
-from netsim.analysis.advice.remedies.callers import (
-    propose_call_timeouts,
-    propose_client_retries,
-    propose_no_retries,
-    propose_retries_until_restarted,
+from netsim.analysis.advice.catalog import list_remedies
+from netsim.analysis.advice.change import ScenarioChange, join_changes
+from netsim.analysis.advice.diagnosis import Diagnosis
+from netsim.analysis.advice.remedies import (
+    callers,
+    client_settings,
+    cpu,
+    discovery,
+    health_checks,
+    jobs,
+    network,
+    nodes,
+    phases,
+    placement,
+    pools,
+    replica_sets,
+    services,
+    sessions,
+    updates,
 )
-from netsim.analysis.advice.remedies.discovery import (
-    propose_faster_polling,
-    propose_proxy_vip,
-    propose_resolving_again,
-)
-from netsim.analysis.advice.remedies.nodes import (
-    propose_another_node,
-    propose_another_spine,
-    propose_fewer_placement_constraints,
-    propose_larger_subnet,
-    propose_lower_cpu_reservation,
-    propose_more_managers,
-    propose_more_replicas_per_node,
-    propose_unblocking_traffic,
-)
-from netsim.analysis.advice.remedies.phases import (
-    propose_check_interval,
-    propose_earlier_kill,
-    propose_faster_heartbeat,
-    propose_restart_delay,
-    propose_start_interval,
-)
-from netsim.analysis.advice.remedies.services import (
-    propose_higher_memory_limit,
-    propose_more_connections,
-    propose_second_replica,
-    propose_spare_replicas,
-    propose_standby,
-    propose_unlimited_restarts,
-)
-from netsim.analysis.advice.remedies.updates import (
-    propose_graceful_shutdown,
-    propose_healthcheck,
-    propose_longer_healthcheck_start_period,
-    propose_longer_stop_grace_period,
-    propose_serving_after_sigterm,
-    propose_smaller_batches,
-    propose_start_first,
-    propose_stop_first,
-)
-from netsim.analysis.advice.replica_sets import propose_faster_failover
-from netsim.analysis.advice.sessions import (
-    propose_faster_pings,
-    propose_reconnect_jitter,
-    propose_unlimited_reconnects,
-)
-from netsim.core.cause import Cause
-from netsim.results.schema.causes import ExplainedEvent
+from netsim.analysis.advice.remedies.settings import propose_from_table
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
-PROPOSERS: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
-    "change.start_interval": propose_start_interval,
-    "change.check_interval": propose_check_interval,
-    "change.restart_delay": propose_restart_delay,
-    "change.earlier_kill": propose_earlier_kill,
-    "change.heartbeat": propose_faster_heartbeat,
-    "change.proxy_vip": propose_proxy_vip,
-    "change.start_first": propose_start_first,
-    "change.stop_first": propose_stop_first,
-    "change.one_at_a_time": propose_smaller_batches,
-    "change.healthcheck": propose_healthcheck,
-    "change.start_period": propose_longer_healthcheck_start_period,
-    "change.tolerant_check": propose_fixes_for_check_timeouts,
-    "change.grace_period": propose_longer_stop_grace_period,
-    "change.serve_after_sigterm": propose_serving_after_sigterm,
-    "change.graceful_shutdown": propose_graceful_shutdown,
-    "change.retry_until_restarted": propose_retries_until_restarted,
-    "change.subnet": propose_larger_subnet,
-    "change.open_firewall": propose_unblocking_traffic,
-    "change.remove_constraints": propose_fewer_placement_constraints,
-    "change.restart_policy": propose_unlimited_restarts,
-    "change.replicas_per_node": propose_more_replicas_per_node,
-    "change.cpu_reservation": propose_lower_cpu_reservation,
-    "change.resolve_again": propose_resolving_again,
-    "change.poll_faster": propose_faster_polling,
-    "change.client_options": propose_dead_connection_detection,
-    "change.call_timeouts": propose_call_timeouts,
-    "change.no_retries": propose_no_retries,
-    "change.retries": propose_client_retries,
-    "change.connections": propose_more_connections,
-    "change.faster_failover": propose_faster_failover,
-    "jobs.set_options": propose_safer_job_delivery,
-    "sessions.add_pings": propose_faster_pings,
-    "sessions.keep_reconnecting": propose_unlimited_reconnects,
-    "sessions.add_delay": propose_reconnect_jitter,
-    "change.replicas": propose_second_replica,
-    "change.spare_replicas": propose_spare_replicas,
-    "change.memory_limit": propose_higher_memory_limit,
-    "change.standby": propose_standby,
-    "change.managers": propose_more_managers,
-    "change.spines": propose_another_spine,
-    "change.nodes": propose_another_node,
+#: The remedies that need only the scenario and the place of a cause.
+REMEDIES_BY_PLACE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
+    "start_interval": phases.propose_start_interval,
+    "check_interval": phases.propose_check_interval,
+    "restart_delay": phases.propose_restart_delay,
+    "earlier_kill": phases.propose_earlier_kill,
+    "heartbeat": phases.propose_faster_heartbeat,
+    "proxy_vip": discovery.propose_proxy_vip,
+    "resolve_again": discovery.propose_resolving_again,
+    "poll_faster": discovery.propose_faster_polling,
+    "start_first": updates.propose_start_first,
+    "stop_first": updates.propose_stop_first,
+    "one_at_a_time": updates.propose_smaller_batches,
+    "healthcheck": updates.propose_healthcheck,
+    "start_period": updates.propose_longer_healthcheck_start_period,
+    "grace_period": updates.propose_longer_stop_grace_period,
+    "serve_after_sigterm": updates.propose_serving_after_sigterm,
+    "graceful_shutdown": updates.propose_graceful_shutdown,
+    "tolerant_check": health_checks.propose_fixes_for_check_timeouts,
+    "subnet": nodes.propose_larger_subnet,
+    "open_firewall": nodes.propose_unblocking_traffic,
+    "replicas_per_node": nodes.propose_more_replicas_per_node,
+    "cpu_reservation": nodes.propose_lower_cpu_reservation,
+    "memory_reservation": nodes.propose_lower_memory_reservation,
+    "managers": nodes.propose_more_managers,
+    "spines": nodes.propose_another_spine,
+    "nodes": nodes.propose_another_node,
+    "routing_mesh": network.propose_routing_mesh,
+    "client_options": client_settings.propose_dead_connection_detection,
+    "round_robin": client_settings.propose_round_robin,
+    "retry_until_restarted": callers.propose_retries_until_restarted,
+    "call_timeouts": callers.propose_call_timeouts,
+    "no_retries": callers.propose_no_retries,
+    "retries": callers.propose_client_retries,
+    "restart_policy": services.propose_unlimited_restarts,
+    "first_replica": services.propose_first_replica,
+    "second_replica": services.propose_second_replica,
+    "spare_replicas": services.propose_spare_replicas,
+    "backlog": services.propose_longer_backlog,
+    "standby": services.propose_standby,
+    "faster_failover": replica_sets.propose_faster_failover,
+    "job_delivery": jobs.propose_safer_job_delivery,
+    "pings": sessions.propose_faster_pings,
+    "keep_reconnecting": sessions.propose_unlimited_reconnects,
+    "reconnect_jitter": sessions.propose_reconnect_jitter,
+}
+#: Those that also need its size, its calls or the placement.
+REMEDIES_BY_DIAGNOSIS: dict[str, Callable[[Diagnosis], Iterator[ScenarioChange]]] = {
+    "add_cpu_limit": cpu.propose_limit_for_background_threads,
+    "cpu_limit": cpu.propose_higher_cpu_limit,
+    "cores": cpu.propose_more_cores,
+    "machine": cpu.propose_machine,
+    "scale_out": cpu.propose_scaling_out,
+    "replicas": services.propose_more_replicas,
+    "workers": services.propose_more_workers,
+    "processes": services.propose_more_processes,
+    "memory_limit": services.propose_higher_memory_limit,
+    "connections": services.propose_more_connections,
+    "pool": pools.propose_larger_pool,
+    "smaller_pools": pools.propose_smaller_pools,
+    "keep_alive": pools.propose_keep_alive,
+    "reuse_connections": pools.propose_connection_reuse,
+    "tcp_keepalive": pools.propose_tcp_keepalive,
+    "idle": pools.propose_shorter_idle_time,
+    "timeout": callers.propose_longer_timeout,
+    "call_limit": callers.propose_higher_call_limit,
+    "remove_constraints": placement.propose_fewer_constraints,
+    "to_workers": placement.propose_leaving_managers,
+    "same_site": placement.propose_same_site,
+    "spread": placement.propose_spread,
+    "no_spread": placement.propose_no_spread,
+    "entry_nodes": placement.propose_more_entry_nodes,
+    "host_mode": network.propose_host_mode,
+    "nic_rate": network.propose_faster_nic,
+    "edge_nodes": network.propose_more_edge_nodes,
+    "fabric_rate": network.propose_faster_fabric,
+    "baseline": network.propose_higher_baseline,
+    "rx_queues": network.propose_more_rx_queues,
+    "offloads": network.propose_offloads,
+    "mtu": network.propose_fitting_mtu,
+    "unblock": network.propose_repairs,
+    "gateway_ports": network.propose_more_gateway_ports,
+    "quota": network.propose_higher_quota,
 }
 
 
-def propose_remedies(scenario: Scenario, code: str, where: str) -> Iterator[ScenarioChange]:
-    """Yield the changes that the catalog lists for the code of a cause, in its order."""
-    for name in list_changes_for_cause(code):
-        yield from PROPOSERS[name](scenario, where)
+def propose_remedy(name: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Yield the changes of one remedy that apply to a cause."""
+    with suppress(ScenarioError):  # It needs the placement of a swarm that cannot be deployed.
+        if name in REMEDIES_BY_PLACE:
+            changes = REMEDIES_BY_PLACE[name](cause.scenario, cause.service)
+        elif name in REMEDIES_BY_DIAGNOSIS:
+            changes = REMEDIES_BY_DIAGNOSIS[name](cause)
+        else:
+            changes = propose_from_table(f"change.{name}", cause)
+        yield from (each.expand_short_forms(cause.scenario) for each in changes)
 
 
-def has_safe_remedy(scenario: Scenario, cause: Cause) -> bool:
-    """Return whether a cause has a remedy that is safe and adds no entry to the scenario."""
-    changes = propose_remedies(scenario, cause.code, cause.where)
-    return any(each.is_allowed(scenario) and not each.cli_additions for each in changes)
+def propose_changes(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Yield the changes for a cause in the order of the table, after those that balance it."""
+    for each in filter(None, (cause.find_imbalance(), cause)):
+        for name in list_remedies(each.code):
+            yield from propose_remedy(name, each)
 
 
-def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
-    """Return what kept the swarm from recovering if that has remedies, or else the first cause."""
-    lasting = event.outcome_cause
-    if (
-        lasting
-        and event.cause
-        and (lasting.code, event.cause.code) == ("backlog", "stale_backends")
-    ):
-        return event.cause  # Requests to an unused address pile up until they time out.
-    return lasting if lasting and list_changes_for_cause(lasting.code) else event.cause
+def propose_together(causes: Sequence[Diagnosis]) -> Iterator[ScenarioChange]:
+    """Yield the settings for each of some limits, and then one change that enlarges them all."""
+    enlargements = []
+    for cause in sorted(causes, key=lambda each: each.scale):  # The most replicas are kept.
+        allowed = [each for each in propose_changes(cause) if each.is_allowed(cause.scenario)]
+        yield from (each for each in allowed if each.cost == "free")
+        enlargements += [each for each in allowed if each.cost != "free"][:1] or allowed[:1]
+    if enlargements:
+        yield join_changes(enlargements)

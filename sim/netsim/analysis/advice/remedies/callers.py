@@ -1,22 +1,30 @@
-"""Remedies in the timeouts and retries of calls and workloads."""
+"""Remedies in the timeouts, retries and limits of calls and workloads."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from functools import reduce
 
+from netsim.analysis.advice.bottlenecks.timeouts import list_repeating_retries
 from netsim.analysis.advice.catalog import get_proposed
-from netsim.analysis.advice.change import ScenarioChange, can_scale
-from netsim.analysis.advice.client_settings import list_callers_of
+from netsim.analysis.advice.change import ScenarioChange, can_scale, propose_settings
+from netsim.analysis.advice.diagnosis import Diagnosis
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import iter_calls
+from netsim.core.units import MAX_EVENT_RATE_PER_S
+from netsim.scenario.call_graph import iter_calls, list_callers_of
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.safety import is_assumed_service
+from netsim.scenario.schema.call_limits import MAX_CALLS, RateLimit
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import CallSpec
 
+# The factors by which a timeout is raised, until one is enough.
+TIMEOUT_INCREASE_FACTORS = (4, 16, 64)
 # These retries cover a restart of 15 s, and add little delay once the service is back.
 RETRIES_DURING_RESTART = {"max": 30, "backoff": "500ms", "exponential": False}
 
@@ -71,20 +79,7 @@ def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[Scenario
 
     Retries that happen only when no connection could be opened are kept.
     """
-    retries: dict[PathTuple, RetrySpec] = {
-        **{("load", name): load.retries for name, load in scenario.load.items()},
-        **{
-            ("services", name, *call_path): call.retries
-            for name, service in scenario.services.items()
-            for call_path, call in iter_calls(service)
-        },
-    }
-    paths = [
-        (*path, "retries")
-        for path, spec in retries.items()
-        if spec.max and spec.retry_on != "no-connection"
-    ]
-    if paths:
+    if paths := list_repeating_retries(scenario):
         step = message("change.no_retries", clients=list(dict.fromkeys(p[1] for p in paths)))
         yield ScenarioChange.from_keys_and_value(paths, RetrySpec(max=0), step, "0")
 
@@ -134,4 +129,46 @@ def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
                 "change.call_timeouts", callers=callers, timeout_s=get_proposed("call_timeout_s")
             ),
             f"{get_proposed('call_timeout_s')}s",
+        )
+
+
+def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose ever longer values for the shortest timeout on the way to a slow service."""
+    scenario, calls = cause.scenario, dict(cause.calls)
+    waiting = [] if cause.bottleneck and cause.bottleneck.calls else list(calls)
+    for path in waiting:  # The callers of a caller wait for the same response.
+        further = {k: x for k, x in list_callers_of(scenario, str(path[1])) if k not in calls}
+        calls |= further
+        waiting.extend(further)
+    timeouts_ps = {path: each.timeout for path, each in calls.items() if each.timeout}
+    for path in sorted(timeouts_ps, key=timeouts_ps.__getitem__)[:1]:
+        callee, old_ps = None if path[0] == "load" else calls[path].to.label, timeouts_ps[path]
+        for new_ps in (factor * old_ps for factor in TIMEOUT_INCREASE_FACTORS):
+            old_s, new_s = old_ps / PS_PER_S, new_ps / PS_PER_S
+            step = message(
+                "change.timeout", client=path[1], callee=callee, old_s=old_s, new_s=new_s
+            )
+            yield ScenarioChange.from_keys_and_value(
+                [(*path, "timeout")], new_ps, step, f"{new_s:g}s"
+            )
+
+
+def propose_higher_call_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose a higher value for each rate limit or concurrency limit of a caller."""
+    calls = {path: x for path, x in cause.calls.items() if isinstance(x, CallSpec)}
+    limits = ((limit, path) for path, call in calls.items() for limit in call.limits)
+    for limit, paths in group_by_key(x for x in limits if x[0].kind == cause.code).items():
+        new = math.ceil(limit.size * max(2.0, cause.scale))
+        if isinstance(limit, RateLimit):
+            new, burst = min(new, MAX_EVENT_RATE_PER_S), max(limit.burst, get_proposed("min_burst"))
+            values = {"rate": f"{new}/s", "burst": burst}
+            step = message("change.rate_limit", service=paths[0][1], rate=new, burst=burst)
+        else:  # By square-root staffing, this rarely rejects a call at a random peak.
+            new = min(MAX_CALLS, new + math.ceil(3 * math.sqrt(new)))
+            values = {"concurrency": new}
+            step = message("change.concurrency_limit", service=paths[0][1], concurrency=new)
+        by_path = {(*path, limit.key, key): x for path in paths for key, x in values.items()}
+        notes = (message("change.limit_sees_nodes"),) if limit.per == "source" else ()
+        yield from (
+            x._replace(notes=notes) for x in propose_settings(cause.scenario, by_path, step)
         )

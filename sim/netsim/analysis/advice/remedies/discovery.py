@@ -8,10 +8,9 @@ from typing import Any
 
 from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.client_settings import list_callers_of
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_calls, list_callers_of, resolve_target_to_endpoint
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint, parse_image_version

@@ -46,25 +46,6 @@ def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioCh
     yield change_node_count(scenario, name, count + new - old)
 
 
-def propose_fewer_placement_constraints(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose removing the constraints that tie the service `where` to particular nodes.
-
-    If it has `node.hostname` constraints, only those are removed. Constraints on roles stay.
-    """
-    constraints = (
-        scenario.services[where].placement.constraints if where in scenario.services else ()
-    )
-    pins = [text for text in constraints if not text.startswith("node.role")]
-    if removed := [text for text in pins if text.startswith("node.hostname")] or pins:
-        remaining = tuple(text for text in constraints if text not in removed)
-        yield ScenarioChange.from_keys_and_value(
-            [("services", where, "placement", "constraints")],
-            remaining,
-            message("change.remove_constraints", service=where, constraints=removed),
-            "[" + ", ".join(f"'{text}'" for text in remaining) + "]",
-        )
-
-
 def propose_more_replicas_per_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a higher `max_replicas_per_node`, so that a node can take over from another."""
     service = scenario.services.get(where)
@@ -84,6 +65,20 @@ def propose_lower_cpu_reservation(scenario: Scenario, where: str) -> Iterator[Sc
             path = ("services", where, "resources", "reservations", "cpus")
             step = message("change.cpu_reservation", service=where, old=old, new=new)
             yield ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
+
+
+def propose_lower_memory_reservation(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose reserving only the memory that the service `where` is known to use."""
+    service = scenario.services.get(where)
+    if service and (old_bytes := service.resources.reservations.memory):
+        used_bytes = service.memory.base + service.memory.per_request * service.work.workers
+        new_mib = math.ceil(used_bytes / TARGET_UTILIZATION / 2**20)
+        if 0 < (new_bytes := new_mib * 2**20) < old_bytes:
+            path = ("services", where, "resources", "reservations", "memory")
+            step = message(
+                "change.memory_reservation", service=where, old_bytes=old_bytes, new_bytes=new_bytes
+            )
+            yield ScenarioChange.from_keys_and_value([path], new_bytes, step, f"{new_mib}MiB")
 
 
 def propose_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

@@ -17,16 +17,10 @@ from netsim.scenario.safety import get_storage
 from netsim.scenario.schema.root import Scenario
 
 
-def split_setting(setting: str) -> tuple[str, str]:
-    """Return the key of a phase's setting as the catalog has it, and its service, if any."""
-    section, name, *keys = setting.split(".")
-    return (".".join(keys), name) if section == "services" else (setting, "")
-
-
 def propose_start_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose frequent health checks while a task starts, which need a `start_period`."""
     path = ("services", where, "healthcheck")
-    if check := scenario.services[where].enabled_healthcheck:
+    if where in scenario.services and (check := scenario.services[where].enabled_healthcheck):
         values_s: dict[PathTuple, int] = {(*path, "start_interval"): get_proposed("delay_s")}
         if check.start_period < MIN_START_PERIOD_S * PS_PER_S:
             values_s[*path, "start_period"] = MIN_START_PERIOD_S
@@ -66,7 +60,10 @@ def propose_earlier_kill(scenario: Scenario, where: str) -> Iterator[ScenarioCha
 def propose_faster_heartbeat(scenario: Scenario, _: str) -> Iterator[ScenarioChange]:
     """Propose that the managers notice a lost node sooner."""
     step = message("change.heartbeat", period_s=get_proposed("heartbeat_s"))
-    return _shorten(scenario, ("swarm", "dispatcher_heartbeat"), get_proposed("heartbeat_s"), step)
+    if scenario.faults:
+        yield from _shorten(
+            scenario, ("swarm", "dispatcher_heartbeat"), get_proposed("heartbeat_s"), step
+        )
 
 
 def _shorten(

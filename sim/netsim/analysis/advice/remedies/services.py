@@ -1,25 +1,38 @@
-"""Remedies that give a service more replicas, memory or connections, or a standby."""
+"""Remedies that give a service more replicas, workers, memory or connections, or a standby."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator
 
+from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
+from netsim.analysis.advice.bottlenecks.connections import MAX_POOL_SIZE
+from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import (
+    MAX_WORKERS_PER_TASK,
     ScenarioChange,
+    add_memory_for_processes,
     can_scale,
     change_memory_limit,
+    change_processes,
     change_replicas,
+    change_workers,
+    get_process_setting,
+    list_scaled_counts,
+    propose_more_nodes,
 )
-from netsim.analysis.advice.client_settings import list_callers_of
+from netsim.analysis.advice.diagnosis import Diagnosis
 from netsim.core.messages import message
 from netsim.network.build import build_model
 from netsim.network.limits.max_connections import find_connection_cap
+from netsim.network.limits.open_files import open_connections_per_task
+from netsim.scenario.call_graph import list_callers_of
 from netsim.scenario.overrides import to_yaml_text
-from netsim.scenario.problems import ScenarioError, format_key_path
+from netsim.scenario.problems import format_key_path
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.safety import is_data_store
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 # With this many times the replicas, a third of them can be down.
 SPARE_REPLICA_FACTOR = 1.5
@@ -27,11 +40,68 @@ SPARE_REPLICA_FACTOR = 1.5
 ASSUMED_FAILOVER_S = 30
 
 
-def propose_higher_memory_limit(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose doubling the memory limit of a service whose tasks ran out of memory."""
-    service = scenario.services.get(where)
+def propose_more_replicas(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose enough replicas for the demand, and then the same with room for them."""
+    name, service = cause.service, cause.scenario.services.get(cause.service)
+    if service is None or service.is_global or cause.throttles_bursts:
+        return
+    if scaled := list_scaled_counts(cause.scenario, name):
+        path, old = scaled[-1]
+        new = max(old + 1, math.ceil(old * cause.scale))
+        step = message("change.replicas", service=name, old=old, new=new)
+        yield ScenarioChange.from_keys_and_value([path], new, step)
+        return
+    replicas = max(service.replicas + 1, math.ceil(service.replicas * cause.scale))
+    yield (change := change_replicas(name, service.replicas, replicas))
+    reserved, tasks = service.resources.reservations, cause.model.tasks_of(name)
+    if service.resources.limits.memory or reserved.memory or reserved.cpus:
+        used_nodes = len({task.node.name for task in tasks})
+        added = math.ceil(used_nodes * (replicas / max(1, len(tasks)) - 1))
+        nodes = propose_more_nodes(cause.scenario, name, max(1, added))
+        yield from (each.combine(change) for each in nodes)
+
+
+def propose_first_replica(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose a task for a service that gets requests and has none."""
+    if where in scenario.services and not scenario.services[where].replicas:
+        yield change_replicas(where, 0, 1)
+
+
+def propose_more_workers(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose enough workers for the demand, and at least twice as many."""
+    scenario, spec = cause.scenario, cause.scenario.endpoints.get(cause.service)
+    if spec and (old := spec.work.workers) < UNLIMITED_WORKERS:
+        # Processes need memory that a simulation does not show, but a replica has its limit.
+        if get_process_setting(scenario, cause.service):
+            yield from propose_more_replicas(cause)
+        new = min(MAX_WORKERS_PER_TASK, math.ceil(old * max(cause.scale, 2.0)))
+        yield change_workers(scenario, cause.service, new)
+
+
+def propose_more_processes(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose more processes for a service whose threads cannot use further cores."""
+    scenario, spec = cause.scenario, cause.scenario.endpoints.get(cause.service)
+    if spec and (old := spec.work.threads):
+        change, scale = change_processes(scenario, cause.service, cause.scale), 1 + 1 / old
+        yield add_memory_for_processes(scenario, cause.service, change, max(cause.scale, scale))
+
+
+def propose_longer_backlog(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose the usual length for a shorter accept queue."""
+    service, new = scenario.services.get(where), get_proposed("backlog")
+    if service and (old := service.work.backlog) < new:
+        step = message("change.backlog", service=where, old=old, new=new)
+        yield ScenarioChange.from_keys_and_value(
+            [("services", where, "work", "backlog")], new, step
+        )
+
+
+def propose_higher_memory_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose a memory limit for the measured peak, or twice the memory if tasks were killed."""
+    service = cause.scenario.services.get(cause.service)
     if service and (old_bytes := service.resources.limits.memory):
-        yield change_memory_limit(where, old_bytes, 2 * max(old_bytes, service.memory.base))
+        new_bytes = max(1.25, cause.scale) * max(old_bytes, service.memory.base)
+        yield change_memory_limit(cause.service, old_bytes, math.ceil(new_bytes))
 
 
 def propose_unlimited_restarts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -45,19 +115,20 @@ def propose_unlimited_restarts(scenario: Scenario, where: str) -> Iterator[Scena
             yield ScenarioChange.from_keys_and_value([path], new, step)
 
 
-def propose_more_connections(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose twice the connection limit, which fits the pools of old and new tasks together."""
-    try:
-        model = build_model(scenario)
-    except ScenarioError:  # It exceeds a hard limit, so no remedy could be simulated.
-        return
-    for task in model.services.get(where, [])[:1]:
+def propose_more_connections(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose a limit on connections or files that fits the full pools of old and new tasks."""
+    model, name = cause.model, cause.service
+    for task in model.tasks_of(name)[:1]:
         if cap := find_connection_cap(model, task):
-            new = 2 * cap.connections
-            step = message("change.connections", service=where, old=cap.connections, new=new)
-            yield ScenarioChange.from_keys_and_value(
-                [("services", where, "work", "connections")], new, step
-            )
+            needed = open_connections_per_task(model, are_pools_full=True).get(name, 0.0)
+            new = max(2 * cap.connections, math.ceil(needed / TARGET_UTILIZATION))
+            key, new = ("work", "connections"), min(MAX_POOL_SIZE, new)
+            step = message("change.connections", service=name, old=cap.connections, new=new)
+            if cap.cause_code == "open_files":
+                key, new = ("ulimits", "nofile"), max(new, get_proposed("open_files"))
+                step = message("change.open_files", service=name, new=new)
+            path = (*cause.scenario.get_endpoint_path(name), *key)
+            yield ScenarioChange.from_keys_and_value([path], new, step)
 
 
 def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -73,7 +144,11 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
 def propose_spare_replicas(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose half as many replicas again, so that the rest keep up while some are down."""
     service = scenario.services.get(where)
-    if service and service.replicas > 1 and not service.is_global and can_scale(scenario, where):
+    if list_scaled_counts(scenario, where):
+        yield from propose_more_replicas(
+            Diagnosis(scenario, "overload", where, scale=SPARE_REPLICA_FACTOR)
+        )
+    elif service and service.replicas > 1 and not service.is_global and can_scale(scenario, where):
         old = service.replicas
         new = math.ceil(SPARE_REPLICA_FACTOR * old)
         step = message("change.spare_replicas", service=where, old=old, new=new)

@@ -106,7 +106,7 @@ def propose_smaller_batches(scenario: Scenario, where: str) -> Iterator[Scenario
 
 def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose that stopping tasks keep serving until no caller sends them requests."""
-    if where in scenario.services and _list_rolling_update_specs(scenario, where):
+    if where in scenario.services and scenario.operations:
         period_s = get_proposed("drain_time_s")
         if polled := find_services_discovered_by_polling(scenario).get(where):
             if polled[1] == DISCOVERY_ONLY_AT_STARTUP:
@@ -117,7 +117,7 @@ def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[Sc
 
 def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose handling SIGTERM in a service that ignores it or exits at once."""
-    if where in scenario.services and _list_rolling_update_specs(scenario, where):
+    if where in scenario.services and scenario.operations:
         service = scenario.services[where]
         period_s = service.stop_grace_period // (2 * PS_PER_S)
         if period_s and not service.image.shutdown_time:

@@ -2,72 +2,24 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from functools import reduce
 from typing import Any
 
 from netsim.analysis.advice.catalog import get_proposed
-from netsim.analysis.advice.change import ScenarioChange, can_scale
-from netsim.core.messages import Message, message
+from netsim.analysis.advice.change import ScenarioChange, propose_settings
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_exact_duration
-from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_callers, list_callers_of
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.client_presets import load_client_preset
-from netsim.scenario.schema.connection import ConnectionPolicy, KeepaliveSpec, ReconnectSpec
-from netsim.scenario.schema.distributions import Distribution
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import CallSpec
-from netsim.scenario.writing import distribution_to_data
-
-_DURATION_KEYS = (
-    "idle",
-    "max_age",
-    "user_timeout",
-    "interval",
-    "timeout",
-    "backoff",
-    "max_backoff",
-)
-
-
-def format_connection_as_yaml(policy: ConnectionPolicy) -> str:
-    """Format the settings of a pool or channel as `--set` takes them, without the defaults."""
-    fields = ConnectionPolicy.model_fields
-    return _format_value({key: value for key, value in policy if value != fields[key].default})
-
-
-def change_connection(
-    paths: list[PathTuple], policy: ConnectionPolicy, step: Message
-) -> ScenarioChange:
-    """Return the change that sets the `connection` keys at `paths`, described by `step`."""
-    return ScenarioChange.from_keys_and_value(
-        paths, policy, step, format_connection_as_yaml(policy)
-    )
-
-
-def _format_value(value: Any, key: str = "") -> str:
-    if isinstance(value, KeepaliveSpec | ReconnectSpec):
-        value = {name: item for name, item in value if name in value.model_fields_set}
-    elif isinstance(value, Distribution):
-        value = distribution_to_data(value)
-    if isinstance(value, dict):
-        return "{" + ", ".join(f"{k}: {_format_value(item, k)}" for k, item in value.items()) + "}"
-    if key == "jitter":
-        return f"{100 * value:g}%"
-    return format_exact_duration(value) if key in _DURATION_KEYS else str(value).lower()
-
-
-def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, ClientSpec]]:
-    """Return the workloads and calls that send requests to a service, with their key paths."""
-    return [
-        (path, caller)
-        for path, caller in iter_callers(scenario)
-        if resolve_target_to_endpoint(scenario, caller.to) == service
-    ]
 
 
 def _propose_client_library_fix(
@@ -108,22 +60,28 @@ def _propose_client_library_fix(
     return ScenarioChange(values, overrides, (step,))
 
 
-def _propose_keepalive(path: PathTuple, caller: ClientSpec) -> ScenarioChange | None:
-    """Return a change that adds a keepalive and `user_timeout`, unless the caller has both."""
-    old, timeout_s = caller.connection, get_proposed("keepalive_timeout_s")
-    if old.kind == "new" or (old.keepalive and old.user_timeout):
+def _propose_keepalive(
+    scenario: Scenario, path: PathTuple, caller: ClientSpec
+) -> ScenarioChange | None:
+    """Return a change that adds a keepalive and `user_timeout`, unless the caller has them."""
+    timeout_s = get_proposed("keepalive_timeout_s")
+    if (
+        caller.connection.keepalive
+        and (caller.connection.user_timeout or math.inf) <= timeout_s * PS_PER_S
+    ):
         return None
     probes = {"interval": f"{get_proposed('keepalive_interval_s')}s", "timeout": f"{timeout_s}s"}
-    new = old.replace(
-        keepalive=KeepaliveSpec.model_validate(probes), user_timeout=timeout_s * PS_PER_S
-    )
+    values = {
+        (*path, "connection", "keepalive"): probes,
+        (*path, "connection", "user_timeout"): f"{timeout_s}s",
+    }
     step = message(
         "change.connection_keepalive",
         caller=str(path[1]),
         interval_s=get_proposed("keepalive_interval_s"),
         timeout_s=timeout_s,
     )
-    return change_connection([(*path, "connection")], new, step)
+    return next(propose_settings(scenario, values, step), None)
 
 
 def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -138,7 +96,7 @@ def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterato
         if caller.client:
             changes.append(_propose_client_library_fix(path, caller, "dead_connection"))
         elif caller.connection.is_channel:
-            changes.append(_propose_keepalive(path, caller))
+            changes.append(_propose_keepalive(scenario, path, caller))
         if not caller.connection.closes_on_timeout:
             notes = [message("change.timeout_keeps_connection")]
     if any(changes):
@@ -170,37 +128,5 @@ def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioCh
             key = (*path, "connection", "balance")
             changes.append(ScenarioChange.from_keys_and_value([key], "round_robin", step))
     if any(changes):
-        yield reduce(ScenarioChange.combine, filter(None, changes))
-
-
-def propose_max_age(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
-    """Propose that the pools that call a service's VIP replace their connections regularly.
-
-    IPVS balances connections, so a pool that keeps them also keeps its first choice of tasks.
-    """
-    changes = [
-        change_connection(
-            [(*path, "connection")],
-            call.connection.replace(max_age=get_proposed("max_age_s") * PS_PER_S),
-            message(
-                "change.max_age",
-                caller=str(path[1]),
-                service=service,
-                age_s=get_proposed("max_age_s"),
-            ),
-        )
-        for path, call in list_callers_of(scenario, service)
-        if isinstance(call, CallSpec)
-        and call.to.host == service
-        and _is_lasting_pool(call.connection)
-    ]
-    if (
-        changes
-        and scenario.services[service].endpoint_mode == "vip"
-        and can_scale(scenario, service)
-    ):
-        yield reduce(ScenarioChange.combine, changes)
-
-
-def _is_lasting_pool(policy: ConnectionPolicy) -> bool:
-    return not (policy.is_channel or policy.connects_per_request or policy.max_age)
+        note = message("change.find_new_tasks")
+        yield reduce(ScenarioChange.combine, filter(None, changes))._replace(notes=(note,))

@@ -1,0 +1,104 @@
+"""The search for the changes with which failing experiments pass."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import NamedTuple
+
+from netsim.analysis.advice.change import ScenarioChange, join_changes
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner, check_deployment
+from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
+from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
+from netsim.analysis.search.shortfall import Shortfall
+from netsim.results.impact.outcome import is_missed
+
+#: Half a cure is of little use, so completing one may take this multiple of the budget.
+COMPLETION_BUDGET_FACTOR = 2
+
+
+class Misses(Shortfall):
+    """A shortfall in which a wide interval alone is no reason for a further change."""
+
+    @cached_property
+    def unmet(self) -> list[Evidence]:
+        """The evidence with a check that is missed, or undecided and near its limit."""
+        # A confirmed bottleneck is one even if it takes longer to run out than these runs last.
+        unmet = (x for x in self.evidence if self.suspects or _is_unmet(x))
+        return sorted(unmet, key=lambda each: each.severity, reverse=True)
+
+
+def _is_unmet(evidence: Evidence) -> bool:
+    checks = [each for each in evidence.checks if not (each.relative or each.doubts_model)]
+    margins = (x.margin for x in checks if x.status == "inconclusive" and x.margin is not None)
+    is_close = evidence.runs > 1 and any(each < CLEAR_MARGIN for each in margins)
+    return not evidence.runs or is_close or any(map(is_missed, checks))
+
+
+class Cure(NamedTuple):
+    """A change, and what the last goal of its search showed with it."""
+
+    change: ScenarioChange
+    result: Misses
+
+
+def create_goal(
+    runner: Runner, experiments: Sequence[Experiment], rule: StoppingRule
+) -> Goal[Misses]:
+    """Return the goal that some experiments pass on a changed scenario."""
+
+    def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
+        if base.changes and (blocked := check_deployment(experiments[0].on(base))):
+            return [blocked]
+        return [runner.decide(each.on(base), rule) for each in experiments]
+
+    return Goal(gather, Misses, rule)
+
+
+def iter_cures(
+    runner: Runner, base: Experiment, goals: Mapping[Goal[Misses], Misses | None], budget: float
+) -> Iterator[Cure]:
+    """Yield alternative changes that meet some goals, or else one that comes closer.
+
+    Args:
+        runner: Decides the experiments.
+        base: The scenario.
+        goals: Each with its assessment, if that is known. Cheap ones come first and choose the
+            changes. The later ones confirm them, and go on with whatever is left.
+        budget: The events after which no further search starts.
+    """
+    effort, found, is_spent = runner.effort, list[ScenarioChange](), runner.allow(budget)
+
+    def admits(_: Changes, new: ScenarioChange) -> bool:
+        is_known = any(each.split()[0].cli_overrides.keys() & new.cli_overrides for each in found)
+        is_needless = found and new.cost == "hardware" != found[0].cost
+        is_worse = found and any(x.is_workaround or x.manual == "clients" for x in new.kinds)
+        return not (new.cli_additions or is_known or is_needless or is_worse)
+
+    stop = runner.allow(COMPLETION_BUDGET_FACTOR * budget)
+    search = ChangeSearch(
+        base.with_changes, effort.max_tries, stop, admits, executor=runner.executor
+    )
+    for goal, known in goals.items():
+        if known:
+            search.remember(goal, (), known)
+    while not (found and is_spent()):
+        changes, last = _pursue(search, list(goals), 1 + effort.max_further_steps), list(goals)[-1]
+        before, after = (search.assess(last, x) if changes else None for x in ((), changes))
+        if not (before and after and (after.is_met or (after.improves_on(before) and not found))):
+            return
+        found.append(join_changes(changes))
+        yield Cure(found[-1], after)
+        search.stop = is_spent
+
+
+def _pursue(search: ChangeSearch, goals: Sequence[Goal[Misses]], max_steps: int) -> Changes:
+    changes: Changes = ()
+    for goal in goals:
+        earlier, changes = changes, search.improve(goal, changes, max_steps)
+        if changes[1:] and changes != earlier:
+            changes = replace(search, stop=lambda: False).prune([goal], changes) or changes
+    return changes

@@ -1,0 +1,16 @@
+# Why a problem has no recommendation: complete sentences.
+one_task: >-
+  {{ where }} is down until its tasks are replaced. If it stores data, only a standby with automatic failover prevents that.
+pinned: "{{ where }} cannot run on any other node. If it stores data, it needs a standby with automatic failover."
+external: No setting of the swarm makes {{ where }} respond. Cache its responses, or give the calls a fallback.
+degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.
+no_image: Pull the images in advance, or run a registry mirror. netsim does not simulate either.
+by_hand: No setting repairs {{ where }}. An operator must restart or rejoin it.
+permanent_fault: The fault never ends. Give it a duration with "for".
+run_ended: The run ended before the recovery. Increase "duration".
+members: "{{ where }} needs enough members on other nodes. netsim does not move members, because they store data."
+stalled_consumer: Give {{ where }} a heartbeat or a socket timeout for its broker. That depends on its library.
+sessions_down: No client setting helps while the service behind {{ where }} is down.
+unexplained: netsim recorded no cause that a change could address.
+none_helped: No simulated change helped.
+too_large: Testing a change would take minutes at this size; use --advice full.
