@@ -10,6 +10,7 @@ from jinja2 import meta
 
 import netsim
 from netsim.analysis.advice.catalog import load_change_catalog
+from netsim.core.data_files import load_data_table
 from netsim.report.messages import create_environment, load_catalog
 
 PACKAGE = Path(netsim.__file__).parent
@@ -54,5 +55,7 @@ def test_every_call_names_a_template_and_passes_its_variables(calls, variables) 
 def test_every_template_is_used(calls, variables) -> None:
     used = {getattr(call.args[0], "value", None) for _, call in calls}
     used |= {code for kind in load_change_catalog().values() for code in kind.side_effects}
+    used |= {code for code, kind in load_change_catalog().items() if kind.scope}
+    used |= set(load_data_table("changes.yaml")["reasons"].values())
 
     assert sorted(set(variables) - used) == []

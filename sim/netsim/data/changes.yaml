@@ -9,19 +9,19 @@ remedies:
   cpu: &cpu [add_cpu_limit, reuse_connections, server_keepalive, rarer_checks, remove_constraints, to_workers,
     no_spread, balancer_algorithm, entry_nodes, offloads, usual_mtu, kernel_vpn, cores, scale_out, machine]
   cpu_credits: *cpu
-  cpu_limit: [reuse_connections, server_keepalive, rarer_checks, replicas, cpu_limit]
-  threads: [reuse_connections, server_keepalive, replicas, processes]
-  workers: [reuse_connections, workers, replicas]
+  cpu_limit: [balancer_algorithm, reuse_connections, server_keepalive, rarer_checks, replicas, cpu_limit]
+  threads: [balancer_algorithm, reuse_connections, server_keepalive, replicas, processes]
+  workers: [balancer_algorithm, reuse_connections, workers, replicas]
   memory: [stop_first, memory_limit, nodes]
-  backlog: [backlog, prefetch]
+  backlog: [balancer_algorithm, backlog, prefetch]
   open_files: [connections, smaller_pools]
   connections: [connections, smaller_pools, quota]
-  client_pool: [pool]
+  client_pool: [balancer_algorithm, pool]
   rate_limit: [call_limit, no_retries, quota]
-  concurrency_limit: [hold_per_request, call_limit]
+  concurrency_limit: [balancer_algorithm, hold_per_request, call_limit]
   queue_full: [queue_size, prefetch]
   health_check: [tolerant_check]
-  timeout: [longer_connect_timeout, keep_alive, timeout]
+  timeout: [longer_connect_timeout, lenient_active_check, lenient_passive_check, keep_alive, timeout]
   external: [longer_connect_timeout, keep_alive, dns_cache, timeout, parallel_calls]
   retry_storm: [no_retries]
   # Some tasks of a service get far more requests than others. It precedes the cause that it explains.
@@ -31,7 +31,7 @@ remedies:
   # The network
   link: [balancer_algorithm, bond_hash, host_mode, entry_nodes, remove_constraints, same_site, usual_mtu,
     fair_queueing, spines, packet_rate, nic_rate, edge_nodes, fabric_rate]
-  buffer: [receive_buffer, switch_buffers]
+  buffer: [balancer_algorithm, receive_buffer, switch_buffers]
   burst_credit: [balancer_algorithm, host_mode, entry_nodes, baseline]
   receive_queue: [receive_buffer, ring, rx_queues, offloads]
   conntrack: [keep_alive, server_keepalive]
@@ -41,7 +41,7 @@ remedies:
   gateway_timeout: [tcp_keepalive]
   ipvs_timeout: [tcp_keepalive]
   connection_reset: [server_keepalive, tcp_keepalive, idle, detect_close, longer_user_timeout, call_retries]
-  mtu: [mtu, physical_mtu]
+  mtu: [mtu]
   dns: [keep_alive, dns_cache]
   blocked: [unblock, open_firewall]
   engine_defect: [unblock]
@@ -186,6 +186,7 @@ changes:
   # Networks
   change.host_mode: {side_effects: [change.host_mode_needs_task]}
   change.routing_mesh: {}
+  change.balancer_algorithm: {manual: hosts}
   change.entry_nodes: {manual: hosts}
   change.offloads: {manual: hosts}
   change.dnsrr: {}
@@ -291,7 +292,6 @@ changes:
     side_effects: [change.connections_stay]
     manual: application
   change.least_connections: {scope: proxies, set: {algorithm: least-connections}, manual: application}
-  change.balancer_algorithm: {scope: scenario, set: {outside.load_balancer.algorithm: round-robin}, manual: hosts}
 
   # Detection of failures
   change.balancer_check:
@@ -375,7 +375,6 @@ changes:
   change.port_range: {scope: callers, set: {sysctls.ip_local_port_first: null, sysctls.ip_local_port_last: null}, manual: hosts}
   change.reuse_time_wait: {scope: callers, set: {sysctls.tcp_tw_reuse: 1}}
   change.usual_mtu: {scope: networks, at_least: {mtu: 1300}, side_effects: [change.recreate_network]}
-  change.physical_mtu: {scope: scenario, at_least: {fabric.mtu: 9000}, manual: hosts, is_workaround: true}
   change.kernel_vpn: {scope: scenario, requires: [underlay.vpn], set: {underlay.vpn: wireguard}, manual: hosts}
   change.ring: {scope: nodes, at_least: {nic.ring: 4096}, manual: hosts}
   change.fair_queueing: {scope: nodes, set: {nic.qdisc: fq_codel}, manual: hosts}

@@ -1,13 +1,20 @@
-"""Proposes one remedy without a simulation."""
+"""Proposes changes without searching among them."""
 
 from __future__ import annotations
 
+from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.diagnosis import Diagnosis
-from netsim.analysis.advice.remedies import propose_remedy
+from netsim.analysis.advice.remedies import propose_changes, propose_remedy
+from netsim.analysis.advice.trial import Trial
 from netsim.scenario.schema.root import Scenario
 
 
 def propose(name: str, scenario: Scenario, where: str, code: str = "") -> list[ScenarioChange]:
     """Return the changes of a remedy for a cause at a place."""
     return list(propose_remedy(name, Diagnosis(scenario, code, where)))
+
+
+def relieve(trial: Trial, limit: BottleneckCandidate) -> list[ScenarioChange]:
+    """Return the changes for a bottleneck."""
+    return list(propose_changes(Diagnosis.of_bottleneck(trial, limit)))

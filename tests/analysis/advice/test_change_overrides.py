@@ -8,10 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.advice.catalog import load_change_catalog
+from netsim.analysis.advice.change import propose_settings
+from netsim.analysis.advice.remedies import REMEDIES_BY_PLACE
 from netsim.analysis.advice.remedies.updates import propose_smaller_batches
 from netsim.analysis.advice.trial import Trial
 from netsim.analysis.loading import load, loads
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -20,6 +22,7 @@ from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.run import get_simulator
+from tests.analysis.advice.remedies import propose, relieve
 from tests.analysis.experiments import hold
 from tools.examples import EXAMPLE_FILES
 
@@ -60,7 +63,7 @@ def list_places(scenario: Scenario, code: str) -> Iterable[str]:
         return scenario.sessions
     if code in ("jobs_lost", "slow_redelivery"):
         return [name for name, service in scenario.services.items() if service.consume]
-    if "." in code or code == "stop_grace_period":  # The setting that a phase names.
+    if "." in code or code in ("stop_grace_period", "imbalance"):
         return [*scenario.services]
     return *scenario.services, *scenario.networks, "managers"
 
@@ -75,7 +78,7 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
     model = build_model(short)
     trial = Trial(short, model, [get_simulator("fast")(short, model, 1, 0)])
     changes = [
-        change for candidate in trial.bottleneck_candidates for change in candidate.proposed_changes
+        change for candidate in trial.bottleneck_candidates for change in relieve(trial, candidate)
     ]
 
     assert changes
@@ -85,16 +88,19 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
         assert load(file, change.cli_overrides).model_dump(exclude=PRICES) == expected, title
 
 
-@pytest.mark.parametrize("kind", PROPOSERS)
+@pytest.mark.parametrize("kind", REMEDIES_BY_PLACE)
 def test_overrides_of_fault_remedies_match_the_simulated_values(kind: str) -> None:
-    checked, code = 0, load_change_catalog()[kind].causes[0]
+    checked, code = (
+        0,
+        next(k for k, x in load_data_table("changes.yaml")["remedies"].items() if kind in x),
+    )
     incidents = sorted((HERE.parents[1] / "data" / "causes").glob("*.yaml"))
     for file in (*EXAMPLE_FILES.values(), *HERE.glob("*.yaml"), *incidents):
         scenario = load_cached(file)
         distinct_changes = {
             repr(change): change
             for where in list_places(scenario, code)
-            for change in PROPOSERS[kind](scenario, where)
+            for change in propose(kind, scenario, where, code)
         }
         for change in distinct_changes.values():
             try:
@@ -112,10 +118,11 @@ def test_overrides_of_fault_remedies_match_the_simulated_values(kind: str) -> No
 
 def test_larger_pool_meets_the_connection_limit_of_its_database() -> None:
     scenario = load(EXAMPLE_FILES["quickstart"], {"services.api.calls": "[{to: db}]"})
-    pool = scenario.services["api"].calls[0].connection.replace(pool=128)
     step = message("change.pool", client="api", callee="db", old=64, new=128)
 
-    change = change_connection([("services", "api", "calls", 0, "connection")], pool, step)
+    (change,) = propose_settings(
+        scenario, {("services", "api", "calls", 0, "connection", "pool"): 128}, step
+    )
 
     assert scenario.services["db"].work.connections is None
     assert change.apply_to(scenario).services["db"].work.connections == 100  # PostgreSQL's default

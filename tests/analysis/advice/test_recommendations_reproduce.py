@@ -34,11 +34,7 @@ ADVICE_LEVELS = {
     "port-reuse": "full",
 }
 #: The thresholds of these examples require errors, which rules out any cure.
-SHOWS_ERRORS = ("time-wait-ceiling", "conntrack-full")
-KNOWN_MISSES = {
-    "two-sites": "no change is found for the full pool of its load generator",
-    "udp-stream": "no cause is found for its full receive buffers",
-}
+SHOWS_ERRORS = ("time-wait-ceiling", "conntrack-full", "udp-stream")
 
 
 @pytest.mark.slow
@@ -48,8 +44,6 @@ def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
     file = EXAMPLE_FILES[name]
     summary = netsim.run(load(file, {}), advice=ADVICE_LEVELS[name], failure_matrix=False).summary
 
-    if name in KNOWN_MISSES and not summary.recommendations:
-        pytest.xfail(KNOWN_MISSES[name])
     assert summary.recommendations
     for recommendation in summary.recommendations:
         check = check_fault_remedy if recommendation.goal == "fault" else check_capacity_change

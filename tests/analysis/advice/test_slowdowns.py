@@ -10,6 +10,8 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
+from netsim.analysis.advice.diagnosis import Diagnosis
+from netsim.analysis.advice.remedies import propose_together
 from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.loading import loads
@@ -18,6 +20,7 @@ from netsim.report.html.network_map import NetworkMap
 from netsim.report.messages import render
 from netsim.report.text.plan import render_plan_text
 from netsim.report.text.terminal import render_run
+from tests.analysis.advice.remedies import relieve
 from tests.analysis.experiments import decide
 
 CASES = Path(__file__).parents[2] / "data" / "slowdowns"
@@ -100,7 +103,8 @@ def test_limits_that_more_replicas_remove_are_one_bottleneck() -> None:
     two = BottleneckCandidate.join([*parts, find_candidate(outcome, "cpu_limit", "elasticsearch")])
 
     assert one.description.code == "bottleneck.per_replica"
-    assert list(one.proposed_changes[0].cli_overrides) == ["services.storefront.replicas"]
+    *_, change = propose_together([Diagnosis.of_bottleneck(get_trial(outcome), x) for x in parts])
+    assert list(change.cli_overrides) == ["services.storefront.replicas"]
     services = [each.params["service"] for each in two.description.params["limits"]]
     assert services == ["storefront", "elasticsearch"]
 
@@ -123,8 +127,9 @@ def test_latency_is_not_blamed_on_jobs_and_celery_has_processes() -> None:
     assert get_trial(outcome).metrics.bottleneck.resource.startswith("worker.")
     assert Path(find_resource_behind_worst_check(latency)).match("web.*/cpu_limit")
     # Replicas come first, because each has its own memory limit.
-    *replicas, change = find_candidate(outcome, "workers", "worker").proposed_changes
-    assert ("services", "worker", "replicas") in replicas[0].values_by_key_path
+    changes = relieve(get_trial(outcome), find_candidate(outcome, "workers", "worker"))
+    first, change, *_ = (each for each in changes if each.cost == "resources")
+    assert ("services", "worker", "replicas") in first.values_by_key_path
     assert change.instructions[0].params["process_setting"] == "--concurrency"
     assert [note.code for note in change.notes] == ["change.processes_need_memory"]
 

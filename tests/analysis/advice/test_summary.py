@@ -13,6 +13,7 @@ from netsim.analysis.experiment import run_length
 from netsim.analysis.loading import loads
 from netsim.analysis.search.summary import Summarizer
 from netsim.results.schema.summary import Summary
+from tests.analysis.advice.remedies import relieve
 from tests.analysis.experiments import decide, set_effort
 
 pytestmark = pytest.mark.slow
@@ -279,9 +280,7 @@ load:
         for each in trial.bottleneck_candidates
         if (each.cause_code, each.owner_name) == ("cpu", "large")
     )
-    assert large.proposed_changes[0].cli_overrides == {
-        "services.batch.resources.limits.cpus": '"2"'
-    }
+    assert relieve(trial, large)[0].cli_overrides == {"services.batch.resources.limits.cpus": '"2"'}
 
 
 @pytest.mark.full

@@ -101,10 +101,11 @@ class Diagnosis:
             return self.named or [self.service]
         if self.trial and self.code in _CAUSES_OF_TRAFFIC:
             return _list_heavy_servers(self.trial)
-        if node := self.node:
-            tasks = self.model.tasks.values()
-            return list(dict.fromkeys(x.endpoint for x in tasks if x.node.name == node.name))
-        return names
+        return self._list_services_on_node() if self.node else names
+
+    def _list_services_on_node(self) -> list[str]:
+        tasks = self.model.tasks.values()
+        return list(dict.fromkeys(task.endpoint for task in tasks if task.node is self.node))
 
     @cached_property
     def calls(self) -> dict[PathTuple, ClientSpec]:
@@ -133,6 +134,8 @@ class Diagnosis:
             return None
         if self.code == "client_pool":
             names = [resolve_target_to_endpoint(self.scenario, x.to) for x in self.calls.values()]
+        elif self.code == "cpu" and self.named:  # The other uneven services would be next.
+            names = [*names, *self._list_services_on_node()]
         uneven = [x for x in dict.fromkeys(names) if measure_excessive_task_share(trial, x)]
         return (
             Diagnosis(self.scenario, "imbalance", uneven[0], trial, named=uneven)

@@ -10,6 +10,7 @@ from netsim.analysis.advice.catalog import explain_lack_of_remedy
 from netsim.analysis.advice.diagnosis import choose_cause_to_fix
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.sampling import Sample
 from netsim.analysis.failure_matrix.build import MIN_SAVING_FACTOR, FailureMatrix
 from netsim.analysis.failure_matrix.estimates import plan_estimate
 from netsim.analysis.failure_matrix.series import CaseSeries, Rows
@@ -33,9 +34,14 @@ MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
 def iter_matrix_fixes(matrix: FailureMatrix) -> Iterator[Recommendation | OpenProblem]:
     """Yield changes for the worst rows, or else why the worst of all has none."""
     runner, rows = matrix.runner, matrix.list_rows()
+    # While users suffer with all nodes up, that comes first, and its cure changes every row.
+    if not runner.effort.max_rows_with_fixes or any(
+        x.calm.for_users.status == "fail" for _, x in rows[:1]
+    ):
+        return
     wanted = chain(_iter_outages(matrix, rows), _iter_harm_to_jobs_and_sessions(rows))
     explained = set[bool]()  # The outage of an external service must not hide the swarm's worst.
-    for index, cause in wanted if runner.effort.max_rows_with_fixes else ():
+    for index, cause in wanted:
         series = rows[index][1]
         is_external = series.row.kind == "external"
         is_affordable = series.work <= runner.effort.max_confirmation_events
@@ -82,12 +88,13 @@ def _fix_row(runner: Runner, series: CaseSeries, cause: Cause) -> Recommendation
 
 def _choose_guide(runner: Runner, series: CaseSeries, known: Evidence) -> Evidence:
     """Return a sample of an expensive case if it shows most of the harm, or else a plain run."""
+    is_update = series.row.kind == "update"
+    if series.estimate and not (series.during or is_update):
+        return series.estimate
     plan, harm = plan_estimate(series, runner.effort.cheap_events), series.row.failed.value or 0
-    if plan.sample and series.work > MIN_SAVING_FACTOR * plan.work:
-        # A change can alter the batches of an update, and the time to recover.
-        sample = plan.sample._replace(
-            recovery_s=None, tasks=0, batch_size=0, batches=0, lag_batches=0
-        )
+    if (sample := plan.sample) and series.work > MIN_SAVING_FACTOR * plan.work:
+        if is_update:  # A change can alter its batches.
+            sample = Sample(sample.load_fraction, 0, sample.pool_ratio, sample.left_out)
         guide = runner.decide(series.peak.during(series.case, sample))
         if guide.runs and guide.case_runs[0].impact.failed >= harm / 2:
             return guide

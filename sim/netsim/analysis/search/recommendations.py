@@ -72,9 +72,15 @@ class Advisor:
         # The max load is that of the swarm before it is scaled.
         is_scaled = any(each.scale for each in written.experiment.system.operations)
         limit = limit if limit and limit.is_exceeded and not is_scaled else None
-        goals = self._aim_at(limit, 1.0, effort.change) if limit else {}
+        is_large = written.records[0].events > effort.cheap_events
+        rule = effort.change.at_most(1) if is_large else effort.change
+        goals = self._aim_at(limit, 1.0, rule) if limit else {}
         experiments = [written.experiment, *(x.experiment for x in self.verdict[1:] if not limit)]
-        goals[create_goal(runner, experiments, effort.change.at_most(written.runs))] = None
+        goals[
+            create_goal(
+                runner, experiments, effort.change.at_most(min(written.runs, 1 + rule.runs))
+            )
+        ] = None
         if self._can_repeat:  # The failure may be too rare for the first run.
             rule = StoppingRule.exactly(written.runs)._replace(may_extend=bool(written.longer))
             goals[create_goal(runner, experiments, rule)] = None

@@ -34,8 +34,8 @@ from netsim.scenario.peaks import has_constant_load
 MIN_CHECK_GAIN, MIN_DEMAND_GAIN = 1.2, 1.05
 #: A check counts as missing its limit by at most this factor.
 MAX_MISS_FACTOR = 1e4
-#: No resource stands for these causes of a delay.
-DELAYS_WITHOUT_BOTTLENECK = ("round_trips", "timeout", "connection_reset", "dns")
+#: No resource stands for these causes.
+CAUSES_WITHOUT_RESOURCE = ("round_trips", "timeout", "connection_reset", "dns")
 
 
 @dataclass
@@ -107,7 +107,9 @@ class Shortfall(Assessment):
     @property
     def _miss_factor(self) -> float:
         """The product of the factors by which the checks miss their limits. 1 if none does."""
-        margins = (min(0.0, x.margin or 0.0) for each in self.evidence for x in each.checks)
+        checks = [x for each in self.evidence for x in each.checks if (x.margin or 0) < 0]
+        # A backlog that may be chance varies too much to show a gain.
+        margins = (x.margin or 0.0 for x in checks if x.kind != "backlog" or x.status == "fail")
         return math.prod(1 / max(1 + margin, 1 / MAX_MISS_FACTOR) for margin in margins)
 
     def _diagnose(self, evidence: Evidence, trial: Trial) -> Iterator[list[Diagnosis]]:
@@ -131,10 +133,9 @@ class Shortfall(Assessment):
         ]
         for code, where in dict.fromkeys((*errors, *delays)):
             # The busiest resource of its kind is the one for which requests wait.
-            busiest = [
-                x for x in known if x.cause_code == code and where in ("", x.owner_name, x.node)
-            ][:1]
-            if not busiest and (where or code in DELAYS_WITHOUT_BOTTLENECK):
+            alike = (x for x in known if x.cause_code == code not in CAUSES_WITHOUT_RESOURCE)
+            busiest = [x for x in alike if where in ("", x.owner_name, x.node)][:1]
+            if not busiest and (where or code in CAUSES_WITHOUT_RESOURCE):
                 yield [Diagnosis(trial.scenario, code, where, trial)]
             for each in (x for x in busiest if (code, x.owner_name) not in seen):
                 if where or each.is_detected_by_errors or not self.suspects:

@@ -85,14 +85,22 @@ def iter_cures(
     for goal, known in goals.items():
         if known:
             search.remember(goal, (), known)
-    while not (found and is_spent()):
-        changes, last = _pursue(search, list(goals), 1 + effort.max_further_steps), list(goals)[-1]
-        before, after = (search.assess(last, x) if changes else None for x in ((), changes))
-        if not (before and after and (after.is_met or (after.improves_on(before) and not found))):
-            return
-        found.append(join_changes(changes))
-        yield Cure(found[-1], after)
-        search.stop = is_spent
+    first, last = next(iter(goals)), list(goals)[-1]
+    changes = _pursue(search, list(goals), 1 + effort.max_further_steps)
+    after = search.assess(last, changes) if changes else None
+    before = search.assess(last) if after and not after.is_met else None
+    if not (after and (after.is_met or (before and after.improves_on(before)))):
+        return
+    found.append(join_changes(changes))
+    yield Cure(found[0], after)
+    search.stop, start = is_spent, search.assess(first)
+    # An alternative is worth showing only if it is one change that does it all.
+    for changes in search.iter_steps(first) if start and not start.is_met else ():
+        results = (search.assess(goal, changes) for goal in goals)
+        is_cure = admits((), join_changes(changes)) and all(x and x.is_met for x in results)
+        if is_cure and (after := search.assess(last, changes)):
+            found.append(join_changes(changes))
+            yield Cure(found[-1], after)
 
 
 def _pursue(search: ChangeSearch, goals: Sequence[Goal[Misses]], max_steps: int) -> Changes:

@@ -28,6 +28,8 @@ from netsim.scenario.schema.targets import Target
 ROUND_ROBINS = ("rr", "wrr")
 #: Alignment is reported if it can give a task more than this multiple of its share of the load.
 MAX_IMBALANCE = 2
+#: With no more nodes or tasks than this, aligned round robins hardly add to random bursts.
+MIN_BURST = 4
 
 
 def find_target_that_stays_aligned(model: Model, renewing: Iterable[Flow]) -> Target | None:
@@ -55,6 +57,18 @@ def reuses_tracked_ports(connects_per_s: float, port_count: int) -> bool:
 def _is_renewing(flow: Flow) -> bool:
     policy = flow.client.connection
     return bool(policy.connects_per_request or policy.max_age)
+
+
+@cached_per_model
+def find_aligned_entry(model: Model) -> Flow | None:
+    """Return the workload whose new connections reach one task from all entry nodes in a row."""
+    renewing = [*filter(_is_renewing, list_flows(model))]
+    target = find_target_that_stays_aligned(model, renewing)
+    for flow in (x for x in renewing if x.client.to == target and x.reachability.balancer):
+        is_large = min(len(flow.reachability.entry_nodes), len(flow.stops[-1])) > MIN_BURST
+        if is_large and model.scenario.get_scheduler(flow.client.to.name) in ROUND_ROBINS:
+            return flow
+    return None
 
 
 class HotSpot(NamedTuple):

@@ -97,6 +97,7 @@ cpu_reservation: lower the CPU reservation of {{ service }} from {{ old | number
 standby: add a standby for {{ service }} on another node, with automatic failover
 poll_faster: let {{ caller }} refresh its task list every second
 routing_mesh: publish the ports of {{ service }} through the routing mesh
+balancer_algorithm: let the load balancer choose a node at random
 entry_nodes: let the load balancer use all {{ groups | listed }} nodes
 offloads: turn the usual NIC offloads on again on the {{ groups | listed }} nodes
 memory_reservation: lower the memory reservation of {{ service }} from {{ old_bytes | bytes }} to {{ new_bytes | bytes }}
@@ -112,7 +113,6 @@ random_tasks: "set endpoint_mode: dnsrr for {{ names | listed(limit=3) }}"
 any_address: let {{ names | listed(limit=3) }} look up {{ callees | listed(limit=3) }} anew for each connection, and take the first address
 max_age: let {{ names | listed(limit=3) }} replace the connections to {{ callees | listed(limit=3) }} regularly ({{ settings | join(", ") }})
 least_connections: let {{ names | listed(limit=3) }} send each request to the task of {{ callees | listed(limit=3) }} with the fewest connections
-balancer_algorithm: let the load balancer choose nodes by round robin
 balancer_check: let the load balancer check the nodes ({{ settings | join(", ") }})
 faster_balancer_check: let the load balancer detect a lost node sooner ({{ settings | join(", ") }})
 faster_vrrp: let keepalived move the VIP sooner ({{ settings | join(", ") }})
@@ -150,7 +150,6 @@ keep_window: set the sysctl net.ipv4.tcp_slow_start_after_idle=0 in {{ names | l
 port_range: restore the default range of ephemeral ports in {{ names | listed(limit=3) }}
 reuse_time_wait: set the sysctl net.ipv4.tcp_tw_reuse=1 in {{ names | listed(limit=3) }}
 usual_mtu: raise the MTU of network {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
-physical_mtu: let the switches forward larger packets ({{ settings | join(", ") }})
 kernel_vpn: use the kernel's WireGuard as the VPN
 ring: enlarge the receive rings of the {{ names | listed(limit=3) }} nodes ({{ settings | join(", ") }})
 fair_queueing: use the fq_codel qdisc on the {{ names | listed(limit=3) }} nodes
@@ -168,6 +167,8 @@ timeout_keeps_connection: >-
   at this rate.
 find_new_tasks: Also set a maximum connection age, so that clients find new tasks.
 connections_stay: A kept connection stays with one task, so some tasks get far more requests than others.
+aligned_entry: >-
+  Strict round robin keeps the routing mesh of all nodes aligned, so up to {{ nodes }} connections in a row reach one task of {{ service }}.
 no_vip: Each connection then goes to a random task. Callers must not cache DNS answers.
 parallel_probes: >-
   This needs parallel probes, as in HAProxy and Caddy. Traefik probes one task after another, which takes longer.

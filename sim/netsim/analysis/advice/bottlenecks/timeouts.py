@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import (
@@ -19,14 +19,16 @@ from netsim.network.flows import list_flows
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.mtu_checks import iter_largest_packet_per_network
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
-from netsim.scenario.call_graph import iter_callers, iter_calls
+from netsim.scenario.call_graph import iter_callers, iter_calls, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.client import RetrySpec
+from netsim.scenario.schema.client import ClientSpec, RetrySpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import CallSpec
 from netsim.scenario.time_scales import EXTREME_STANDARD_DEVIATIONS, estimate_handling_ps
 
 # These candidates have no utilization. This value ranks them behind saturated resources.
 PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
+MAX_SUSPECTED_TIMEOUTS = 2
 
 
 def _compute_error_rate(trial: TrialMeasurements, workload: str, *errors: str) -> float:
@@ -43,19 +45,34 @@ def has_errors(trial: TrialMeasurements, *errors: str) -> bool:
 
 
 def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
-    """Yield workload and call timeouts as bottleneck candidates if they could explain errors."""
-    for name, load in trial.scenario.load.items():
-        if (
-            load.timeout is not None
-            and _compute_error_rate(trial, name, "timeout") > MAX_ERROR_RATE
-        ):
-            yield _build_timeout_bottleneck_candidate(("load", name, "timeout"), load.timeout, None)
-    if has_errors(trial, "timeout", "refused", "reset"):
-        for name, service in trial.scenario.services.items():
-            for call_path, call in iter_calls(service):
-                if call.timeout is not None and not call.optional:
-                    path = ("services", name, *call_path, "timeout")
-                    yield _build_timeout_bottleneck_candidate(path, call.timeout, call.to.label)
+    """Yield the tightest timeouts of workloads and calls, if they could explain errors."""
+    calls_fail = has_errors(trial, "timeout", "refused", "reset")
+    clients: dict[PathTuple, ClientSpec] = {}
+    for path, client in iter_callers(trial.scenario):
+        if isinstance(client, CallSpec):
+            is_suspect = calls_fail and not client.optional
+        else:
+            is_suspect = _compute_error_rate(trial, str(path[1]), "timeout") > MAX_ERROR_RATE
+        if is_suspect:
+            clients[path] = client
+    for path in rank_timeouts(trial.scenario, clients)[:MAX_SUSPECTED_TIMEOUTS]:
+        callee = None if path[0] == "load" else clients[path].to.label
+        yield _build_timeout_bottleneck_candidate(
+            (*path, "timeout"), clients[path].timeout or 0, callee
+        )
+
+
+def estimate_wait_ps(scenario: Scenario, client: ClientSpec) -> float:
+    """Return how long a call or workload usually waits for its server, without any queue."""
+    return estimate_handling_ps(scenario, resolve_target_to_endpoint(scenario, client.to))
+
+
+def rank_timeouts(scenario: Scenario, clients: Mapping[PathTuple, ClientSpec]) -> list[PathTuple]:
+    """Return the key paths of the clients with a timeout, the least time to spare first."""
+    spare_ps = {
+        k: x.timeout - estimate_wait_ps(scenario, x) for k, x in clients.items() if x.timeout
+    }
+    return sorted(spare_ps, key=spare_ps.__getitem__)
 
 
 def find_late_response_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:

@@ -105,6 +105,7 @@ REMEDIES_BY_DIAGNOSIS: dict[str, Callable[[Diagnosis], Iterator[ScenarioChange]]
     "spread": placement.propose_spread,
     "no_spread": placement.propose_no_spread,
     "entry_nodes": placement.propose_more_entry_nodes,
+    "balancer_algorithm": placement.propose_balancer_algorithm,
     "host_mode": network.propose_host_mode,
     "nic_rate": network.propose_faster_nic,
     "edge_nodes": network.propose_more_edge_nodes,

@@ -6,7 +6,11 @@ import math
 from collections.abc import Iterator
 from functools import reduce
 
-from netsim.analysis.advice.bottlenecks.timeouts import list_repeating_retries
+from netsim.analysis.advice.bottlenecks.timeouts import (
+    estimate_wait_ps,
+    list_repeating_retries,
+    rank_timeouts,
+)
 from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange, can_scale, propose_settings
 from netsim.analysis.advice.diagnosis import Diagnosis
@@ -24,7 +28,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
 
 # The factors by which a timeout is raised, until one is enough.
-TIMEOUT_INCREASE_FACTORS = (4, 16, 64)
+TIMEOUT_INCREASE_FACTORS = (4, 16, 64, 256)
 # These retries cover a restart of 15 s, and add little delay once the service is back.
 RETRIES_DURING_RESTART = {"max": 30, "backoff": "500ms", "exponential": False}
 
@@ -133,7 +137,7 @@ def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
 
 
 def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
-    """Propose ever longer values for the shortest timeout on the way to a slow service."""
+    """Propose ever longer values for the tightest timeout on the way to a slow service."""
     scenario, calls = cause.scenario, dict(cause.calls)
     waiting = [] if cause.bottleneck and cause.bottleneck.calls else list(calls)
     for path in waiting:  # The callers of a caller wait for the same response.
@@ -141,9 +145,12 @@ def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
         calls |= further
         waiting.extend(further)
     timeouts_ps = {path: each.timeout for path, each in calls.items() if each.timeout}
-    for path in sorted(timeouts_ps, key=timeouts_ps.__getitem__)[:1]:
+    for path in rank_timeouts(scenario, calls)[:1]:
         callee, old_ps = None if path[0] == "load" else calls[path].to.label, timeouts_ps[path]
-        for new_ps in (factor * old_ps for factor in TIMEOUT_INCREASE_FACTORS):
+        # Any less, and a short queue would make requests time out again.
+        least_ps = TIMEOUT_INCREASE_FACTORS[0] * estimate_wait_ps(scenario, calls[path])
+        sizes_ps = [factor * old_ps for factor in TIMEOUT_INCREASE_FACTORS]
+        for new_ps in [each for each in sizes_ps if each >= least_ps][:2] or sizes_ps[-1:]:
             old_s, new_s = old_ps / PS_PER_S, new_ps / PS_PER_S
             step = message(
                 "change.timeout", client=path[1], callee=callee, old_s=old_s, new_s=new_s

@@ -12,6 +12,7 @@ from netsim.analysis.advice.change import ScenarioChange, propose_settings
 from netsim.analysis.advice.diagnosis import Diagnosis
 from netsim.core.criteria import MIN_IMBALANCE_RATIO
 from netsim.core.messages import Message, message
+from netsim.network.limits.alignment import find_aligned_entry
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import get_node_label_value, matches_constraint
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
@@ -124,6 +125,24 @@ def propose_more_entry_nodes(cause: Diagnosis) -> Iterator[ScenarioChange]:
                 message("change.entry_nodes", groups=groups),
             )
             yield from propose_settings(cause.scenario, {path: groups}, step)
+
+
+def propose_balancer_algorithm(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose random entry nodes if the load balancer prefers some, or keeps them aligned."""
+    is_biased = cause.scenario.outside.load_balancer.algorithm in ("first", "source-hash")
+    aligned = find_aligned_entry(cause.model) if cause.trial else None
+    if is_biased or (aligned and (cause.node or cause.where in (aligned.client.to.name, "fabric"))):
+        path, step = ("outside", "load_balancer", "algorithm"), message("change.balancer_algorithm")
+        note = (
+            message(
+                "change.aligned_entry",
+                service=aligned.client.to.name,
+                nodes=len(aligned.reachability.entry_nodes),
+            )
+            if aligned
+            else None
+        )
+        yield ScenarioChange.from_keys_and_value([path], "random", step, note=note)
 
 
 def _count_cores(model: Model, constraints: Sequence[str]) -> int:

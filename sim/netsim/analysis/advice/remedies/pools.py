@@ -24,6 +24,7 @@ from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
 
+MAX_GROWTH_FACTOR = 16
 #: Keeping connections is proposed if this share of the requests has opened one.
 MIN_CONNECTING_SHARE = 0.1
 #: It can relieve a CPU only if accepting them takes this fraction of a service's CPU time.
@@ -40,7 +41,8 @@ def propose_larger_pool(cause: Diagnosis) -> Iterator[ScenarioChange]:
         if (policy := call.connection).kind != "pool":
             continue
         key, old = ("streams", policy.streams) if policy.streams > 1 else ("pool", policy.size)
-        new = math.ceil(old * max(cause.scale, 2.0))
+        # A queue at the server inflates the demand, so the pool grows only by so much at once.
+        new = math.ceil(old * min(max(cause.scale, 2.0), MAX_GROWTH_FACTOR))
         # By square-root staffing, a small pool needs relatively more room for random peaks.
         new = min(MAX_POOL_SIZE, max(new, math.ceil(new * TARGET_UTILIZATION + 2 * math.sqrt(new))))
         callee = call.to.name if isinstance(call, CallSpec) else None

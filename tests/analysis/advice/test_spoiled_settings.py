@@ -1,0 +1,93 @@
+"""The first recommendation undoes a spoiled setting, as plain runs with another seed confirm."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+
+FILE = Path(__file__).parent / "spoiled.yaml"
+API, PAY, WEB = "services.web.calls[0]", "services.web.calls[1]", "services.proxy.calls[0]"
+CRASH = {
+    "duration": "45s",
+    "faults": "[{at: 2s, crash: worker-4}]",
+    "load.users.rate": "60/s",
+    "thresholds": "[users.errors < 15%]",
+}
+#: The spoiled settings, and a part of each key that the cure must set.
+CASES = {
+    "pinned": (
+        {"services.web.placement.constraints": "[node.labels.disk == ssd]"},
+        ["constraints"],
+    ),
+    "scheduler": ({"services.api.ipvs": "{scheduler: dh}"}, ["ipvs.scheduler"]),
+    "handshakes": ({f"{PAY}.connection": "{requests: 1, tls: true}"}, ["connection.pool"]),
+    "connect-timeout": ({f"{PAY}.connect_timeout": "20ms", "start": "cold"}, ["connect_timeout"]),
+    "call-limit": ({f"{WEB}.limit": "{concurrency: 3}"}, ["limit.concurrency"]),
+    "two-limits": (
+        {f"{API}.timeout": "10ms", f"{WEB}.rate_limit": "{rate: 10/s}"},
+        [f"{API}.timeout", "rate_limit.rate"],
+    ),
+    "pool-and-workers": (
+        {f"{WEB}.connection": "{pool: 1}", "services.api.work.workers": "1"},
+        ["connection.pool", "api.work.workers"],
+    ),
+    "ports": (
+        {
+            f"{API}.connection": "new",
+            "services.web.sysctls": "{ip_local_port_first: 40000, ip_local_port_last: 40100}",
+        },
+        ["services.web"],
+    ),
+    "memory": (
+        {
+            "services.api.memory": "{base: 100M, per_request: 20M}",
+            "services.api.resources.limits.memory": "128M",
+        },
+        ["limits.memory"],
+    ),
+    "impatient-probe": (
+        {f"{WEB}.active_check": "{interval: 1s, timeout: 1us}"},
+        ["active_check.timeout"],
+    ),
+    "no-balancer-check": (CRASH | {"outside.load_balancer.healthcheck": "none"}, ["healthcheck"]),
+    "heartbeat": (CRASH | {"swarm.dispatcher_heartbeat": "60s"}, ["dispatcher_heartbeat"]),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.sample("scheduler")
+@pytest.mark.parametrize("name", CASES)
+def test_first_recommendation_cures_the_setting(name: str) -> None:
+    spoiled, keys = CASES[name]
+
+    result = netsim.run(netsim.load(FILE, spoiled), advice="quick", failure_matrix=False)
+    fix = result.summary.recommendations[0].set
+    cured = netsim.run(netsim.load(FILE, spoiled | fix), advice="none", seed=7, runs=5)
+
+    assert result.status != "pass"
+    assert [key for key in keys if key not in " ".join(fix)] == []
+    assert not [key for key in fix if key.startswith("nodes.")]
+    assert cured.status == "pass"
+
+
+@pytest.mark.slow
+@pytest.mark.sample("idle-pool")
+@pytest.mark.parametrize(
+    ("name", "key", "value"),
+    [
+        ("scale-out", "load.users.connection.max_age", 3.38e-3),
+        ("idle-pool", "services.db.sysctls.tcp_keepalive_time", 0),
+        ("remote-database", "services.blog.placement.constraints", 0.212),
+    ],
+    ids=["scale-out", "idle-pool", "remote-database"],
+)
+def test_reported_incident_gets_its_known_cure(name: str, key: str, value: float) -> None:
+    file = FILE.parents[2] / "data" / "advice" / f"{name}.yaml"
+
+    fix = netsim.run(file, advice="quick", failure_matrix=False).summary.recommendations[0]
+
+    assert list(fix.set) == [key]
+    assert fix.after.thresholds[0].value == pytest.approx(value, rel=0.1)
