@@ -167,7 +167,10 @@ def propose_higher_call_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     for limit, paths in group_by_key(x for x in limits if x[0].kind == cause.code).items():
         new = math.ceil(limit.size * max(2.0, cause.scale))
         if isinstance(limit, RateLimit):
-            new, burst = min(new, MAX_EVENT_RATE_PER_S), max(limit.burst, get_proposed("min_burst"))
+            new, burst = (
+                min(new, int(MAX_EVENT_RATE_PER_S)),
+                max(limit.burst, get_proposed("min_burst")),
+            )
             values = {"rate": f"{new}/s", "burst": burst}
             step = message("change.rate_limit", service=paths[0][1], rate=new, burst=burst)
         else:  # By square-root staffing, this rarely rejects a call at a random peak.

@@ -8,6 +8,7 @@ from functools import cache
 from typing import Any
 
 from pydantic import BaseModel, TypeAdapter
+from pydantic.fields import FieldInfo
 
 from netsim.analysis.advice.catalog import ChangeKind, load_change_catalog
 from netsim.analysis.advice.change import ScenarioChange, propose_settings
@@ -76,7 +77,11 @@ def _iter_new_values(kind: ChangeKind, spec: BaseModel) -> Iterator[tuple[str, A
         if (parent := _read(spec, section) if section else spec) is None:
             continue
         old = getattr(parent, name)
-        new = None if value is None else _get_parser(type(parent), name).validate_python(value)
+        new: Any = (
+            None
+            if value is None
+            else _get_parser(type(parent).model_fields[name]).validate_python(value)
+        )
         if key in kind.set:
             is_needed = old != new
         else:
@@ -93,5 +98,5 @@ def _read(spec: Any, key: str) -> Any:
 
 
 @cache
-def _get_parser(model: type[BaseModel], name: str) -> TypeAdapter[Any]:
-    return TypeAdapter(model.model_fields[name].rebuild_annotation())
+def _get_parser(field: FieldInfo) -> TypeAdapter[Any]:
+    return TypeAdapter(field.rebuild_annotation())

@@ -166,6 +166,9 @@ def _change_shutdown(scenario: Scenario, service: str, period_s: int) -> Scenari
     grace: PathTuple = ("services", service, "stop_grace_period")
     values: dict[PathTuple, Any] = {shutdown: None, grace: period_s * PS_PER_S}
     overrides = {format_key_path(shutdown): "never", format_key_path(grace): f"{period_s}s"}
+    drain = ("services", service, "image", "drain_timeout")
+    if scenario.services[service].image.drain_timeout and not scenario.get_input_at(drain):
+        values[drain] = 0  # A preset's value goes with its shutdown time.
     for index, operation in enumerate(scenario.operations):
         image = (operation.update or {}).get(service, {}).get("image")
         if isinstance(image, dict) and "shutdown_time" in image:
