@@ -147,8 +147,8 @@ cases:
   a31:
     swarm: payments
     free:
-      services.api.ulimits.nofile: 16
-    context: {"services.api.calls[0].connection.min_size": 16}
+      services.proxy.ulimits.nofile: 128
+    context: {load.merchants.connection: {pool: 500}}
   a32:
     swarm: payments
     free:
