@@ -19,9 +19,9 @@ def test_all_cases_load(file, tmp_path):
 
 
 def test_spoiled_scenario_differs_only_in_the_spoiled_setting(tmp_path):
-    case = Case(swarm="zones", free={"services.web.healthcheck.retries": 9}, context={"seed": 2})
+    case = Case(swarm="zones", free={"services.web.image.name": "other"}, context={"seed": 2})
     healthy, spoiled = (netsim.load(case.write(tmp_path, each)) for each in ("healthy", "spoiled"))
-    assert dict(iter_overrides(healthy, spoiled)) == {"services.web.healthcheck.retries": "9"}
+    assert dict(iter_overrides(healthy, spoiled)) == {"services.web.image.name": "other"}
 
 
 @pytest.mark.parametrize(
