@@ -151,6 +151,7 @@ delays:
   queue:nic_rx: [receive_queue]
   queue:switch: [link]
   queue:tcp_window: [buffer, slow_start, link]
+  queue:outside_window: [buffer, slow_start, link]
   queue:other: [rate_limit, concurrency_limit]
 
 # The changes, by the code of the message that describes each one.

@@ -8,7 +8,10 @@ from statistics import fmean
 
 from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
 from netsim.analysis.advice.bottlenecks.delays import list_largest_delays
-from netsim.analysis.advice.bottlenecks.imbalance import measure_excessive_task_share
+from netsim.analysis.advice.bottlenecks.imbalance import (
+    find_node_hot_spot,
+    measure_excessive_task_share,
+)
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.network.limits.alignment import ROUND_ROBINS
@@ -27,7 +30,12 @@ def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
     return (
         *_explain_idle_new_tasks(trial),
         *_explain_missed_latency(trial),
-        *explain_busiest_nodes(trial.model, trial.metrics.nodes),
+        # Next to a hot spot, the mean of a group decides nothing.
+        *(
+            x
+            for x in explain_busiest_nodes(trial.model, trial.metrics.nodes)
+            if x.zone or not find_node_hot_spot(trial, x.where)
+        ),
         *_explain_syn_retransmissions(trial),
         *_explain_imbalance(trial),
         *_explain_throttling(trial),
@@ -36,7 +44,10 @@ def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
 
 
 def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:
+    has_syn_note = any(_explain_syn_retransmissions(trial))
     for each in list_largest_delays(trial):
+        if has_syn_note and each.component == "syn.retry":
+            continue
         yield Slowdown.at(
             each.workload,
             message(

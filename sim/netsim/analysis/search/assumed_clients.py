@@ -7,12 +7,14 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import compute_demand
-from netsim.network.flows import list_flows
-from netsim.network.limits.alignment import find_target_that_stays_aligned, list_hot_spots
+from netsim.network.limits.alignment import (
+    find_aligned_entry,
+    list_hot_spots,
+)
 from netsim.network.model.entities import Model
 from netsim.results.schema.summary import RenewedConnections
-from netsim.scenario.problems import PathTuple
 from netsim.scenario.call_graph import list_callers_of
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import CallSpec
 
 #: Balancing sets the max load if renewed connections raise it by this factor.
@@ -63,6 +65,7 @@ def _is_aligned_by_default(model: Model) -> bool:
     """Return whether an assumed load balancer makes many nodes choose the same task at a time."""
     if "algorithm" in model.outside.load_balancer.model_fields_set:
         return False
-    flows = [x for x in list_flows(model) if x.client.connection.kind == "new" and x.stops[2:]]
-    target = find_target_that_stays_aligned(model, flows)
-    return any(x.client.to == target and len(x.stops[1]) >= MIN_ALIGNED_NODES for x in flows)
+    flow = find_aligned_entry(model)
+    return bool(
+        flow and flow.client.connection.kind == "new" and len(flow.stops[1]) >= MIN_ALIGNED_NODES
+    )

@@ -15,7 +15,7 @@ from netsim.report.presentation.cost import COST_NOTE, list_cost_rows
 from netsim.report.presentation.events import describe_events
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import list_findings
-from netsim.report.presentation.recommendations import list_open_problems, list_recommendations
+from netsim.report.presentation.recommendations import list_advice_notes, list_recommendations
 from netsim.report.presentation.verdict import (
     describe_threshold_scope,
     describe_verdict,
@@ -74,7 +74,7 @@ def build_run_view(result: ResultData) -> RunView:
         availability_notes=list(list_availability_notes(result)),
         costs=list_cost_rows(result),
         cost_note=COST_NOTE,
-        open_problems=list_open_problems(result),
+        advice_notes=list_advice_notes(result),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
         assumption_notes=list(capacity.list_assumption_notes(result)),

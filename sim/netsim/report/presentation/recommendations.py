@@ -12,6 +12,7 @@ from netsim.core.formatting import (
     format_quantity,
     join_with_conjunction,
 )
+from netsim.core.messages import message
 from netsim.core.portability import quote_arguments
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
@@ -48,8 +49,8 @@ def list_recommendations(result: ResultData) -> list[RecommendationView]:
     return sorted(views, key=lambda view: bool(view.warning))
 
 
-def list_open_problems(result: ResultData) -> list[str]:
-    """Say why the verdict or the worst failure has no recommendation."""
+def list_advice_notes(result: ResultData) -> list[str]:
+    """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
     texts = []
     for each in result.summary.open_problems:
         reason = render(each.reason)
@@ -57,7 +58,14 @@ def list_open_problems(result: ResultData) -> list[str]:
             condition = format_failure_condition(result.summary.failure_matrix[index])
             reason = f"{to_sentence(condition).removesuffix('.')}: {reason}"
         texts.append(reason)
-    return texts
+    summary = result.summary
+    if texts or summary.recommendations or not summary.capacity or result.interrupted:
+        return texts
+    if summary.is_load_assumed:
+        return ["Specify your load (--load) to get recommendations on capacity."]
+    if summary.load_status != "ok":
+        return [render(message("no_change.none_helped"))]
+    return ["Capacity is sufficient for the current load."] * (summary.result == "pass")
 
 
 def describe_recommendation(

@@ -266,7 +266,7 @@ class RunView(NamedTuple):
         availability_notes: What it leaves out.
         costs: The item, amount and monthly cost of each part of the bill, if traffic has a price.
         cost_note: How they were calculated.
-        open_problems: Why the verdict or the worst failure has no recommendation.
+        advice_notes: Why the verdict or the worst failure has no recommendation.
         recommendations: The simulated changes, those for the largest harm first.
         assumptions: The assumed inputs, the most influential first.
         assumption_notes: Sentences on assumptions that are not values, such as an added proxy.
@@ -293,7 +293,7 @@ class RunView(NamedTuple):
     availability_notes: list[str]
     costs: list[tuple[str, str, str]]
     cost_note: str
-    open_problems: list[str]
+    advice_notes: list[str]
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     assumption_notes: list[str]

@@ -154,7 +154,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection(
             "Recommendations",
             "simulated" if view.recommendations else "",
-            list(_list_recommendations(view, result.summary, verbose=verbose))
+            list(_list_recommendations(view, verbose=verbose))
             if view.recommendations or not result.interrupted
             else [],
         ),
@@ -495,9 +495,7 @@ def _format_recovery_milestone_time(time_s: SampledEstimate) -> str:
     return text
 
 
-def _list_recommendations(
-    view: RunView, summary: Summary, *, verbose: bool
-) -> Iterator[SectionContentBlock]:
+def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionContentBlock]:
     shown = view.recommendations
     for number, each in enumerate(shown, 1):
         effects = [
@@ -511,22 +509,7 @@ def _list_recommendations(
             *[UnwrappedCommandText(each.flags)] * (verbose or each.is_manual or not each.diff),
         ]
         yield ListEntry(f"{number}.", each.title, details)
-    yield from view.open_problems
-    if view.open_problems:
-        return
-    if not shown and summary.capacity is not None and summary.is_load_assumed:
-        if not any(row.is_prominent and row.fix for row in view.findings):
-            yield "Specify your load (--load) to get recommendations on capacity."
-    elif not shown and summary.capacity is not None:
-        is_needed = summary.load_status != "ok" or (summary.result == "fail" and summary.causes)
-        yield (
-            "No simulated change helped."
-            if is_needed
-            else "The estimated capacity is sufficient, but the result is inconclusive."
-            if any(note.code == "summary.extrapolated" for note in summary.notes)
-            and summary.result == "inconclusive"
-            else "Capacity is sufficient for the current load."
-        )
+    yield from view.advice_notes
 
 
 def _list_findings(
