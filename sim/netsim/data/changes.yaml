@@ -170,7 +170,7 @@ changes:
   change.check_interval: {}
   change.restart_delay: {}
   change.earlier_kill: {side_effects: [change.ignores_sigterm]}
-  change.heartbeat: {side_effects: [change.false_node_failures], manual: hosts}
+  change.heartbeat: {side_effects: [change.false_node_failures], manual: hosts, is_workaround: true}
 
   # Updates and shutdown
   change.proxy_vip: {side_effects: [change.vip_per_connection]}

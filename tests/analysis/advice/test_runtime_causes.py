@@ -55,4 +55,4 @@ def test_churning_pool_overloads_its_database_and_needs_more_idle_connections() 
 
     assert (summary.capacity.cause.code, summary.capacity.cause.where) == ("cpu_limit", "db")
     fixes = [fix.set for fix in summary.recommendations]
-    assert {"services.app.calls[0].connection": "{pool: 100, max_idle: 20}"} in fixes
+    assert {"services.app.calls[0].connection.max_idle": "20"} in fixes

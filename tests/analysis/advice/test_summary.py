@@ -192,7 +192,7 @@ def test_removing_a_constraint_is_recommended_if_the_pinned_node_crashes(crash_i
     (recommendation,) = summary.recommendations
 
     assert (summary.causes[0].code, summary.causes[0].where) == ("no_suitable_node", "db")
-    assert recommendation.set == {"services.db.placement.constraints": "[]"}
+    assert recommendation.set["services.db.placement.constraints"] == "[]"
     assert recommendation.before.error_rate > 0.5
     # The task is still on the node that crashes, but it can now be replaced.
     assert recommendation.before.outcome == "not_recovered"
@@ -208,7 +208,7 @@ class TestLoadGeneratorPool:
         ).summary
 
         assert summary.capacity.cause.code == "client_pool"
-        assert list(summary.recommendations[0].set) == ["load.users.connection"]
+        assert list(summary.recommendations[0].set) == ["load.users.connection.pool"]
 
     @pytest.mark.full
     def test_only_the_swarm_is_changed_if_it_has_a_bottleneck_too(self) -> None:

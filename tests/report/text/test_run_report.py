@@ -140,13 +140,13 @@ def test_flags_of_a_recommendation_survive_the_shell() -> None:
     result = samples.make_near_capacity()
     overrides = result.summary.recommendations[-1].set
 
-    arguments = shlex.split(build_run_view(result).recommendations[0].flags)
+    arguments = shlex.split(build_run_view(result).recommendations[-1].flags)
 
     assert arguments[1::2] == [f"{key}={value}" for key, value in overrides.items()]
 
 
 def test_recommendation_omits_a_cost_that_does_not_change() -> None:
-    effects = build_run_view(samples.make_near_capacity()).recommendations[1].effects
+    effects = build_run_view(samples.make_near_capacity()).recommendations[0].effects
 
     assert [effect.label for effect in effects] == ["Max load", "p99 latency"]
 
@@ -202,7 +202,18 @@ def test_leader_gets_a_row_only_if_its_crash_is_clearly_worse(
 def test_recommendation_that_breaks_the_p99_threshold_is_flagged_and_comes_last() -> None:
     result = samples.make_near_capacity()
     (faster,) = (each for each in result.summary.recommendations if each.before.p99_s)
-    slower = faster.model_copy(update={"after": faster.after.model_copy(update={"p99_s": 0.6})})
+    checks = {
+        side: figures.model_copy(
+            update={
+                "thresholds": (samples.make_threshold("users.latency.p99 < 500ms", status, value),)
+            }
+        )
+        for side, figures, status, value in [
+            ("before", faster.before, "pass", 0.1),
+            ("after", faster.after, "fail", 0.6),
+        ]
+    }
+    slower = faster.model_copy(update=checks)
     summary = result.summary.model_copy(update={"recommendations": (slower, faster)})
     p99 = result.thresholds[0].model_copy(update={"metric": "users.latency.p99", "limit": 0.5})
     result = result.model_copy(update={"summary": summary, "thresholds": (p99,)})

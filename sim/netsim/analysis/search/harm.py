@@ -187,6 +187,14 @@ def match_length(runner: Runner, evidence: Evidence, other: Evidence) -> Evidenc
     return runner.decide(evidence.experiment.await_recovery(), StoppingRule.exactly(other.runs))
 
 
+def follow_recovery(runner: Runner, evidence: Evidence, event_index: int) -> Evidence:
+    """Return some evidence, with longer runs if these ended during the recovery from an event."""
+    outcomes = evidence.records[0].outcomes[event_index:] if evidence.metrics else ()
+    if not outcomes or outcomes[0].state is not None:
+        return evidence
+    return runner.decide(evidence.experiment.await_recovery(), StoppingRule.exactly(evidence.runs))
+
+
 def find_remedy(
     runner: Runner,
     known: Evidence,
@@ -218,9 +226,7 @@ def find_remedy(
 
     def gather(experiment: Experiment, rule: StoppingRule) -> list[Evidence]:
         found = runner.decide(follow_tasks(runner, experiment, cause.where), rule)
-        outcomes = found.records[0].outcomes[event_index:] if found.metrics else ()
-        is_unfinished = outcomes and outcomes[0].state is None
-        return [runner.decide(experiment.await_recovery(), rule) if is_unfinished else found]
+        return [follow_recovery(runner, found, event_index)]
 
     def read(found: Sequence[Evidence]) -> Harm | None:
         return Harm(runner, found[0], event_index, cause, max_harm) if found[0].runs else None
@@ -228,11 +234,11 @@ def find_remedy(
     def admits(earlier: Changes, new: ScenarioChange) -> bool:
         left = search.assess(goal, earlier) or before
         is_halved = left.harm < MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION * before.harm
-        is_enough = is_halved or left.impact.outcome == "recovered" != before.impact.outcome
+        is_back = left.impact.outcome == "recovered" and before.impact.outcome == "not_recovered"
         is_costly = new.cost == "hardware" or any(
             x.manual == "clients" or x.is_workaround for x in new.kinds
         )
-        return not (new.cli_additions or (is_enough and is_costly))
+        return not (new.cli_additions or is_back or (is_halved and is_costly))
 
     goal = Goal(gather, read, StoppingRule.exactly(runs))
     search = ChangeSearch(

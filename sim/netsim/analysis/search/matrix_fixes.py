@@ -108,7 +108,7 @@ def _iter_outages(matrix: FailureMatrix, rows: Rows) -> Iterator[tuple[int, Caus
     The worst update comes in addition, because updates happen far more often than crashes. Only
     that and the first row that can be helped may exceed the budget.
     """
-    tried, has_tried_update, started = set[tuple[str, str]](), False, matrix.work
+    tried, has_tried_update, started = set[tuple[bool, str, str]](), False, matrix.work
     effort, failing = matrix.runner.effort, [matrix.misses_threshold(row) for row, _ in rows]
     for index in sorted(range(len(rows)), key=lambda x: not failing[x]):
         row, series = rows[index]
@@ -134,7 +134,11 @@ def _iter_outages(matrix: FailureMatrix, rows: Rows) -> Iterator[tuple[int, Caus
             matrix.work - started <= effort.min_advice_events
             and len(tried) < effort.max_rows_with_fixes
         )
-        key = cause.code, cause.where * (cause.where in series.peak.system.endpoints)
+        key = (
+            row.kind == "update",
+            cause.code,
+            cause.where * (cause.where in series.peak.system.endpoints),
+        )
         if key not in tried and (
             matrix.work == started or (is_cheap and (has_room or is_first_update))
         ):

@@ -17,6 +17,7 @@ from netsim.analysis.search.harm import (
     build_recommendation,
     compare_performance,
     find_harmful_faults_and_operations,
+    follow_recovery,
     recommend,
     repeat,
 )
@@ -89,6 +90,8 @@ class Advisor:
             notes = () if result.is_met else (message("change.not_enough"),)
             change, after = change._replace(notes=change.notes + notes), result.evidence[0]
             event_index = None if limit else _find_worst_event(written)
+            if event_index is not None and written.records[0].outcomes[event_index].state:
+                after = follow_recovery(runner, after, event_index)
             fix = recommend(runner, written, change, after, self.workload, event_index)
             if event_index is None:
                 fix = fix.model_copy(update={"goal": "thresholds"})

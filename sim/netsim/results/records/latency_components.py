@@ -31,8 +31,7 @@ LATENCY_COMPONENTS = (
     "queue:threads",
     "queue:outside_window",
 )
-#: The waits for the TCP window, on a path that is mostly inside or mostly outside the swarm.
-WINDOW_COMPONENTS = ("queue:tcp_window", "queue:outside_window")
+
 COLUMN_BY_LATENCY_COMPONENT = {name: index for index, name in enumerate(LATENCY_COMPONENTS)}
 COMPONENT_COUNT = len(LATENCY_COMPONENTS)
 #: The column indices as constants: `LatencyComponent.QUEUE_CPU` is the column of `queue:cpu`.
