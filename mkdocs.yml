@@ -105,6 +105,7 @@ nav:
           - validation/shortcuts.md
           - validation/proxies.md
           - validation/balancing.md
+          - validation/advice.md
       - Benchmarks: benchmarks.md
       - For contributors:
           - Design: design.md
