@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.advice.catalog import load_change_catalog
+from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.remedies import REMEDIES_BY_DIAGNOSIS, REMEDIES_BY_PLACE
 from netsim.analysis.loading import load
 from netsim.core.cause import CauseCode
@@ -53,6 +54,18 @@ def test_setting_that_docker_refuses_is_not_proposed() -> None:
     scenario = load(FILE, {"services.proxy.ports": "['80:80']"})
 
     assert propose("random_tasks", scenario, "proxy") == []
+
+
+def test_change_is_invalid_if_its_options_would_not_load() -> None:
+    balancer = {
+        "outside.load_balancer": BALANCERS["faster_vrrp"],
+        "services.proxy.ports": "['80:80']",
+    }
+    ports = {"services.proxy.ports[0]": "{published: 80, target: 80, mode: host}"}
+
+    change = ScenarioChange({}, ports, ())
+
+    assert (change.is_valid(load(FILE)), change.is_valid(load(FILE, balancer))) == (True, False)
 
 
 def test_option_below_a_short_form_keeps_what_that_stands_for() -> None:

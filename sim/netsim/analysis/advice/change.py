@@ -23,7 +23,7 @@ from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.loader import override_input, parse_input
 from netsim.scenario.overrides import to_yaml_text
-from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replace import iter_values_along_key_path, replace_values
 from netsim.scenario.safety import (
@@ -161,6 +161,16 @@ class ScenarioChange(NamedTuple):
             )
         parts = tuple(each.expand_short_forms(scenario) for each in self.parts)
         return self._replace(cli_overrides=overrides, parts=parts)
+
+    def is_valid(self, scenario: Scenario) -> bool:
+        """Return False if netsim would refuse the scenario's input with these options."""
+        if self.cli_additions:  # It is only ever applied by loading the input.
+            return True
+        try:
+            changed = override_input(scenario, self.cli_overrides)
+            return parse_input(changed, NetworkDriverValidator) is not None
+        except ScenarioError:
+            return False
 
     def is_allowed(self, scenario: Scenario) -> bool:
         """Return False if this could lose data, repeat work, or alter an assumed service."""

@@ -288,6 +288,7 @@ class ChangeSearch:
             not known.issuperset(change.cli_overrides.items())
             and change.is_allowed(self.apply(changes).system)
             and self.admits(changes, change)
+            and change.is_valid(self.apply(changes).system)
             and not self._adds_memory_shortage(changes, add_change(changes, change))
         )
 
