@@ -73,6 +73,7 @@ services:
     replicas: 144
     networks: [back]
     placement: {constraints: [node.labels.tier == storage]}
+    storage: host-files
     work: {cpu: 500us, io_wait: 4ms, workers: 32}
 load:
   pages: {from: outside, to: "web:443", rate: 2000/s, response_size: {lognormal: {mean: 16KiB, cv: 1.5}}, connection: {pool: 2000, requests: 100}, timeout: 3s}

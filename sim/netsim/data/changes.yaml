@@ -288,7 +288,7 @@ changes:
   change.max_age:
     scope: clients
     requires: [connection.max_kept_connections]
-    unless: [discovery]
+    unless: [discovery, to.is_replica_set]
     at_most: {connection.max_age: 5s}
     side_effects: [change.connections_stay]
     manual: application
@@ -382,7 +382,6 @@ changes:
   change.bond_hash: {scope: nodes, set: {nic.bond.mode: balance, nic.bond.xmit_hash_policy: encap3+4}, manual: hosts}
   change.packet_rate: {cost: hardware, scope: nodes, unless: [machine], set: {nic.pps: null, nic.flow_rate: null}, manual: hosts}
   change.switch_buffers:
-    cost: resources
     scope: scenario
     at_least: {fabric.buffer: 12MiB, fabric.leaf_spine.buffer: 12MiB, fabric.wan.buffer: 12MiB}
     side_effects: [change.buffers_are_fixed]

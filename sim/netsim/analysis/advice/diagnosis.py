@@ -130,7 +130,7 @@ class Diagnosis:
     def find_imbalance(self) -> Diagnosis | None:
         """Return the uneven balancing that may be behind this cause."""
         trial, names = self.trial, self.services
-        if not trial or self.code not in (*QUEUEING_CAUSES, *_CAUSES_OF_TRAFFIC, "connections"):
+        if not trial or self.code not in (*QUEUEING_CAUSES, "link", "burst_credit", "connections"):
             return None
         if self.code == "client_pool":
             names = [resolve_target_to_endpoint(self.scenario, x.to) for x in self.calls.values()]

@@ -30,17 +30,21 @@ def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
     return (
         *_explain_idle_new_tasks(trial),
         *_explain_missed_latency(trial),
-        # Next to a hot spot, the mean of a group decides nothing.
-        *(
-            x
-            for x in explain_busiest_nodes(trial.model, trial.metrics.nodes)
-            if x.zone or not find_node_hot_spot(trial, x.where)
-        ),
+        *_explain_busy_nodes(trial),
         *_explain_syn_retransmissions(trial),
         *_explain_imbalance(trial),
         *_explain_throttling(trial),
         *_explain_mesh_traffic(trial),
     )
+
+
+def _explain_busy_nodes(trial: TrialMeasurements) -> Iterator[Slowdown]:
+    """Yield the zones and groups that stand out, unless a link or a hot spot matters more."""
+    busiest = trial.metrics.bottleneck.resource
+    is_link = busiest and trial.metrics.resources.get_kind(busiest) in ("switch", "nic_tx")
+    for each in explain_busiest_nodes(trial.model, trial.metrics.nodes):
+        if each.zone or not (is_link or find_node_hot_spot(trial, each.where)):
+            yield each
 
 
 def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:

@@ -44,6 +44,7 @@ class Trial(TrialMeasurements):
             owners |= dict.fromkeys((name, *node.switch_port_names_per_link), node.group)
         for name, kind, utilization in compute_demand(model).resources:
             owner = owners.get(name) or owners.get(name.partition("/")[0], name)
+            owner = "fabric" if kind == "switch" and name not in owners else owner
             demands.setdefault((_BOTTLENECK_BY_RESOURCE_KIND.get(kind, kind), owner), utilization)
         return demands
 

@@ -132,7 +132,8 @@ class ChangeSearch:
     _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
     #: The problem that an attempt has left in place. Other premises with it need no new attempt.
     _futile: dict[object, Assessment] = field(default_factory=dict)
-    _rejected: set[tuple[Goal[Any], str]] = field(default_factory=set)
+    #: -1 for a change that has helped at an earlier step, and 1 for one that has not.
+    _priors: dict[tuple[Goal[Any], str], int] = field(default_factory=dict)
     _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
 
     def remember(self, goal: Goal[AssessmentT], changes: Changes, known: AssessmentT) -> None:
@@ -180,9 +181,7 @@ class ChangeSearch:
                 helpful.append(set(change.cli_overrides))
                 self._reasons |= {repr(x.cli_overrides): goal for x in step if x not in changes}
                 yield step
-                continue
-            self._rejected.add((goal, repr(change.cli_overrides)))
-            if after and not (after.is_met or after.has_other_cause(before)):
+            elif after and not (after.is_met or after.has_other_cause(before)):
                 self._futile.setdefault(self._identify_attempt(goal, extended), before)
 
     def _iter_tried(
@@ -204,8 +203,7 @@ class ChangeSearch:
             return not is_futile and self._can_add(changes, change)
 
         def rank(change: ScenarioChange) -> tuple[int, ...]:
-            is_hardware, *cost = _rank(change)
-            return is_hardware, (goal, repr(change.cli_overrides)) in self._rejected, *cost
+            return *_rank(change), self._priors.get((goal, repr(change.cli_overrides)), 0)
 
         def compare(one: ScenarioChange, other: ScenarioChange) -> int:
             return -self._is_better(goal, add_change(changes, one), add_change(changes, other))
@@ -223,6 +221,9 @@ class ChangeSearch:
                 self.on_try(batch[0])
                 variants = [add_change(changes, each) for each in batch]
                 (self.executor or Executor()).map(partial(self.assess, goal), variants)
+                for each, variant in zip(batch, variants, strict=True):
+                    has_helped = self._helps(goal, changes, variant, ())
+                    self._priors[goal, repr(each.cli_overrides)] = -1 if has_helped else 1
                 yield from sorted(batch, key=cmp_to_key(compare))
 
     def _identify_attempt(self, goal: Goal[Any], changes: Changes) -> object:

@@ -10,6 +10,7 @@ from typing import Any, Literal
 
 from netsim.analysis.advice.change import ScenarioChange, join_changes
 from netsim.analysis.advice.diagnosis import (
+    QUEUEING_CAUSES,
     Diagnosis,
     choose_cause_to_fix,
     iter_event_causes,
@@ -42,6 +43,7 @@ MAX_FAILURES_LEFT_BY_REMEDY_FRACTION, MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION = 0
 # One change helps if it leaves less than this fraction of the harm. A count of failed requests must
 # also fall by this many standard deviations.
 MAX_HARM_LEFT_BY_STEP_FRACTION, MIN_FAILURE_DROP_Z_SCORE = 0.75, 2
+OVERLOAD_CAUSES = (*QUEUEING_CAUSES, "unserved", "overload", "link")
 RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 #: For causes that do not show as failed requests: the figure that a remedy must reduce.
 JOB_OR_SESSION_METRIC_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
@@ -238,6 +240,10 @@ def find_remedy(
         is_costly = new.cost == "hardware" or any(
             x.manual == "clients" or x.is_workaround for x in new.kinds
         )
+        # More hardware hardly shortens an outage that ends by itself and is no overload.
+        is_passing = left.impact.outcome == "recovered" and cause.code not in OVERLOAD_CAUSES
+        if is_passing and new.cost == "hardware":
+            return False
         return not (new.cli_additions or is_back or (is_halved and is_costly))
 
     goal = Goal(gather, read, StoppingRule.exactly(runs))

@@ -10,7 +10,6 @@ from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
 from netsim.analysis.advice.catalog import explain_lack_of_remedy
-from netsim.analysis.advice.diagnosis import QUEUEING_CAUSES
 from netsim.analysis.advice.explain import explain_failure, list_failing_workloads
 from netsim.analysis.advice.placement_range import add_placement_range
 from netsim.analysis.advice.slowdowns import explain_slowdowns
@@ -34,6 +33,7 @@ from netsim.analysis.search.assumption_ranges import (
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad, list_capacity_caveats
 from netsim.analysis.search.harm import (
     JOB_OR_SESSION_METRIC_BY_CAUSE,
+    OVERLOAD_CAUSES,
     find_harmful_faults_and_operations,
     find_remedy,
 )
@@ -323,7 +323,7 @@ class Summarizer:
         storm = find_retry_storm(runner, written, workload)
         remedies: dict[Cause, Recommendation | None] = dict([storm] if storm else [])
         for cause, index in find_harmful_faults_and_operations(written).items():
-            if storm and cause.code in (*QUEUEING_CAUSES, "unserved", "overload"):
+            if storm and cause.code in OVERLOAD_CAUSES:
                 continue
             is_cured = any(x.failover_index in (index, None) for x in self._cures)
             is_cured &= cause.code not in JOB_OR_SESSION_METRIC_BY_CAUSE

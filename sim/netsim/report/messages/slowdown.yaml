@@ -42,5 +42,7 @@ largest_delay: >-
   "queue:tcp_window": "waiting for the TCP window, as in slow start", "queue:cpu": "waiting for a CPU",
   "queue:outside_window": "waiting for the TCP window outside the swarm, as in slow start",
   "queue:workers": "waiting for a worker", "queue:threads": "waiting for a thread",
+  "queue:switch": "waiting at a switch port", "queue:nic_tx": "waiting for a NIC",
+  "queue:nic_rx": "waiting in a receive queue", "queue:other": "waiting at a limit",
   "queue:connection": "waiting for a connection", "retry": "retries", "syn.retry": "SYN retransmissions",
   "dns.retry": "DNS retries"}.get(component, "the network stage " ~ component) }}.
