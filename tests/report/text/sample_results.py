@@ -189,7 +189,7 @@ def make_near_capacity(**summary: Any) -> ResultData:
         {
             "load_status": "near_capacity",
             "capacity": make_capacity(1.2, limit=limit),
-            "recommendations": [cores, timeouts],
+            "recommendations": [timeouts, cores],
             "failure_matrix": [
                 make_matrix_row(
                     "worker-3",

@@ -138,15 +138,15 @@ def test_worst_event_comes_first() -> None:
 
 def test_flags_of_a_recommendation_survive_the_shell() -> None:
     result = samples.make_near_capacity()
-    overrides = result.summary.recommendations[-1].set
+    overrides = result.summary.recommendations[0].set
 
-    arguments = shlex.split(build_run_view(result).recommendations[-1].flags)
+    arguments = shlex.split(build_run_view(result).recommendations[0].flags)
 
     assert arguments[1::2] == [f"{key}={value}" for key, value in overrides.items()]
 
 
 def test_recommendation_omits_a_cost_that_does_not_change() -> None:
-    effects = build_run_view(samples.make_near_capacity()).recommendations[0].effects
+    effects = build_run_view(samples.make_near_capacity()).recommendations[1].effects
 
     assert [effect.label for effect in effects] == ["Max load", "p99 latency"]
 
@@ -205,7 +205,9 @@ def test_recommendation_that_breaks_the_p99_threshold_is_flagged_and_comes_last(
     checks = {
         side: figures.model_copy(
             update={
-                "thresholds": (samples.make_threshold("users.latency.p99 < 500ms", status, value),)
+                "thresholds": (
+                    result.thresholds[0].model_copy(update={"status": status, "value": value}),
+                )
             }
         )
         for side, figures, status, value in [
@@ -215,8 +217,7 @@ def test_recommendation_that_breaks_the_p99_threshold_is_flagged_and_comes_last(
     }
     slower = faster.model_copy(update=checks)
     summary = result.summary.model_copy(update={"recommendations": (slower, faster)})
-    p99 = result.thresholds[0].model_copy(update={"metric": "users.latency.p99", "limit": 0.5})
-    result = result.model_copy(update={"summary": summary, "thresholds": (p99,)})
+    result = result.model_copy(update={"summary": summary})
 
     views = build_run_view(result).recommendations
 

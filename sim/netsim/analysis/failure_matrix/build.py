@@ -12,7 +12,7 @@ from netsim.analysis.experiment.observation import (
     estimate_run_events,
     find_worst_run,
 )
-from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.runner import Runner, judge_matrix
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failure_matrix.availability import compute_availability
 from netsim.analysis.failure_matrix.classes import (
@@ -32,12 +32,10 @@ from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
     MIN_COMPARED_OUTAGE_S,
     FailureCase,
-    FailureImpact,
 )
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import (
     does_threshold_cover_case,
-    evaluate_failure_matrix_threshold,
 )
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
@@ -190,11 +188,13 @@ class FailureMatrix:
         }
         return [pair for pair in rows if id(pair[0]) not in hidden]
 
-    def misses_threshold(self, row: FailureImpact) -> bool:
-        """Return whether a row is beyond the limit of a threshold on the matrix."""
-        alone = Summary(failure_matrix=(row,))
-        covering = (x for x in self._thresholds if does_threshold_cover_case(x, row))
-        return any(is_missed(evaluate_failure_matrix_threshold(x, alone)) for x in covering)
+    def misses_threshold(self, series: CaseSeries) -> bool:
+        """Return whether the row of a case is beyond the limit of a threshold on the matrix."""
+        texts = [x.text for x in self._thresholds if does_threshold_cover_case(x, series.row)]
+        checks = (
+            judge_matrix(series.peak, Summary(failure_matrix=(series.row,))).checks if texts else ()
+        )
+        return any(is_missed(each) for each in checks if each.text in texts)
 
     def _is_covered(self, case: FailureCase) -> bool:
         is_named = any(does_threshold_cover_case(each, case) for each in self._thresholds)

@@ -22,10 +22,10 @@ from netsim.analysis.advice.change import ScenarioChange, adapt_to_autoscalers, 
 from netsim.analysis.advice.memory_budget import compute_memory_shortages
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.network.build import build_model
 from netsim.scenario.problems import ScenarioError
-from netsim.simulation.runner.executor import Executor
 
 Changes = tuple[ScenarioChange, ...]
 #: So many changes are simulated at once. It is fixed, so that no result depends on the cores.
@@ -120,7 +120,7 @@ class ChangeSearch:
         stop: Returns True if no further change should be tried.
         admits: Decides whether a change may be added to the earlier ones.
         on_try: Receives each change before it is simulated.
-        executor: If given, equally cheap changes are simulated at the same time.
+        runner: If given, equally cheap changes are simulated at the same time.
     """
 
     apply: Callable[[Changes], Experiment]
@@ -128,7 +128,7 @@ class ChangeSearch:
     stop: Callable[[], bool] = lambda: False
     admits: Callable[[Changes, ScenarioChange], bool] = _is_first_or_in_swarm
     on_try: Callable[[ScenarioChange], None] = lambda change: None
-    executor: Executor | None = None
+    runner: Runner | None = None
     _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
     #: The problem that an attempt has left in place. Other premises with it need no new attempt.
     _futile: dict[object, Assessment] = field(default_factory=dict)
@@ -215,12 +215,13 @@ class ChangeSearch:
             wanted = filter(is_worth_trying, equal)
             # Settings that do not help must leave tries for the hardware that would.
             while tries[is_hardware] < self.max_tries and not self.stop():
-                if not (batch := list(islice(wanted, BATCH_SIZE if self.executor else 1))):
+                if not (batch := list(islice(wanted, BATCH_SIZE if self.runner else 1))):
                     break
                 tries[is_hardware] += len(batch)
                 self.on_try(batch[0])
                 variants = [add_change(changes, each) for each in batch]
-                (self.executor or Executor()).map(partial(self.assess, goal), variants)
+                if self.runner:
+                    self.runner.executor.map(partial(self.assess, goal), variants)
                 for each, variant in zip(batch, variants, strict=True):
                     has_helped = self._helps(goal, changes, variant, ())
                     self._priors[goal, repr(each.cli_overrides)] = -1 if has_helped else 1

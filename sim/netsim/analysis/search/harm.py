@@ -252,7 +252,7 @@ def find_remedy(
         effort.max_tries,
         runner.allow(budget),
         admits,
-        executor=runner.executor,
+        runner=runner,
     )
     search.remember(goal, (), before)
     for changes in search.iter_steps(goal, (), guards):

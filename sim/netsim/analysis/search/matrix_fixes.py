@@ -54,7 +54,8 @@ def iter_matrix_fixes(matrix: FailureMatrix) -> Iterator[Recommendation | OpenPr
                 if is_affordable
                 else message("no_change.too_large")
             )
-            reason = explain_lack_of_remedy(cause.code, cause.where) or usual
+            about = ("external", series.row.target) if is_external else (cause.code, cause.where)
+            reason = explain_lack_of_remedy(*about) or usual
             yield OpenProblem(reason=reason, failure_matrix_index=index)
         explained |= {is_external, True}
 
@@ -109,7 +110,7 @@ def _iter_outages(matrix: FailureMatrix, rows: Rows) -> Iterator[tuple[int, Caus
     that and the first row that can be helped may exceed the budget.
     """
     tried, has_tried_update, started = set[tuple[bool, str, str]](), False, matrix.work
-    effort, failing = matrix.runner.effort, [matrix.misses_threshold(row) for row, _ in rows]
+    effort, failing = matrix.runner.effort, [matrix.misses_threshold(each) for _, each in rows]
     for index in sorted(range(len(rows)), key=lambda x: not failing[x]):
         row, series = rows[index]
         cause, is_first_update = (

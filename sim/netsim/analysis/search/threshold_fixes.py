@@ -79,9 +79,7 @@ def iter_cures(
         return not (new.cli_additions or is_known or is_needless or is_worse)
 
     stop = runner.allow(COMPLETION_BUDGET_FACTOR * budget)
-    search = ChangeSearch(
-        base.with_changes, effort.max_tries, stop, admits, executor=runner.executor
-    )
+    search = ChangeSearch(base.with_changes, effort.max_tries, stop, admits, runner=runner)
     for goal, known in goals.items():
         if known:
             search.remember(goal, (), known)

@@ -12,5 +12,5 @@ members: "{{ where }} needs enough members on other nodes. netsim does not move 
 stalled_consumer: Give {{ where }} a heartbeat or a socket timeout for its broker. That depends on its library.
 sessions_down: No client setting helps while the service behind {{ where }} is down.
 unexplained: netsim recorded no cause that a change could address.
-none_helped: No simulated change helped.
+none_helped: No change that helps was found.
 too_large: Testing a change would take minutes at this size; use --advice full.

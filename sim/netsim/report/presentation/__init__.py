@@ -74,7 +74,7 @@ def build_run_view(result: ResultData) -> RunView:
         availability_notes=list(list_availability_notes(result)),
         costs=list_cost_rows(result),
         cost_note=COST_NOTE,
-        advice_notes=list_advice_notes(result),
+        advice_notes=list_advice_notes(result, list_findings(result.findings)),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
         assumption_notes=list(capacity.list_assumption_notes(result)),

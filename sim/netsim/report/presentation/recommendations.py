@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 from netsim.core.formatting import (
     format_count,
@@ -24,7 +24,7 @@ from netsim.report.presentation.failure_matrix import (
     round_to_row_precision,
 )
 from netsim.report.presentation.phrases import format_max_load, to_sentence
-from netsim.report.presentation.view import RecommendationEffect, RecommendationView
+from netsim.report.presentation.view import FindingRow, RecommendationEffect, RecommendationView
 from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Performance, Recommendation
@@ -49,7 +49,7 @@ def list_recommendations(result: ResultData) -> list[RecommendationView]:
     return sorted(views, key=lambda view: bool(view.warning))
 
 
-def list_advice_notes(result: ResultData) -> list[str]:
+def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
     texts = []
     for each in result.summary.open_problems:
@@ -62,7 +62,10 @@ def list_advice_notes(result: ResultData) -> list[str]:
     if texts or summary.recommendations or not summary.capacity or result.interrupted:
         return texts
     if summary.is_load_assumed:
-        return ["Specify your load (--load) to get recommendations on capacity."]
+        has_fixes = any(row.is_prominent and row.fix for row in findings)
+        return (
+            [] if has_fixes else ["Specify your load (--load) to get recommendations on capacity."]
+        )
     if summary.load_status != "ok":
         return [render(message("no_change.none_helped"))]
     return ["Capacity is sufficient for the current load."] * (summary.result == "pass")
