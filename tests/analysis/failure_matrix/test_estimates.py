@@ -106,3 +106,18 @@ def test_rare_requests_hide_no_outage_and_prove_nothing() -> None:
         Outcome.NO_RECOVERY
     }
     assert all(row.outcome != "unaffected" for row in rows)
+
+
+def test_sample_of_an_update_spans_the_beat_of_its_batches_and_a_polling_proxy() -> None:
+    """Batches of 31 s meet a list that is polled every 15 s at nearly the same age."""
+    api = {
+        "replicas": "200",
+        "healthcheck": "{interval: 30s}",
+        "update_config": "{parallelism: 5, order: start-first}",
+    }
+    values = {f"services.api.{key}": value for key, value in api.items()}
+    values |= {"networks.shop.subnet": "10.9.0.0/20", "services.web.replicas": "2"}
+    matrix = screen(**values, **{"services.web.calls": "[{to: tasks.api, discovery: 15s}]"})
+    series = next(each for each in matrix.series if each.case.label == "update api")
+
+    assert plan_estimate(series, 1e5).sample.recovery_s >= 15 * 30

@@ -12,11 +12,13 @@ from netsim.analysis.advice.bottlenecks.imbalance import (
     find_node_hot_spot,
     measure_excessive_task_share,
 )
+from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.network.limits.alignment import ROUND_ROBINS
 from netsim.results.metrics.node_groups import explain_busiest_nodes
 from netsim.results.schema.summary import Slowdown
+from netsim.scenario.open_load import list_awaited_endpoints
 
 # A delay of this fraction of the requests shows in the p99 latency.
 MIN_DELAYED_FRACTION = 0.01
@@ -29,6 +31,7 @@ def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
     """Return what delayed requests or wasted capacity in the runs, as `slowdown.*` messages."""
     return (
         *_explain_idle_new_tasks(trial),
+        *_explain_hot_tasks(trial),
         *_explain_missed_latency(trial),
         *_explain_busy_nodes(trial),
         *_explain_syn_retransmissions(trial),
@@ -47,6 +50,33 @@ def _explain_busy_nodes(trial: TrialMeasurements) -> Iterator[Slowdown]:
             yield each
 
 
+def _explain_hot_tasks(trial: TrialMeasurements) -> Iterator[Slowdown]:
+    """Yield the service of the busiest resource, if most of its tasks are far less busy."""
+    busiest, resources = trial.metrics.bottleneck, trial.metrics.resources
+    name, _, kind = (busiest.resource or "").partition("/")
+    is_full = (busiest.utilization.value or 0) >= BUSY_UTILIZATION
+    if (task := trial.model.tasks.get(name)) and is_full and not trial.scenario.has_planned_events:
+        peers = trial.model.tasks_of(task.endpoint)
+        share = fmean(resources.get_utilization(f"{each.name}/{kind}") for each in peers)
+        is_explained = any(each.where == task.endpoint for each in _explain_imbalance(trial))
+        if share < BUSY_UTILIZATION / 2 and not is_explained:
+            text = message(
+                "slowdown.hot_tasks", service=task.endpoint, tasks=len(peers), share=share
+            )
+            yield Slowdown.at(task.endpoint, text)
+
+
+def _find_longest_wait(trial: TrialMeasurements, workload: str) -> str | None:
+    """Return the service for whose workers a workload's requests can have waited the longest."""
+    waits_ps = {
+        name: sum(
+            trial.sum_worker_counter(x.name, "wait_sum_ps") for x in trial.model.tasks_of(name)
+        )
+        for name in sorted(list_awaited_endpoints(trial.scenario, workload))
+    }
+    return max(waits_ps, key=waits_ps.__getitem__, default=None)
+
+
 def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:
     has_syn_note = any(_explain_syn_retransmissions(trial))
     for each in list_largest_delays(trial):
@@ -59,6 +89,7 @@ def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:
                 workload=each.workload,
                 statistic=each.statistic,
                 component=each.component,
+                service=_find_longest_wait(trial, each.workload),
                 share=each.time_s / each.total_s,
             ),
         )

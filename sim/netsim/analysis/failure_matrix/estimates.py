@@ -33,6 +33,8 @@ from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 REPLACEMENT_COST_IN_EVENTS, GOSSIP_COST_IN_EVENTS = 4_000, 60
 #: A sample of an update has at least this many batches, once their harm has built up.
 MIN_BATCHES = 3
+#: The time from one batch to the next is known only this well.
+BATCH_TIME_ERROR_S = 1
 #: The phases of timers matter too, so beyond this fraction of the load a sample grows in length.
 AMPLE_LOAD_FRACTION = 0.4
 #: Up to this share of a service's tasks can be replaced at once without one affecting another.
@@ -178,7 +180,7 @@ def _sample_update(
     spec, tasks = model.scenario.services[name], len(model.services[name])
     size, batch_s = min(spec.update_config.parallelism or tasks, tasks), _estimate_batch_s(spec)
     lag = max(1, round((estimate_replacement_s(spec) + traffic.notice_s[name] / 2) / batch_s))
-    count = lag + max(MIN_BATCHES, math.ceil(traffic.notice_s[name] / batch_s))
+    count = lag + max(MIN_BATCHES, _count_batches_per_beat(batch_s, traffic.notice_s[name]))
     count = max(count, int(min(max_s / batch_s, max_tasks / size)))
     # A retry fails only if it meets a second missing task, which larger batches would provide.
     may_widen = (
@@ -199,6 +201,17 @@ def _sample_update(
         recovery_s=count * batch_s, tasks=tasks, batch_size=size, batches=count, lag_batches=lag
     )
     return sample, size * count
+
+
+def _count_batches_per_beat(batch_s: float, polling_s: float) -> int:
+    """Return after how many batches an update has met a polled task list at each of its ages.
+
+    If a batch takes about a multiple of the interval, the first ones all meet it at the same age.
+    """
+    if batch_s < polling_s / 2 or not polling_s:
+        return math.ceil(polling_s / batch_s)
+    shift_s = abs(math.remainder(batch_s, polling_s))
+    return math.ceil(polling_s / max(shift_s - BATCH_TIME_ERROR_S, BATCH_TIME_ERROR_S))
 
 
 def _estimate_batch_s(spec: ServiceSpec) -> float:

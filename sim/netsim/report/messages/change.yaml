@@ -169,7 +169,7 @@ find_new_tasks: Also set a maximum connection age, so that clients find new task
 connections_stay: A kept connection stays with one task, so some tasks get far more requests than others.
 aligned_entry: >-
   Strict round robin keeps the routing mesh of all nodes aligned, so up to {{ nodes }} connections in a row reach one task of {{ service }}.
-no_vip: Each connection then goes to a random task. Callers must not cache DNS answers.
+no_vip: With dnsrr, each connection to {{ names | listed(limit=3) }} goes to a random task, unless its caller caches DNS answers.
 parallel_probes: >-
   This needs parallel probes, as in HAProxy and Caddy. Traefik probes one task after another, which takes longer.
 must_be_independent: Do this only if no call needs the result of another.
@@ -188,7 +188,7 @@ retry_budget: A retry budget or a circuit breaker has a similar effect and keeps
 must_be_idempotent: Do this only if the requests are idempotent.
 any_node: "{{ service }} can then start on other nodes. netsim found no local data in it."
 vip_per_connection: >-
-  Docker then balances connections instead of requests, and sticky sessions no longer work.
+  Docker then balances connections instead of requests, which can lower the max load. Sticky sessions no longer work.
 slower_update: Updates of {{ service }} can take longer.
 delay_sigterm: >-
   Wait that long in the SIGTERM handler or the entrypoint before shutting down, and set

@@ -15,6 +15,7 @@ imbalance: >-
   {%- else %}{{ caller }} opens {{ connections | plural("connection") }}, but
   {% if balancer == "dns" %}keeps choosing the same address from the DNS answer
   {%- else %}the IPVS scheduler or its persistence keeps choosing the same task{% endif %}.{% endif %}
+hot_tasks: Only some of the {{ tasks }} tasks of {{ service }} are at their limit. On average, they are {{ share | percent(2) }} utilized.
 idle_new_tasks: >-
   The {{ tasks | plural("task") }} added to {{ service }} got only {{ share | percent(2) }} of its requests, because kept
   connections stay with the old tasks.
@@ -41,7 +42,7 @@ largest_delay: >-
   "app.work": "CPU time of the services", "app.wait": "waiting for I/O or external services",
   "queue:tcp_window": "waiting for the TCP window, as in slow start", "queue:cpu": "waiting for a CPU",
   "queue:outside_window": "waiting for the TCP window outside the swarm, as in slow start",
-  "queue:workers": "waiting for a worker", "queue:threads": "waiting for a thread",
+  "queue:workers": "waiting for a worker, mostly at " ~ service, "queue:threads": "waiting for a thread",
   "queue:switch": "waiting at a switch port", "queue:nic_tx": "waiting for a NIC",
   "queue:nic_rx": "waiting in a receive queue", "queue:other": "waiting at a limit",
   "queue:connection": "waiting for a connection", "retry": "retries", "syn.retry": "SYN retransmissions",

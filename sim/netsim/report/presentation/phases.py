@@ -43,6 +43,6 @@ def add_longest_phase(sentence: str, event: ExplainedEvent | None) -> str:
     setting = f" ({'mostly ' * is_mixed}{phase.setting})" if phase.setting else ""
     setting += "; pulling it in advance avoids that" * (phase.kind == "image_pull")
     return (
-        f"{sentence.removesuffix('.')}. The outage covered "
-        f"{format_seconds(phase.duration_s)} of the {PHASE_LABELS[phase.kind]}{setting}."
+        f"{sentence.removesuffix('.')}. Of the outage, "
+        f"{format_seconds(phase.duration_s)} went to the {PHASE_LABELS[phase.kind]}{setting}."
     )
