@@ -24,7 +24,7 @@ CASES = {
     ),
     "scheduler": ({"services.api.ipvs": "{scheduler: dh}"}, ["ipvs.scheduler"]),
     "handshakes": ({f"{PAY}.connection": "{requests: 1, tls: true}"}, ["connection.pool"]),
-    "connect-timeout": ({f"{PAY}.connect_timeout": "20ms", "start": "cold"}, ["connect_timeout"]),
+    "connect-timeout": ({f"{PAY}.connect_timeout": "20ms"}, ["connect_timeout"]),
     "call-limit": ({f"{WEB}.limit": "{concurrency: 3}"}, ["limit.concurrency"]),
     "two-limits": (
         {f"{API}.timeout": "10ms", f"{WEB}.rate_limit": "{rate: 10/s}"},

@@ -27,7 +27,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand import pools
-from netsim.network.flows import list_weights, share_by_node
+from netsim.network.flows import Flow, list_weights, share_by_node
 from netsim.network.limits.alignment import (
     ROUND_ROBINS,
     find_target_that_stays_aligned,
@@ -42,6 +42,7 @@ from netsim.network.path.blockages import list_permanent_drop_rules
 from netsim.scenario.call_graph import group_calls_by_pool, iter_calls
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane.handlers.past_connections import (
     PastConnection,
     ReplayProgress,
@@ -142,7 +143,19 @@ def _iter_groups(memory: DataPlaneMemory) -> Iterator[_PoolGroup]:
                     x for server in servers for x in _list_pools(server, server.call_clients[index])
                 ]
                 groups.append(_PoolGroup(pools.merge_loads(calls), clients))
-    yield from (x for x in groups if x.clients and not x.clients[0].spec.connection.is_channel)
+    pooled = (x for x in groups if x.clients and not x.clients[0].spec.connection.is_channel)
+    yield from (x for x in pooled if _can_connect(topology.scenario, x.load.flow))
+
+
+def _can_connect(scenario: Scenario, flow: Flow) -> bool:
+    """Return False if the connect timeout may be too short for a pool ever to have opened."""
+    wan, target = scenario.fabric.wan, flow.client.to.name
+    rtt_ps = 2 * wan.latency if wan else 0
+    if flow.source == OUTSIDE_ENDPOINT:
+        rtt_ps += scenario.outside.rtt
+    elif scenario.is_external(target):
+        rtt_ps = scenario.get_external_rtt_ps(target)
+    return (flow.client.connect_timeout or math.inf) > rtt_ps
 
 
 def _list_pools(server: SimulatedServer, client: SimulatedClient) -> list[SimulatedClient]:
