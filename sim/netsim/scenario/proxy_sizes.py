@@ -31,7 +31,7 @@ def inherit_proxy_sizes(scenario: Scenario) -> Scenario:
     """
     sizes: dict[PathTuple, dict[str, Distribution]] = defaultdict(dict)
     for key in ("request_size", "response_size"):
-        if any(key in client.model_fields_set for _, _, client in iter_clients(scenario)):
+        if any(key in client.changed_fields for _, _, client in iter_clients(scenario)):
             for path, size_bytes in _compute_forwarded_sizes(scenario, key).items():
                 sizes[path][key] = replace(make_constant_size(size_bytes), is_forwarded=True)
     if not sizes:

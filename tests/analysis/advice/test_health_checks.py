@@ -73,13 +73,10 @@ def test_tight_check_kills_the_task_at_a_peak_and_a_loose_one_does_not() -> None
 
 
 @pytest.mark.full
-def test_a_more_tolerant_check_and_more_workers_are_recommended() -> None:
+def test_more_workers_cure_both_the_peak_and_the_check() -> None:
     summary = netsim.run(loads(UPLOAD_PEAK % TIGHT), advice="quick").to_dict()["summary"]
-    check, workers, *_ = summary["recommendations"]
-    assert check["set"].keys() == {
-        f"services.main.healthcheck.{key}" for key in ("timeout", "retries")
-    }
-    assert check["after"]["error_rate"] == 0 < check["before"]["error_rate"]
+    workers = summary["recommendations"][0]
+    assert workers["after"]["error_rate"] == 0 < workers["before"]["error_rate"]
     assert list(workers["set"]) == ["services.main.work.workers"]
 
 

@@ -21,8 +21,6 @@ ADVICE_LEVELS = {
     "vlan-macvlan": "quick",
     "time-wait-ceiling": "quick",
     "session-affinity": "quick",
-    "long-connections": "quick",
-    "two-sites": "full",
     "rack-loss": "quick",
     "conntrack-full": "quick",
     "batch-beside-web": "full",
@@ -48,6 +46,15 @@ def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
     for recommendation in summary.recommendations:
         check = check_fault_remedy if recommendation.goal == "fault" else check_capacity_change
         check(file, recommendation, summary.workload)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("name", ["long-connections", "two-sites"])
+def test_passing_swarm_gets_no_advice_for_a_limit_that_it_does_not_have(name: str) -> None:
+    """One is overloaded only before it is scaled, and the other's limit is its load generator."""
+    summary = netsim.run(EXAMPLE_FILES[name], advice="quick", failure_matrix=False).summary
+
+    assert (summary.result, summary.recommendations, summary.open_problems) == ("pass", (), ())
 
 
 def load(file: Path, overrides: dict[str, str]) -> netsim.Scenario:

@@ -226,6 +226,10 @@ def find_remedy(
     before = Harm(runner, repeat(runner, guide, runs), event_index, cause)
     max_harm = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * before.harm
 
+    # More hardware hardly shortens any other outage that ends by itself.
+    is_down = any(each.code == "single_replica" for each in before.list_causes())
+    is_overload = cause.code in OVERLOAD_CAUSES and not is_down
+
     def gather(experiment: Experiment, rule: StoppingRule) -> list[Evidence]:
         found = runner.decide(follow_tasks(runner, experiment, cause.where), rule)
         return [follow_recovery(runner, found, event_index)]
@@ -240,9 +244,7 @@ def find_remedy(
         is_costly = new.cost == "hardware" or any(
             x.manual == "clients" or x.is_workaround for x in new.kinds
         )
-        # More hardware hardly shortens an outage that ends by itself and is no overload.
-        is_passing = left.impact.outcome == "recovered" and cause.code not in OVERLOAD_CAUSES
-        if is_passing and new.cost == "hardware":
+        if new.cost == "hardware" and left.impact.outcome == "recovered" and not is_overload:
             return False
         return not (new.cli_additions or is_back or (is_halved and is_costly))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, starmap
 
 from netsim.analysis.advice.catalog import explain_lack_of_remedy
 from netsim.analysis.advice.diagnosis import choose_cause_to_fix
@@ -54,8 +54,9 @@ def iter_matrix_fixes(matrix: FailureMatrix) -> Iterator[Recommendation | OpenPr
                 if is_affordable
                 else message("no_change.too_large")
             )
-            about = ("external", series.row.target) if is_external else (cause.code, cause.where)
-            reason = explain_lack_of_remedy(*about) or usual
+            causes = [(x.code.value, x.where) for x in (cause, *series.row.causes[:2])]
+            causes = [("external", series.row.target)] if is_external else causes
+            reason = next(filter(None, starmap(explain_lack_of_remedy, causes)), usual)
             yield OpenProblem(reason=reason, failure_matrix_index=index)
         explained |= {is_external, True}
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.advice.change import ScenarioChange
+from netsim.analysis.advice.change import ScenarioChange, list_scaled_counts
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
@@ -43,7 +43,13 @@ class CapacityLimit(NamedTuple):
     @property
     def is_exceeded(self) -> bool:
         """Whether the current load is not sustained even while all nodes are up."""
-        return self.summary.load_status in ("overloaded", "failing")
+        return self.summary.load_status in ("overloaded", "failing") and not self.is_outdated
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether the scenario scales its bottleneck, so that it applies only before that."""
+        names = {each.top_service or each.owner_name for each in self.suspects}
+        return any(list_scaled_counts(self.found.peaks[0].system, name) for name in names)
 
     @property
     def events(self) -> int:
@@ -70,9 +76,7 @@ class Advisor:
     def iter_verdict_fixes(self, limit: CapacityLimit | None) -> Iterator[Recommendation]:
         """Yield alternative ways to pass at the current load, the cheapest first."""
         runner, effort, written = self.runner, self.runner.effort, self.verdict[0]
-        # The max load is that of the swarm before it is scaled.
-        is_scaled = any(each.scale for each in written.experiment.system.operations)
-        limit = limit if limit and limit.is_exceeded and not is_scaled else None
+        limit = limit if limit and limit.is_exceeded else None
         is_large = written.records[0].events > effort.cheap_events
         rule = effort.change.at_most(1) if is_large else effort.change
         goals = self._aim_at(limit, 1.0, rule) if limit else {}
@@ -104,7 +108,11 @@ class Advisor:
     def iter_headroom_fixes(self, limit: CapacityLimit) -> Iterator[Recommendation]:
         """Yield alternative ways to relieve the confirmed bottlenecks, the cheapest first."""
         runner, written = self.runner, self.verdict[0]
-        if not limit.suspects or limit.events > runner.effort.max_advised_search_events:
+        if (
+            not limit.suspects
+            or limit.is_outdated
+            or limit.events > runner.effort.max_advised_search_events
+        ):
             return
         # A higher load is only a direction, and no promise.
         goals = self._aim_at(limit, _choose_load(limit.found), runner.effort.change.at_most(1))

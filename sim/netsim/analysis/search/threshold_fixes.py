@@ -13,7 +13,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner, check_deployment
 from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
 from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
-from netsim.analysis.search.shortfall import Shortfall
+from netsim.analysis.search.shortfall import Shortfall, list_exhausted
 from netsim.results.impact.outcome import is_missed
 
 #: Half a cure is of little use, so completing one may take this multiple of the budget.
@@ -26,7 +26,7 @@ class Misses(Shortfall):
     @cached_property
     def unmet(self) -> list[Evidence]:
         """The evidence with a check that is missed, or undecided and near its limit."""
-        # A confirmed bottleneck is one even if it takes longer to run out than these runs last.
+        # A confirmed bottleneck is one even if a single run happens to pass.
         unmet = (x for x in self.evidence if self.suspects or _is_unmet(x))
         return sorted(unmet, key=lambda each: each.severity, reverse=True)
 
@@ -35,7 +35,12 @@ def _is_unmet(evidence: Evidence) -> bool:
     checks = [each for each in evidence.checks if not (each.relative or each.doubts_model)]
     margins = (x.margin for x in checks if x.status == "inconclusive" and x.margin is not None)
     is_close = evidence.runs > 1 and any(each < CLEAR_MARGIN for each in margins)
-    return not evidence.runs or is_close or any(map(is_missed, checks))
+    return (
+        not evidence.runs
+        or is_close
+        or any(map(is_missed, checks))
+        or any(list_exhausted(evidence))
+    )
 
 
 class Cure(NamedTuple):

@@ -67,7 +67,7 @@ def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> lis
             [] if has_fixes else ["Specify your load (--load) to get recommendations on capacity."]
         )
     if summary.load_status != "ok":
-        return [render(message("no_change.none_helped"))]
+        return [render(message("no_change.none_helped"))] * (summary.result != "pass")
     return ["Capacity is sufficient for the current load."] * (summary.result == "pass")
 
 
