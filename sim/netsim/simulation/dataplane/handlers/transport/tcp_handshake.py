@@ -204,9 +204,11 @@ def handle_syn(run: RunState, conn_id: ConnectionId, skb_id: SkbId) -> None:
 
 
 def handle_syn_ack(run: RunState, conn_id: ConnectionId, skb_id: SkbId) -> None:
-    """Complete the handshake at the client."""
+    """Complete the handshake at the client, unless its connect timeout has expired."""
     conn = run.connections[conn_id]
-    if not conn.is_closed:
+    if run.now_ps > conn.options.connect_deadline_ps:  # Only a lost SYN has a timer for that.
+        fail_handshake(run, conn_id, RequestOutcome.TIMEOUT)
+    elif not conn.is_closed:
         record_handshake_rtt(conn, run.now_ps - conn.handshake.syn_sent_at_ps)
         charge_acks(run, conn, is_from_client=1, count=1)
         conn.last_used_ps = run.now_ps
