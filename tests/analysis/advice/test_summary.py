@@ -211,7 +211,7 @@ class TestLoadGeneratorPool:
         assert list(summary.recommendations[0].set) == ["load.users.connection.pool"]
 
     @pytest.mark.full
-    def test_only_the_swarm_is_changed_if_it_has_a_bottleneck_too(self) -> None:
+    def test_swarm_is_changed_first_if_it_has_a_bottleneck_too(self) -> None:
         overrides = {
             "load.users.rate": "{poisson: 700/s}",
             "load.users.connection": "{pool: 14}",
@@ -222,7 +222,9 @@ class TestLoadGeneratorPool:
 
         assert [cause.code for cause in summary.causes] == ["client_pool", "cpu"]
         assert summary.capacity.cause.code == "cpu"
-        assert [list(each.set) for each in summary.recommendations] == [["nodes.worker.cores"]]
+        assert [list(each.set) for each in summary.recommendations] == [
+            ["nodes.worker.cores", "load.users.connection.pool"]
+        ]
 
 
 @pytest.mark.full
@@ -305,8 +307,8 @@ load: {users: {from: outside, to: "web:80", rate: 600/s}}
 """).summary
 
     assert summary.capacity.factor.value == pytest.approx(1 / 3, rel=0.1)
-    scale_out = {"nodes.m.count": "5", "services.web.replicas": "5"}
-    assert scale_out in [each.set for each in summary.recommendations]
+    # The idle nodes are used before any is enlarged.
+    assert summary.recommendations[0].set == {"services.web.replicas": "3", "nodes.m.cores": "2"}
     assert all(each.after.factor.value >= 1 for each in summary.recommendations)
 
 

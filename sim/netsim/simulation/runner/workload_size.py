@@ -182,10 +182,10 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByWor
         if is_short_lived
         else opened
     )
-    # A steady start moves each node's round robin past half of the backends on average.
+    # A steady start moves aligned round robins together, so in some runs past all backends.
     is_advanced = is_short_lived and scenario.start != "cold"
     return {
-        "passed_backend": is_advanced * min(clients, len(model.nodes)) * backends / 2,
+        "passed_backend": is_advanced * min(clients, len(model.nodes)) * backends,
         "client": clients,
         "connection": tracked,
         "route": min(opened, clients * backends),
