@@ -91,3 +91,12 @@ def test_reported_incident_gets_its_known_cure(name: str, key: str, value: float
 
     assert list(fix.set) == [key]
     assert fix.after.thresholds[0].value == pytest.approx(value, rel=0.1)
+
+
+@pytest.mark.full
+def test_lost_quorum_gets_managers_although_retries_would_hide_its_errors() -> None:
+    file = Path(netsim.__file__).parent / "data" / "starter.yaml"
+
+    summary = netsim.run(file, advice="quick").summary
+
+    assert summary.recommendations[0].set == {"nodes.manager.count": "3"}

@@ -209,8 +209,11 @@ class Forecaster:
             base.at_load(load).with_changes, effort.max_tries, runner.allow(math.inf)
         )
         start = next(search.iter_steps(goal), ())
-        # Pruning would drop the replicas for new nodes, which only a later month needs.
-        return start and search.improve(goal, start, effort.max_steps)
+        changes = start and search.improve(goal, start, effort.max_steps)
+        # Pruning would also drop the replicas for new nodes, which only a later month needs.
+        bought = tuple(each for each in changes if each.cost != "free")
+        is_enough = bought and (found := search.assess(goal, bought)) and found.is_met
+        return bought if is_enough else changes
 
     def _run_month(self, base: Experiment, month: int) -> Evidence:
         """Return the worst evidence of a plain run with the load of a month."""

@@ -134,6 +134,10 @@ class Harm(Assessment):
         found = [cause for each in self._events for cause in list_main_causes(each)]
         if not self.cause:
             return found
+        # Fewer failed requests are no cure while the swarm itself cannot recover.
+        lasting = [x.outcome_cause for x in self._events if x.outcome != "recovered"]
+        if same := [x for x in lasting if x and x.code == self.cause.code not in OVERLOAD_CAUSES]:
+            return same
         is_other = self.is_about_jobs_or_sessions
         return [x for x in found if (x.code in JOB_OR_SESSION_METRIC_BY_CAUSE) == is_other] or found
 
@@ -240,7 +244,10 @@ def find_remedy(
     def admits(earlier: Changes, new: ScenarioChange) -> bool:
         left = search.assess(goal, earlier) or before
         is_halved = left.harm < MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION * before.harm
-        is_back = left.impact.outcome == "recovered" and before.impact.outcome == "not_recovered"
+        is_back = left.impact.outcome == "recovered" and before.impact.outcome not in (
+            "recovered",
+            None,
+        )
         is_costly = new.cost == "hardware" or any(
             x.manual == "clients" or x.is_workaround for x in new.kinds
         )

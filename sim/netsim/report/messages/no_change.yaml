@@ -1,6 +1,6 @@
 # Why a problem has no recommendation: complete sentences.
 one_task: >-
-  {{ where }} is down until its tasks are replaced. If it stores data, only a standby with automatic failover prevents that.
+  {{ where }} is down until it is replaced. If it stores data, it needs a standby.
 pinned: "{{ where }} cannot run on any other node. If it stores data, it needs a standby with automatic failover."
 external: No setting of the swarm makes {{ where }} respond. Cache its responses, or give the calls a fallback.
 degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.

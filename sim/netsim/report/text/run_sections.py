@@ -34,6 +34,7 @@ from netsim.report.presentation.view import (
 )
 from netsim.report.text.sections import (
     DiffText,
+    Essential,
     ListEntry,
     SectionContentBlock,
     TextSection,
@@ -509,7 +510,7 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
             *[UnwrappedCommandText(each.flags)] * (verbose or each.is_manual or not each.diff),
         ]
         yield ListEntry(f"{number}.", each.title, details)
-    yield from view.advice_notes
+    yield from map(Essential, view.advice_notes)
 
 
 def _list_findings(

@@ -20,6 +20,12 @@ class TextTable(NamedTuple):
     min_rows: int = 0
 
 
+class Essential(str):
+    """A paragraph that is left out only of the shortest form of a section."""
+
+    __slots__ = ()
+
+
 class UnwrappedCommandText(NamedTuple):
     """Command-line text, which is never wrapped."""
 
@@ -83,6 +89,8 @@ class TextSection(NamedTuple):
                 rows = block.rows[: max(length.rows, block.min_rows)]
                 hidden_rows += len(block.rows) - len(rows)
                 kept.append(block._replace(rows=rows))
+            elif isinstance(block, Essential) and length.paragraphs:
+                kept.append(block)
             elif paragraphs < length.paragraphs or not kept:
                 paragraphs += 1
                 kept.append(block if length.has_diffs else _replace_diffs(block))
