@@ -89,7 +89,11 @@ class CommandSandbox:
                 [sys.executable, "-m", "netsim", self.command, *ARGUMENTS[self.command].split()],
                 cwd=self.directory,
                 env=os.environ
-                | {"PYTHONPATH": NETSIM_IMPORT_DIR, "NETSIM_CACHE_DIR": str(self.cache)},
+                | {
+                    "PYTHONPATH": NETSIM_IMPORT_DIR,
+                    "NETSIM_CACHE_DIR": str(self.cache),
+                    "NETSIM_NO_CACHE": "",
+                },
                 stdout=log,
                 stderr=log,
                 start_new_session=True,
@@ -110,10 +114,9 @@ class CommandSandbox:
                 results[path.name] = path.read_bytes()
         return results
 
-    def list_cached_points(self) -> dict[str, int]:
-        """Return the modification time of each cached sweep point by file name."""
-        files = (self.cache / "netsim" / "points").rglob("[!.]*.json")
-        return {path.name: path.stat().st_mtime_ns for path in files}
+    def list_cached_runs(self) -> dict[str, int]:
+        """Return the inode of each cached run by file name. Writing a file anew changes it."""
+        return {path.name: path.stat().st_ino for path in self.cache.rglob("runs/[!.]*")}
 
 
 def iter_live_pids(session_id: int) -> Iterator[int]:
@@ -157,15 +160,15 @@ def test_killed_command_leaves_a_state_to_restart_from(command: str, tmp_path: P
     reference, started_at_s = CommandSandbox(tmp_path / "reference", command), time.monotonic()
     assert reference.start().wait() == 0, reference.log.read_text()
     run_time_s = time.monotonic() - started_at_s
-    assert len(reference.list_cached_points()) == (12 if command == "sweep" else 0)
+    assert bool(reference.list_cached_runs()) == (command in ("run", "sweep", "plan"))
 
     def assert_matches_reference(finished: CommandSandbox) -> None:
         assert finished.read_results() == reference.read_results()
-        assert len(finished.list_cached_points()) == len(reference.list_cached_points())
+        assert len(finished.list_cached_runs()) == len(reference.list_cached_runs())
 
     kills, sandbox = 0, CommandSandbox(tmp_path / "first", command)
     while kills < KILL_COUNT:
-        cached_before = sandbox.list_cached_points()
+        cached_before = sandbox.list_cached_runs()
         process, started_at_s = sandbox.start(), time.monotonic()
         try:
             process.wait(rng.uniform(0, run_time_s * KILL_WINDOW_FRACTIONS.get(command, 1.0)))
@@ -179,8 +182,8 @@ def test_killed_command_leaves_a_state_to_restart_from(command: str, tmp_path: P
         assert "Traceback" not in sandbox.log.read_text()
         for path in sandbox.list_files():
             assert_file_is_complete(path)
-        # No cached point was lost or simulated again.
-        assert cached_before.items() <= sandbox.list_cached_points().items()
+        # No cached run was lost or simulated again.
+        assert cached_before.items() <= sandbox.list_cached_runs().items()
         if process.returncode == 0:
             run_time_s = time.monotonic() - started_at_s  # The machine may be less busy now.
             assert_matches_reference(sandbox)

@@ -28,7 +28,7 @@ from netsim.network.build import build_model
 from netsim.scenario.problems import ScenarioError
 
 Changes = tuple[ScenarioChange, ...]
-#: So many changes are simulated at once. It is fixed, so that no result depends on the cores.
+#: This many changes are simulated at once. It is fixed, so that no result depends on the cores.
 BATCH_SIZE = 2
 #: The keys of a service that matter only while its tasks are replaced.
 _UPDATE_KEYS = ("update_config", "stop_grace_period")

@@ -41,7 +41,7 @@ def propose_larger_pool(cause: Diagnosis) -> Iterator[ScenarioChange]:
         if (policy := call.connection).kind != "pool":
             continue
         key, old = ("streams", policy.streams) if policy.streams > 1 else ("pool", policy.size)
-        # A queue at the server inflates the demand, so the pool grows only by so much at once.
+        # A queue at the server inflates the demand, so the growth in one step is limited.
         new = math.ceil(old * min(max(cause.scale, 2.0), MAX_GROWTH_FACTOR))
         # By square-root staffing, a small pool needs relatively more room for random peaks.
         new = min(MAX_POOL_SIZE, max(new, math.ceil(new * TARGET_UTILIZATION + 2 * math.sqrt(new))))
