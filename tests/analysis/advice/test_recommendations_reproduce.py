@@ -73,6 +73,8 @@ def check_capacity_change(file: Path, recommendation: Recommendation, workload: 
         assert factor.low == pytest.approx(promised.factor.low, rel=0.1)
     else:
         assert promised.factor.low <= factor.value <= promised.factor.high
+    if recommendation.runs:
+        result = netsim.run(load(file, recommendation.set), advice="none", runs=recommendation.runs)
     if promised.p99_s is not None:
         metrics = result.workload_metrics[workload]
         assert metrics.latency_s["p99"].value == pytest.approx(promised.p99_s)
