@@ -212,7 +212,7 @@ class Forecaster:
         changes = start and search.improve(goal, start, effort.max_steps)
         # Pruning would also drop the replicas for new nodes, which only a later month needs.
         bought = tuple(each for each in changes if each.cost != "free")
-        is_enough = bought and (found := search.assess(goal, bought)) and found.is_met
+        is_enough = bought and (result := search.assess(goal, bought)) and result.is_met
         return bought if is_enough else changes
 
     def _run_month(self, base: Experiment, month: int) -> Evidence:
