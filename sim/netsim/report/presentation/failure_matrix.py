@@ -35,6 +35,8 @@ from netsim.results.schema.failure_matrix import (
     Outcome,
 )
 
+#: The verdict names a second event if it fails this many times as many requests as the worst row.
+MIN_RATIO_FOR_SECOND_CASE = 10
 MAX_NODE_LABEL_LENGTH = 30
 # Two crashes are shown as one unless their numbers of failed requests differ by this factor.
 MAX_SIMILAR_IMPACT_RATIO = 1.2
@@ -156,8 +158,16 @@ def describe_worst_case(result: ResultData) -> str | None:
         list_distinct_rows(result.summary.failure_matrix),
         key=lambda x: (x.kind == "external", not x.is_ongoing),
     )
-    clause = next(filter(None, (_describe_harm(result, row) for row in rows)), None)
-    return clause and to_sentence(clause)
+    if not (harmful := [row for row in rows if _describe_harm(result, row)]):
+        return None
+    shown = [worst := harmful[0]]
+    # A damaged swarm ranks first, but must not hide an event that users notice far more.
+    own = (x for x in harmful if x.kind != "external")
+    most = max(own, key=lambda x: x.harm_to_clients, default=worst)
+    is_far_more = (most.failed.value or 0) > MIN_RATIO_FOR_SECOND_CASE * (worst.failed.value or 1)
+    if is_far_more and not worst.is_ongoing:
+        shown.append(most)
+    return " ".join(to_sentence(_describe_harm(result, row)) for row in shown)
 
 
 def _describe_harm(result: ResultData, row: FailureImpact) -> str:
