@@ -58,7 +58,7 @@ class Recorder:
         for section, owner, names in (
             ("max load", Summarizer, ["add_max_load"]),
             ("advice", Summarizer, ["add_recommendations", "add_failure_matrix"]),
-            ("matrix", FailureMatrix, ["__init__", "simulate", "add_to"]),
+            ("matrix", FailureMatrix, ["__init__", "start", "refine", "add_to"]),
         ):
             for name in names:
                 wrap(owner, name, partial(self._enter, section))

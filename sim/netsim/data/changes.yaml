@@ -289,7 +289,7 @@ changes:
     scope: clients
     requires: [connection.max_kept_connections]
     unless: [discovery, to.is_replica_set]
-    at_most: {connection.max_age: 5s}
+    at_most: {connection.max_age: 5s}  # Chosen: moves a connection before the queue of its task is long.
     side_effects: [change.connections_stay]
     manual: application
   change.least_connections: {scope: proxies, set: {algorithm: least-connections}, manual: application}

@@ -14,7 +14,6 @@ idle_connections: {value: 20, unit: connections, source: "chosen: the pool of a 
 idle_s: {value: 60, unit: s, source: "the default of keepalive_timeout in an nginx upstream", confidence: high}
 keepalive_interval_s: {value: 10, unit: s, source: "gRPC does not allow a shorter interval", confidence: high}
 keepalive_timeout_s: {value: 5, unit: s, source: "chosen: half of the interval", confidence: low}
-max_age_s: {value: 5, unit: s, source: "chosen: moves a connection before the queue of its task has grown long", confidence: low}
 max_reconnect_delay_s: {value: 10, unit: s, source: "chosen: for the clients of sessions", confidence: low}
 min_burst: {value: 20, unit: requests, source: "with Poisson arrivals at 70% of its rate, a token bucket of this size rejects less than 0.001%", confidence: medium}
 min_healthcheck_retries: {value: 5, unit: retries, source: "chosen: Docker's default is 3", confidence: low}

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message
+from netsim.core.units import parse_duration
 
 COSTS = ("free", "resources", "hardware")
 
@@ -37,6 +38,11 @@ def load_change_catalog() -> dict[str, ChangeKind]:
 def get_proposed(name: str) -> int:
     """Return a value that changes propose, in the unit that `data/proposals.yaml` gives."""
     return int(load_data_table("proposals.yaml")[name]["value"])
+
+
+def get_proposed_max_age_ps() -> int:
+    """Return the age at which a change has kept connections replaced."""
+    return parse_duration(load_change_catalog()["change.max_age"].at_most["connection.max_age"])
 
 
 def list_remedies(code: str) -> list[str]:

@@ -58,7 +58,7 @@ class Effort:
     #: The relative width of the max load's interval, and of that after a recommended change.
     tolerance: float = 0.12
     change_tolerance: float = 0.2
-    #: A large swarm has these on each side of its max load instead.
+    #: After a change, single runs of a large swarm bracket its max load this closely.
     coarse_change_tolerance: float = 0.3
     may_search_coarsely: bool = True
 

@@ -109,12 +109,27 @@ class FailureMatrix:
 
     def simulate(self) -> Self:
         """Simulate each case once, then repeat them while the budget lasts."""
+        self.start()
+        self.refine()
+        return self
+
+    def start(self) -> None:
+        """Give each case its first run or its estimate, as far as the budget allows."""
         effort = self.runner.effort
         self._execute(plans := self._plan_first_runs())
         left = self._factor * effort.required_case_events
         if len(plans) < len(self.series) and not self._is_thorough:
             left = effort.partial_matrix_events
-        self._simulate_worst(self.work + left - sum(each.overhead for each in plans))
+        self._plain_budget = self.work + left - sum(each.overhead for each in plans)
+
+    def stays_estimated(self, series: CaseSeries) -> bool:
+        """Return whether a case has no plain run after `start`, and `refine` cannot afford one."""
+        return not series.runs and self.work + series.work > self._plain_budget
+
+    def refine(self) -> None:
+        """Simulate the worst estimates in full, repeat runs, and judge the states they leave."""
+        effort = self.runner.effort
+        self._simulate_worst(self._plain_budget)
         # A drain is often too long even for a small swarm.
         is_complete = all(each.runs or each.case.drained for each in self.series)
         if not (is_complete or self._is_thorough):  # The few simulated cases are expensive.
@@ -147,7 +162,6 @@ class FailureMatrix:
         # Swarm can choose other nodes in each run.
         self._judge_aftermaths(with_tasks, effort.min_runs_to_average, self._repeat_budget)
         self._judge_hot_spots()
-        return self
 
     def add_to(self, summary: Summary) -> Summary:
         """Return a copy of a summary with the rows so far."""

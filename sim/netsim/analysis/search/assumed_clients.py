@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from netsim.analysis.advice.catalog import get_proposed
+from netsim.analysis.advice.catalog import get_proposed_max_age_ps
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.search.capacity import LoadSearch, MaxLoad
+from netsim.analysis.search.capacity import MaxLoad
+from netsim.analysis.search.gain import find_higher_max_load
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import compute_demand
 from netsim.network.limits.alignment import (
@@ -33,9 +34,9 @@ def search_with_renewed_connections(
     metrics, system = found.evidence[1.0].metrics, found.limiting_peak.system
     if not (metrics and found.factor.value):
         return None
-    age_s = get_proposed("max_age_s")
+    age_ps = get_proposed_max_age_ps()
     policies: dict[PathTuple, object] = {
-        (*path, "connection"): call.connection.replace(max_age=age_s * PS_PER_S)
+        (*path, "connection"): call.connection.replace(max_age=age_ps)
         for spot in list_hot_spots(metrics.model)
         if not spot.may_fade
         for path, call in list_callers_of(system, spot.service)
@@ -49,15 +50,12 @@ def search_with_renewed_connections(
     needed = MIN_GAIN * found.sustained
     if not policies or compute_demand(metrics.model).max_load_factor < needed:
         return None
-    effort, peaks = runner.effort, [each.with_values(policies) for each in found.peaks]
-    tolerance = effort.coarse_change_tolerance if found.is_coarse else effort.change_tolerance
-    rule = effort.load.at_most(effort.change.runs)
-    renewed = LoadSearch(runner, peaks, rule, tolerance, may_be_coarse=True).run()
-    if renewed.sustained < needed:
+    peaks = [each.with_values(policies) for each in found.peaks]
+    if (renewed := find_higher_max_load(runner, found, peaks, MIN_GAIN)) is None:
         return None
     rps = renewed.compute_rps(load_rps)
     return RenewedConnections(
-        callers=callers, max_age_s=age_s, has_random_entry=is_aligned, rps=rps
+        callers=callers, max_age_s=age_ps / PS_PER_S, has_random_entry=is_aligned, rps=rps
     )
 
 

@@ -200,6 +200,28 @@ class LoadSearch:
         exhausted = self._exhausted if is_at_bound else None
         return MaxLoad(estimate, bracket, self.peaks, self._evidence, exhausted, is_coarse, steps)
 
+    def locate(self, start: float, floor: float) -> MaxLoad:
+        """Locate the max load with single runs, which give it no confidence interval.
+
+        `start` is the first load. The value is 0 if even the load `floor` fails.
+        """
+        rule, self._bound, self._exhausted = self.rule.at_most(1), math.inf, None
+        self._test(rule, start)
+        self._bound, self._exhausted = self._compute_bound(first := self._evidence[start])
+        self._bound *= start  # It was a multiple of that load.
+        hardest = min(MAX_LOAD_FACTOR, self._bound, *(x.max_load_factor for x in self._lengths))
+        space = SearchSpace(floor, max(start, hardest), self.tolerance)
+        further = max(predict_capacity(first) or 0, start * (1 + self.tolerance))
+        bracket = self._place(self._bisect(space, [start, further], rule), start)
+        low, high = bracket.passing_bound, bracket.failing_bound
+        factor = Estimate(None, low, None) if low else Estimate(0.0, None, high)
+        if low and high:
+            is_calculated = self._exhausted and high >= self._bound
+            guess = self._bound if is_calculated else math.sqrt(low * high)
+            # A load stops passing in all runs before it fails in a given one.
+            factor = Estimate(min(bracket.crossing or guess, guess), None, None)
+        return MaxLoad(factor, bracket, self.peaks, self._evidence, is_coarse=True)
+
     @property
     def _lengths(self) -> list[RunLength]:
         return [each.length for each in self.peaks if each.length]
@@ -243,9 +265,7 @@ class LoadSearch:
             return self.runner.climb(peak.at_load(guess).rising(fractions[:count]))
         return []
 
-    def _locate(
-        self, space: SearchSpace, guess: float, steps: Sequence[Step]
-    ) -> tuple[float, bool]:
+    def _probe(self, space: SearchSpace, guess: float, steps: Sequence[Step]) -> tuple[float, bool]:
         """Return where single runs begin to fail, and whether some passed and some failed."""
         start = [1.0, guess / math.sqrt(1 + space.tolerance)]
         if steps and all(each.margin < 0 for each in steps):
@@ -260,7 +280,7 @@ class LoadSearch:
         """Return the bracket from repeated runs, and the best guess before them."""
         half, rule, crossing = math.sqrt(1 + space.tolerance), self.rule, find_crossing(steps)
         guess, is_between = (
-            (space.clamp(crossing), True) if crossing else self._locate(space, guess, steps)
+            (space.clamp(crossing), True) if crossing else self._probe(space, guess, steps)
         )
         start = [guess / half, guess * half] if is_between else [guess]
         if not self.peaks[0].workload and any(x.is_expensive(guess) for x in self._lengths):
@@ -290,7 +310,7 @@ class LoadSearch:
         elif steps and 0 <= steps[-1].margin < self.tolerance:
             guess = steps[-1].factor / (1 - steps[-1].margin)
         else:
-            guess = self._locate(space, guess, steps)[0]
+            guess = self._probe(space, guess, steps)[0]
         guess = space.clamp(guess)
         rough = self._bisect(space, self._iter_ends(guess, rule), rule)
         return self._narrow(rough, guess, space, rule), guess
@@ -512,7 +532,7 @@ def _is_fixed(limit: BottleneckCandidate, peak: Experiment, trial: Trial) -> boo
     """Return whether a table has room, and holds only pools that more load does not enlarge."""
     doubled = copy(trial)
     try:
-        doubled.model = replace(trial.model, scenario=peak.at_load(2).loaded)
+        doubled.model = replace(trial.model, scenario=peak.at_load(2 * peak.load_factor).loaded)
     except ScenarioError:
         return False
     later = limit.find_candidate_for_same_resource([*find_port_and_conntrack_limits(doubled)])

@@ -279,10 +279,10 @@ class ChangeSearch:
     def _is_better(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
         if self._build_key(goal, changes) == self._build_key(goal, others):
             return False
-        one, other = self.assess(goal, changes), self.assess(goal, others)
-        if one is None or other is None:
-            return one is not None
-        return not other.is_met and (one.is_met or one.improves_on(other))
+        if (other := self.assess(goal, others)) and other.is_met:
+            return False
+        one = self.assess(goal, changes)
+        return one is not None and (other is None or one.is_met or one.improves_on(other))
 
     def _can_add(self, changes: Changes, change: ScenarioChange) -> bool:
         known = {item for each in changes for item in each.cli_overrides.items()}

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import operator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
-from itertools import chain, starmap
+from functools import partial
+from itertools import islice, starmap
+from typing import NamedTuple
 
 from netsim.analysis.advice.catalog import explain_lack_of_remedy
 from netsim.analysis.advice.diagnosis import choose_cause_to_fix
@@ -31,21 +34,26 @@ MIN_OUTAGE_TO_SEEK_FIX_S = 1
 MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
 
 
-def iter_matrix_fixes(matrix: FailureMatrix) -> Iterator[Recommendation | OpenProblem]:
-    """Yield changes for the worst rows, or else why the worst of all has none."""
+class _Attempt(NamedTuple):
+    """The result of the search for a row's fix, and its cost in events."""
+
+    fix: Recommendation | None
+    work: float
+
+
+def simulate_and_fix(matrix: FailureMatrix) -> Iterator[Recommendation | OpenProblem]:
+    """Simulate a matrix. Yield changes for its worst rows, or else why the worst has none."""
+    matrix.start()
+    attempts = _refine_while_fixing(matrix)
     runner, rows = matrix.runner, matrix.list_rows()
-    # While users suffer with all nodes up, that comes first, and its cure changes every row.
-    if not runner.effort.max_rows_with_fixes or any(
-        x.calm.for_users.status == "fail" for _, x in rows[:1]
-    ):
-        return
-    wanted = chain(_iter_outages(matrix, rows), _iter_harm_to_jobs_and_sessions(rows))
     explained = set[bool]()  # The outage of an external service must not hide the swarm's worst.
-    for index, cause in wanted:
+    for index, cause in _iter_wanted(matrix, rows):
         series = rows[index][1]
         is_external = series.row.kind == "external"
         is_affordable = series.work <= runner.effort.max_confirmation_events
-        if is_affordable and (fix := _fix_row(runner, series, cause)):
+        if early := attempts.get((series, cause)):
+            runner.work += early.work
+        if is_affordable and (fix := early.fix if early else _fix_row(runner, series, cause)):
             place = {"failover_index": None, "failure_matrix_index": index}
             yield fix.model_copy(update={"goal": "failure_matrix", **place})
         elif is_external not in explained:
@@ -59,6 +67,39 @@ def iter_matrix_fixes(matrix: FailureMatrix) -> Iterator[Recommendation | OpenPr
             reason = next(filter(None, starmap(explain_lack_of_remedy, causes)), usual)
             yield OpenProblem(reason=reason, failure_matrix_index=index)
         explained |= {is_external, True}
+
+
+def _refine_while_fixing(matrix: FailureMatrix) -> dict[tuple[CaseSeries, Cause], _Attempt]:
+    """Finish a matrix. If its worst row is already final, search for the fix meanwhile.
+
+    The plain run that confirms that fix is usually the longest of the whole command.
+    """
+    runner, rows, attempts = matrix.runner.fork(), matrix.list_rows(), {}
+    most, started = runner.effort.max_confirmation_events, runner.work
+    wanted = ((rows[index][1], cause) for index, cause in _iter_wanted(matrix, rows))
+    fixable = ((x, cause) for x, cause in wanted if x.row.kind != "external" and x.work <= most)
+
+    def search(series: CaseSeries, cause: Cause) -> None:
+        fix = _fix_row(runner, series, cause)
+        attempts[series, cause] = _Attempt(fix, runner.work - started)
+
+    searches: list[Callable[[], None]] = [
+        partial(search, series, cause)
+        for series, cause in islice(fixable, 1)
+        if matrix.stays_estimated(series) and not series.leaves_hot_spot
+    ]
+    runner.executor.map(operator.call, [*searches, matrix.refine])
+    matrix.runner.join(runner)
+    return attempts
+
+
+def _iter_wanted(matrix: FailureMatrix, rows: Rows) -> Iterator[tuple[int, Cause]]:
+    """Yield the index of each row that should get a fix, with the cause to remove."""
+    # While users suffer with all nodes up, that comes first, and its cure changes every row.
+    is_failing = any(x.calm.for_users.status == "fail" for _, x in rows[:1])
+    if matrix.runner.effort.max_rows_with_fixes and not is_failing:
+        yield from _iter_outages(matrix, rows)
+        yield from _iter_harm_to_jobs_and_sessions(rows)
 
 
 def _fix_row(runner: Runner, series: CaseSeries, cause: Cause) -> Recommendation | None:

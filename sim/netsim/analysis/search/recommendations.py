@@ -11,8 +11,9 @@ from netsim.analysis.advice.change import ScenarioChange, list_scaled_counts
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.search.capacity import LoadSearch, MaxLoad
+from netsim.analysis.search.capacity import MaxLoad
 from netsim.analysis.search.changes import Goal
+from netsim.analysis.search.gain import choose_higher_load, find_higher_max_load
 from netsim.analysis.search.harm import (
     build_recommendation,
     compare_performance,
@@ -20,10 +21,6 @@ from netsim.analysis.search.harm import (
     follow_recovery,
     recommend,
     repeat,
-)
-from netsim.analysis.search.root_cause import (
-    BOTTLENECK_TEST_OVERLOAD_FACTOR,
-    MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR,
 )
 from netsim.analysis.search.threshold_fixes import Misses, create_goal, iter_cures
 from netsim.core.messages import message
@@ -53,7 +50,7 @@ class CapacityLimit(NamedTuple):
 
     @property
     def events(self) -> int:
-        """The events of the search. That after a change costs about as many."""
+        """The events of the search, with which the cost of testing a change grows."""
         return sum(x.events for each in self.found.evidence.values() for x in each.records)
 
 
@@ -115,7 +112,9 @@ class Advisor:
         ):
             return
         # A higher load is only a direction, and no promise.
-        goals = self._aim_at(limit, _choose_load(limit.found), runner.effort.change.at_most(1))
+        goals = self._aim_at(
+            limit, choose_higher_load(limit.found), runner.effort.change.at_most(1)
+        )
         for change, result in iter_cures(runner, written.experiment, goals, self.budget):
             if pool := result.find_full_client_pool():
                 note = message("change.next_limit", resource=pool.description)
@@ -157,16 +156,9 @@ class Advisor:
         if is_hopeless or limit.events > effort.max_advised_search_events:
             return None
         peaks = [each.with_changes([change]) for each in before.peaks]
-        tolerance = effort.coarse_change_tolerance if before.is_coarse else effort.change_tolerance
-        search = LoadSearch(
-            self.runner,
-            peaks,
-            effort.load.at_most(effort.change.runs),
-            tolerance,
-            may_be_coarse=True,
-        )
-        after, load_rps = search.run(self._repeat_with(change)), limit.summary.load_rps or 0
-        if after.sustained <= MIN_CAPACITY_GAIN_FACTOR * before.sustained:
+        known, load_rps = self._repeat_with(change), limit.summary.load_rps or 0
+        after = find_higher_max_load(self.runner, before, peaks, MIN_CAPACITY_GAIN_FACTOR, known)
+        if after is None:
             return None
         old, new = (
             figures.model_copy(update={"factor": x.factor, "rps": x.compute_rps(load_rps)})
@@ -181,13 +173,3 @@ def _find_worst_event(written: Evidence) -> int | None:
     failing = (index for index, each in enumerate(events) if each.failed_requests)
     harmful = [*find_harmful_faults_and_operations(written).values(), *failing]
     return max(harmful, key=lambda index: events[index].failed_requests, default=None)
-
-
-def _choose_load(before: MaxLoad) -> float:
-    """Return the load to aim for. One that was already simulated is preferred."""
-    if (capacity := before.sustained) < 1:
-        return 1.0
-    if before.is_coarse:  # A smaller gain would be lost in the difference between two runs.
-        return MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
-    target = BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
-    return max((x for x in before.list_failing_loads() if capacity < x <= target), default=target)

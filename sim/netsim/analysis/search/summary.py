@@ -38,7 +38,7 @@ from netsim.analysis.search.harm import (
     find_remedy,
 )
 from netsim.analysis.search.limits import rank_limits
-from netsim.analysis.search.matrix_fixes import iter_matrix_fixes
+from netsim.analysis.search.matrix_fixes import simulate_and_fix
 from netsim.analysis.search.recommendations import Advisor, CapacityLimit
 from netsim.analysis.search.retry_storm import find_retry_storm
 from netsim.analysis.search.root_cause import (
@@ -196,7 +196,7 @@ class Summarizer:
             self._make_room_for_lost_zone(matrix)
 
         def simulate() -> None:
-            fixes.extend(iter_matrix_fixes(matrix.simulate()))
+            fixes.extend(simulate_and_fix(matrix))
 
         try:
             self.runner.executor.map(operator.call, [advise, simulate])
@@ -233,15 +233,17 @@ class Summarizer:
 
     def _make_room_for_lost_zone(self, matrix: FailureMatrix) -> None:
         # A swarm that is spread over racks or zones is meant to have room without one of them.
-        is_tight = any(
-            x.case.description.kind == "zone" and "utilization" in x.prediction.screening.doubts
+        growth = [
+            x.prediction.screening.utilization / x.screener.peak_before
             for x in matrix.series
-        )
+            if x.case.description.kind == "zone" and "utilization" in x.prediction.screening.doubts
+        ]
         is_tried = self.summary.load_status != "ok" or self.runner.effort.level == "full"
-        for limit in self._limits[-1:] if is_tight and not is_tried else ():
+        for limit in self._limits[-1:] if growth and not is_tried else ():
             length = limit.found.limiting_peak.length
             is_slow = length and length.is_very_expensive(limit.found.sustained)
-            if not (is_slow or self.summary.recommendations):
+            has_room = (limit.found.factor.low or 0) >= max(growth)
+            if not (has_room or is_slow or self.summary.recommendations):
                 self._raise_max_load(limit)
 
     @property

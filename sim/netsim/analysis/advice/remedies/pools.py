@@ -9,7 +9,7 @@ from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
 from netsim.analysis.advice.bottlenecks.connections import MAX_POOL_SIZE
-from netsim.analysis.advice.catalog import get_proposed
+from netsim.analysis.advice.catalog import get_proposed, get_proposed_max_age_ps
 from netsim.analysis.advice.change import ScenarioChange, join_changes, propose_settings
 from netsim.analysis.advice.diagnosis import Diagnosis
 from netsim.core.grouping import group_by_key
@@ -130,8 +130,9 @@ def _keep_connections(
         values["requests"] = get_proposed("requests_per_connection") if old.pool else None
     if old.max_idle is not None and old.max_idle < old.size:
         values["max_idle"] = min(old.size, max(size, 4 * old.max_idle))
-    for key, least_s in ("idle", get_proposed("idle_s")), ("max_age", get_proposed("max_age_s")):
-        if (getattr(old, key) or math.inf) < least_s * PS_PER_S:
+    shortest_ps = {"idle": get_proposed("idle_s") * PS_PER_S, "max_age": get_proposed_max_age_ps()}
+    for key, least_ps in shortest_ps.items():
+        if (getattr(old, key) or math.inf) < least_ps:
             values[key] = f"{get_proposed('idle_s')}s"
     settings = [f"{key}: {value}" for key, value in values.items() if value]
     step = message("change.keep_alive", workload=path[1], settings=settings)

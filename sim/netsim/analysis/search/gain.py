@@ -1,0 +1,50 @@
+"""Measures the max load of a changed scenario, to compare it with a known one."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.search.capacity import MIN_FRACTION_OF_GUESS, LoadSearch, MaxLoad
+from netsim.analysis.search.root_cause import (
+    BOTTLENECK_TEST_OVERLOAD_FACTOR,
+    MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR,
+)
+
+
+def choose_higher_load(before: MaxLoad) -> float:
+    """Return the load that a change should reach. One that was already simulated is preferred."""
+    if (capacity := before.sustained) < 1:
+        return 1.0
+    if before.is_coarse:  # A smaller gain would be lost in the difference between two runs.
+        return MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
+    target = BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
+    return max((x for x in before.list_failing_loads() if capacity < x <= target), default=target)
+
+
+def find_higher_max_load(
+    runner: Runner,
+    before: MaxLoad,
+    peaks: Sequence[Experiment],
+    min_gain: float,
+    known: Sequence[Evidence] = (),
+) -> MaxLoad | None:
+    """Return the max load after a change, or None unless it is `min_gain` times that before.
+
+    `peaks` are those of `before` with the change, and `known` is as for `LoadSearch.run`. A large
+    swarm gets single runs, which start with the one that has tested the change.
+    """
+    effort, needed = runner.effort, min_gain * before.sustained
+    tolerance = effort.coarse_change_tolerance if before.is_coarse else effort.change_tolerance
+    rule = effort.load.at_most(effort.change.runs)
+    search = LoadSearch(runner, peaks, rule, tolerance, may_be_coarse=True)
+    if before.is_coarse:
+        # Within the old interval, one run can pass by luck.
+        needed = max(needed, before.factor.high or 0)
+        start = max(needed, choose_higher_load(before))
+        after = search.locate(start, needed or MIN_FRACTION_OF_GUESS)
+    else:
+        after = search.run(known)
+    return after if after.sustained > needed else None
