@@ -8,6 +8,7 @@ from netsim.analysis.check import check
 from netsim.analysis.loading import loads
 from netsim.report.html.network_layers import sum_latency_by_network_layer
 from netsim.report.presentation import build_run_view
+from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.text.check import render_check
 from tests.report.text.sample_results import (
     estimate,
@@ -74,3 +75,18 @@ def test_check_warns_once_for_all_racks(count: int, *, verbose: bool) -> None:
     text = render_check(check(loads(RACKS)), "racks.yaml", verbose=verbose)
 
     assert text.count("[oversubscription]") == count
+
+
+@pytest.mark.parametrize(("failed", "is_named"), [(400, False), (41_000, True)])
+def test_damaged_swarm_hides_no_event_with_far_more_failures(
+    failed: int, *, is_named: bool
+) -> None:
+    rows = [
+        make_matrix_row("manager-1", 5, 160, outcome="not_recovered"),
+        make_matrix_row("worker-7", 30, failed),
+    ]
+
+    text = describe_worst_case(make_result({"failure_matrix": rows}))
+
+    assert "manager-1" in text
+    assert ("worker-7" in text) == is_named

@@ -170,11 +170,13 @@ def _find_saturated_hardware(
     """
     outcome = search.evidence.get(search.bracket.failing_bound or 0)
     candidates = trial.bottleneck_candidates if (trial := get_trial(outcome)) else ()
+    # The check takes the busiest resource of each run, so their mean can be just below its limit.
+    is_full = outcome is not None and (outcome.capacity_margin or 0) < 0
     parts = [
         later
         for each in takewhile(lambda each: each.is_hardware_resource, rivals)
         if (later := each.find_candidate_for_same_resource(candidates))
-        and later.utilization >= SATURATED_UTILIZATION
+        and (later.utilization >= SATURATED_UTILIZATION or (is_full and later is candidates[0]))
     ]
     # Background threads and bulk transfers fill hardware without limiting the requests.
     if not (parts and outcome and any(map(_is_unmet_capacity, outcome.checks))):
