@@ -211,3 +211,24 @@ load: {{users: {{from: outside, to: 'edge:80', rate: {rps}/s}}}}
     result = netsim.run(load_scenario_text(text, tmp_path), advice="none", failure_matrix=False)
 
     assert all(each.status == "pass" for each in result.thresholds) == has_capacity
+
+
+def test_proxies_that_get_requests_in_turn_choose_different_backends(tmp_path: Path) -> None:
+    """In step, three requests in a row would go to one task, and wait for 0, 25 and 50 ms."""
+    text = """netsim: 1
+duration: 2s
+warmup: 1s
+runs: 3
+nodes: {n: {role: manager, count: 3, cores: 8}}
+networks: {app: {}}
+outside: {rtt: 1ms}
+services:
+  front:
+    {mode: global, networks: [app], ports: [{published: 80, target: 80, mode: host}],
+     calls: [{to: tasks.web, discovery: once}]}
+  web: {networks: [app], replicas: 100, work: {io_wait: {constant: 30ms}, workers: 1}}
+load: {users: {from: outside, to: 'front:80', rate: {constant: 200/s}, connection: new}}
+"""
+    result = netsim.run(load_scenario_text(text, tmp_path), advice="none")
+
+    assert result.workload_metrics["users"].latency_s["p50"].value < 0.04

@@ -52,7 +52,7 @@ from netsim.simulation.dataplane.handlers.past_connections import (
 from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.server import SimulatedServer
-from netsim.simulation.dataplane.tables import ClientRow
+from netsim.simulation.dataplane.tables import DNS_MODE_API_DISCOVERY, ClientRow
 
 #: The time since the last update. Connections that last longer date from it.
 UPTIME_S = 86_400
@@ -66,6 +66,8 @@ MIN_RECORDS, MIN_RECORDS_PER_HOST = 2048, 32
 BATCH_SIZE = 1 << 14
 #: Past connections are numbered from here, so that their random draws differ from those of the run.
 FIRST_PAST_NUMBER = 1 << 40
+#: Far more than a proxy has backends, so that each is about equally likely to be its next.
+MAX_PAST_TURNS = 1 << 20
 #: The IPVS schedulers whose choice does not depend on which closed connections are still tracked.
 MEMORYLESS_SCHEDULERS = (*ROUND_ROBINS, "sh", "dh", "mh", "fo", "ovf", "sed", "nq")
 
@@ -118,6 +120,9 @@ def install_steady_state(memory: DataPlaneMemory) -> list[Message]:
     past.open_pools(renewing, past.start_ps - 1)
     clients = memory.view_table("clients", ClientRow)
     clients["socket"]["opened_connection_count"] = clients["pool"]["connection_pool_size"]
+    # Each proxy has served another number of requests, so their round robins are not in step.
+    is_proxy = clients["resolver"]["dns_mode"] == DNS_MODE_API_DISCOVERY
+    clients["proxy"]["turn"][is_proxy] = past.rng.integers(MAX_PAST_TURNS, size=is_proxy.sum())
     is_short = share < 1 and scenario.warmup_ps < past.hold_ps
     return [message("run_warning.tables_partly_filled", share=round(share, 2))] if is_short else []
 
