@@ -118,6 +118,14 @@ def test_bound_is_exact_for_one_bottleneck(keys: dict[str, str], resource: str, 
     assert demand.resources[0].utilization == pytest.approx(1 / demand.max_load_factor, rel=0.01)
 
 
+def test_proxy_that_cancels_requests_does_not_hide_the_bound_behind_it() -> None:
+    def compute(software: str) -> float:
+        keys = {"web": f"{software}calls: [{{to: db}}]", "load": "rate: 10/s, timeout: 2s"}
+        return compute_demand(build_model(load(keys))).max_load_factor
+
+    assert compute("software: traefik, ") == pytest.approx(compute(""))
+
+
 @pytest.mark.parametrize(
     "keys",
     [

@@ -23,6 +23,7 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.fan_out import compute_rps_by_handler
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.distributions import ZERO_DURATION
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -142,8 +143,10 @@ def _remove_avoidable_work(scenario: Scenario) -> Scenario:
                 return call.model_copy(update={"publish": None})
         return call
 
-    def reduce_endpoint(_: str, spec: EndpointSpec) -> EndpointSpec:
-        if not (has_timeouts and spec.work.cancel_on_disconnect):
+    def reduce_endpoint(name: str, spec: EndpointSpec) -> EndpointSpec:
+        may_cancel = has_timeouts and spec.work.cancel_on_disconnect
+        # A proxy has passed a request on before its client can leave.
+        if not may_cancel or identify_endpoint(scenario, name).role == "proxy":
             return transform_calls(spec, reduce_call)
         cpu = ZERO_DURATION if getattr(spec, "routes", None) else spec.work.cpu
         work = spec.work.model_copy(update={"cpu": cpu, "io_wait": ZERO_DURATION})
