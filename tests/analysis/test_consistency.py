@@ -68,7 +68,7 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("claims", "seeds"),
     [
-        (DEFAULT_CLAIMS, [10, 12, 18, 19]),
+        (DEFAULT_CLAIMS, [10, 12, 18, 19, 210013]),
         (["queues"], [18]),
         (["failure-matrix"], [10]),
         (["load-interval", "answers"], [6]),

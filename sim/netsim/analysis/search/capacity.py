@@ -55,6 +55,7 @@ from netsim.results.measured_load import (
     MEASURED_RATE_TOLERANCE_FACTOR,
     compute_peak_to_measured_rate_ratios,
 )
+from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.scenario.clients import iter_approximated_policies
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.peaks import get_peak_rates
@@ -422,10 +423,12 @@ class LoadSearch:
         )
         scaled = [first.workload] if first.workload else first.list_workloads()
         unmet = {each.metric for each in self._evidence[1.0].missed}
+        # Sessions that end with an overloaded task say nothing about a lower load.
+        has_killed_tasks = list_unhealthy_services(self._evidence[1.0].records)
         floors = [
             min(1.0, MIN_SESSIONS / (load.sessions or 1))
             for name, load in first.system.sessions.items()
-            if f"sessions.{name}.connected" in unmet
+            if f"sessions.{name}.connected" in unmet and not has_killed_tasks
         ]
         return SearchSpace(
             max([min(1.0, guess) * MIN_FRACTION_OF_GUESS, *floors]),

@@ -169,7 +169,7 @@ def _find_saturated_hardware(
     busiest rival is not such hardware.
     """
     outcome = search.evidence.get(search.bracket.failing_bound or 0)
-    candidates = trial.bottleneck_candidates if (trial := get_trial(outcome)) else ()
+    candidates = trial.bottleneck_candidates if (trial := get_trial(outcome)) else []
     # The check takes the busiest resource of each run, so their mean can be just below its limit.
     is_full = outcome is not None and (outcome.capacity_margin or 0) < 0
     parts = [
