@@ -8,6 +8,7 @@ from netsim.analysis.check import check
 from netsim.analysis.loading import loads
 from netsim.report.html.network_layers import sum_latency_by_network_layer
 from netsim.report.presentation import build_run_view
+from netsim.report.presentation.causes import has_negligible_errors
 from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.text.check import render_check
 from tests.report.text.sample_results import (
@@ -90,3 +91,31 @@ def test_damaged_swarm_hides_no_event_with_far_more_failures(
 
     assert "manager-1" in text
     assert ("worker-7" in text) == is_named
+
+
+def test_crowded_node_is_named_after_the_service_that_it_takes_down() -> None:
+    services = ["accounts", "billing", "catalog", "rabbit", "search"]
+    screening = {"requests_at_risk": 1, "at_risk_for_s": 1, "utilization": 0.1}
+    screening |= {"busiest_resource": None, "doubts": []}
+    row = make_matrix_row(
+        "worker-1", 18, 5100, services=services, screening=screening | {"services_down": ["rabbit"]}
+    )
+
+    (shown,) = build_run_view(make_result({"failure_matrix": [row]})).matrix.rows
+
+    assert "rabbit" in shown.label
+
+
+@pytest.mark.parametrize(
+    ("rate", "status", "is_negligible"),
+    [(4e-6, "pass", True), (4e-6, "fail", False), (1e-3, "pass", False)],
+)
+def test_rare_errors_matter_only_to_a_threshold(
+    rate: float, status: str, *, is_negligible: bool
+) -> None:
+    result = make_result(thresholds=[make_threshold("users.failed < 1", status, 1)])
+    users = result.workload_metrics["users"].model_copy(update={"error_rate": estimate(rate)})
+
+    result = result.model_copy(update={"workload_metrics": {"users": users}})
+
+    assert has_negligible_errors(result) == is_negligible

@@ -12,11 +12,12 @@ from netsim.analysis.advice.bottlenecks.imbalance import (
     find_node_hot_spot,
     measure_excessive_task_share,
 )
-from netsim.core.criteria import BUSY_UTILIZATION
+from netsim.core.criteria import BUSY_UTILIZATION, MIN_THROTTLED_FRACTION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.network.limits.alignment import ROUND_ROBINS
 from netsim.results.metrics.node_groups import explain_busiest_nodes
+from netsim.results.metrics.resources import RESOURCE_KIND_NODE_CPU
 from netsim.results.schema.summary import Slowdown
 from netsim.scenario.open_load import list_awaited_endpoints
 
@@ -42,11 +43,11 @@ def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
 
 
 def _explain_busy_nodes(trial: TrialMeasurements) -> Iterator[Slowdown]:
-    """Yield the zones and groups that stand out, unless a link or a hot spot matters more."""
+    """Yield the zones and groups that stand out, unless another limit matters more."""
     busiest = trial.metrics.bottleneck.resource
-    is_link = busiest and trial.metrics.resources.get_kind(busiest) in ("switch", "nic_tx")
+    is_cpu = busiest and trial.metrics.resources.get_kind(busiest) == RESOURCE_KIND_NODE_CPU
     for each in explain_busiest_nodes(trial.model, trial.metrics.nodes):
-        if each.zone or not (is_link or find_node_hot_spot(trial, each.where)):
+        if each.zone or (is_cpu and not find_node_hot_spot(trial, each.where)):
             yield each
 
 
@@ -79,7 +80,10 @@ def _find_longest_wait(trial: TrialMeasurements, workload: str) -> str | None:
 
 def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:
     has_syn_note = any(_explain_syn_retransmissions(trial))
+    endpoints = trial.records[0].endpoints.items()
+    throttled = {name for name, x in endpoints if x.throttled_fraction >= MIN_THROTTLED_FRACTION}
     for each in list_largest_delays(trial):
+        awaited = list_awaited_endpoints(trial.scenario, each.workload)
         if has_syn_note and each.component == "syn.retry":
             continue
         yield Slowdown.at(
@@ -90,6 +94,7 @@ def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:
                 statistic=each.statistic,
                 component=each.component,
                 service=_find_longest_wait(trial, each.workload),
+                is_throttled=not throttled.isdisjoint(awaited),
                 share=each.time_s / each.total_s,
             ),
         )

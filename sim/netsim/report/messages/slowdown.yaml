@@ -40,7 +40,8 @@ largest_delay: >-
   Of the {{ statistic }} latency of {{ workload }}, {{ share | percent(2) }} is
   {{ {"wire": "propagation between nodes or sites", "outside": "round trips outside the swarm",
   "app.work": "CPU time of the services", "app.wait": "waiting for I/O or external services",
-  "queue:tcp_window": "waiting for the TCP window, as in slow start", "queue:cpu": "waiting for a CPU",
+  "queue:tcp_window": "waiting for the TCP window, as in slow start",
+  "queue:cpu": "waiting for a CPU" ~ (" or throttled by a CPU limit" if is_throttled else ""),
   "queue:outside_window": "waiting for the TCP window outside the swarm, as in slow start",
   "queue:workers": "waiting for a worker, mostly at " ~ service, "queue:threads": "waiting for a thread",
   "queue:switch": "waiting at a switch port", "queue:nic_tx": "waiting for a NIC",

@@ -20,7 +20,7 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
-from netsim.report.presentation.causes import describe_failures_without_event
+from netsim.report.presentation.causes import describe_failures_without_event, has_negligible_errors
 from netsim.report.presentation.guesses import describe_fact
 from netsim.report.presentation.phrases import (
     format_max_load,
@@ -86,7 +86,7 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     if factor is None:
         return KeyFigure("Max load", value, "the search ended without reaching the limit")
     if factor == 0:
-        return KeyFigure("Max load", value, "even the lowest load fails")
+        return KeyFigure("Max load", value, "even the lowest load does not pass")
     headroom = _describe_headroom(result, summary.capacity, summary.load_rps)
     uncertainty = ""
     if spread is not None and spread.low != spread.high:
@@ -258,7 +258,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         shown = (render(each.reason) for each in result.thresholds if each.reason)
         yield Detail(sentence) if any(render(reason) in each for each in shown) else sentence
     if failures := describe_failures_without_event(result):
-        yield failures
+        yield Detail(failures) if has_negligible_errors(result) else failures
     if capacity is not None:
         if capacity.cause and capacity.cause.message.code == "bottleneck.together":
             yield "The bottlenecks appear at about the same load, so you need to fix each of them."

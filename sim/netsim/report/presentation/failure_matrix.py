@@ -411,6 +411,8 @@ def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) 
         return f"{node} {verb}"
     named = f"{node} ({', '.join(row.services)})"
     counted = f"{node} ({format_count(len(row.services), 'service')})"
+    if row.screening and (down := row.screening.services_down) and row.services[1:]:
+        counted = f"{node} ({down[0]} and {len(row.services) - 1} more)"
     return f"{named if len(named) <= max(MAX_NODE_LABEL_LENGTH, len(counted)) else counted} {verb}"
 
 

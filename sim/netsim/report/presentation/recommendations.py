@@ -17,6 +17,7 @@ from netsim.core.portability import quote_arguments
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
+from netsim.report.presentation.causes import MAX_NEGLIGIBLE_ERROR_RATE
 from netsim.report.presentation.events import format_recovery_outcome, refer_to_event
 from netsim.report.presentation.failure_matrix import (
     describe_outcome,
@@ -161,7 +162,8 @@ def _iter_recommendation_effects(
     condition = _format_condition(result, recommendation)
     yield from _iter_threshold_effects(before, after, condition * (before.failed_requests is None))
     shown = {each.kind for each in before.thresholds}
-    if before.failed_requests is None and "errors" not in shown:
+    has_errors = max(before.error_rate or 0, after.error_rate or 0) >= MAX_NEGLIGIBLE_ERROR_RATE
+    if before.failed_requests is None and has_errors and "errors" not in shown:
         yield RecommendationEffect(
             "Error rate",
             format_percent(before.error_rate),

@@ -197,7 +197,8 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         verb = "may exceed" if may_suffice and result.status != "fail" else "exceeds"
         yield " ".join([f"The current load {verb} the capacity of the swarm.", *backlogs[:1]])
     if summary.load_status == "failing":
-        yield "The swarm misses its thresholds at the current load."
+        is_always = summary.capacity and summary.capacity.factor.value == 0
+        yield f"The swarm misses its thresholds at {'any' if is_always else 'the current'} load."
     for event in result.failovers:
         if event.outcome == "degraded" and event.rolled_back:
             yield to_sentence(f"{refer_to_event(result, event)} was rolled back")

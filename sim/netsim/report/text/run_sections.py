@@ -19,6 +19,7 @@ from netsim.core.formatting import (
 from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import list_bottleneck_names
+from netsim.report.presentation.causes import has_negligible_errors
 from netsim.report.presentation.events import format_event, name_all_events
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.limits import describe_next_limit
@@ -80,7 +81,12 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     workloads = list(_iter_workload_tables(result))
     main = result.workload_metrics.get(result.summary.workload or "")
     is_single = len(result.workload_metrics) == 1
-    if main and is_single and _can_omit_workload_table(main) and not (has_events or verbose):
+    if (
+        main
+        and is_single
+        and _can_omit_workload_table(result, main)
+        and not (has_events or verbose)
+    ):
         workloads = []  # The line with the current load says it all.
     assumptions = [row for row in view.assumptions if verbose or row.is_prominent]
     service_tables = list(list_service_tables(result))
@@ -170,12 +176,13 @@ def _format_assumed_value(row: AssumptionRow, *, verbose: bool) -> str:
     return f"{row.assumed} (could be {row.plausible})" if verbose and row.plausible else row.assumed
 
 
-def _can_omit_workload_table(workload: WorkloadMetrics) -> bool:
+def _can_omit_workload_table(result: ResultData, workload: WorkloadMetrics) -> bool:
     """Return whether a workload is simple enough to leave its table out of the report.
 
-    This is the case if no request failed, almost all finished, and it has at most one URL route.
+    This is the case if almost all requests succeeded, and it has at most one URL route.
     """
-    return not (workload.failed or _has_unfinished_requests(workload) or len(workload.routes) > 1)
+    has_errors = workload.failed and not has_negligible_errors(result)
+    return not (has_errors or _has_unfinished_requests(workload) or len(workload.routes) > 1)
 
 
 def _has_unfinished_requests(workload: WorkloadMetrics) -> bool:
