@@ -77,7 +77,13 @@ class Recorder:
         return value
 
     def _map(
-        self, original: Callable[..., Any], executor: object, function: Any, items: Iterable[Any]
+        self,
+        original: Callable[..., Any],
+        executor: object,
+        function: Any,
+        items: Iterable[Any],
+        *,
+        prefers_last: bool = False,
     ) -> Any:
         def follow(item: object) -> object:
             branches.append([])
@@ -91,7 +97,10 @@ class Recorder:
         self.book()
         branches: list[Branch] = []
         self._branch.get().append(branches)
-        return original(executor, follow, items)
+        values = original(executor, follow, items, prefers_last=prefers_last)
+        if prefers_last:
+            branches.reverse()
+        return values
 
     def _call(
         self, original: Callable[..., Any], executor: object, *args: Any, **options: Any

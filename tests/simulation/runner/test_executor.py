@@ -193,3 +193,19 @@ def is_group_alive(group: int) -> bool:
     except ProcessLookupError:
         return False
     return True
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("prefers_last", "last"), [(False, "second"), (True, "first")])
+def test_preferred_item_gets_the_free_workers(last: str, *, prefers_last: bool) -> None:
+    finished = []
+
+    def search(name: str) -> None:
+        executor.map(lambda _: executor.call(time.sleep, 0.05), range(8))
+        finished.append(name)
+
+    with Executor(2) as executor:
+        executor.map(lambda _: executor.call(time.sleep, 0), range(2))  # Starts both workers.
+        executor.map(search, ["first", "second"], prefers_last=prefers_last)
+
+    assert finished[-1] == last

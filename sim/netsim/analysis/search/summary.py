@@ -198,8 +198,10 @@ class Summarizer:
         def simulate() -> None:
             fixes.extend(simulate_and_fix(matrix))
 
+        # The longest chain of runs goes first: the cure of the verdict, or else that of a failure.
+        has_passed = all(each.status == "pass" for each in self.verdict)
         try:
-            self.runner.executor.map(operator.call, [advise, simulate])
+            self.runner.executor.map(operator.call, [advise, simulate], prefers_last=has_passed)
         finally:
             self.runner.join(runner)
             if is_valid := left_out == self.summary.failing_workloads:

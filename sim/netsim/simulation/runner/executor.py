@@ -31,7 +31,7 @@ POLL_INTERVAL_S = 0.1
 
 Item = TypeVar("Item")
 Value = TypeVar("Value")
-#: The index of the current item in each of the nested calls of `Executor.map`.
+#: The priority of the current item in each of the nested calls of `Executor.map`.
 _rank = ContextVar[tuple[int, ...]]("rank", default=())
 
 
@@ -82,10 +82,17 @@ class Executor:
         """Whether local workers are in use, and another call would keep none from its work."""
         return 0 < len(self._busy) + len(self._queued) < self.jobs
 
-    def map(self, function: Callable[[Item], Value], items: Iterable[Item]) -> list[Value]:
+    def map(
+        self,
+        function: Callable[[Item], Value],
+        items: Iterable[Item],
+        *,
+        prefers_last: bool = False,
+    ) -> list[Value]:
         """Call a function for each item as a coroutine, and return the results in order.
 
-        Calls can be nested. Earlier items get a free worker first. An exception ends the others.
+        Calls can be nested. Items start in order, and earlier ones get a free worker first, or
+        later ones with `prefers_last`. An exception ends the others.
         """
         waiting, results = deque(enumerate(items)), dict[int, Value]()
         if self.jobs == 1 or len(waiting) < 2:
@@ -95,7 +102,7 @@ class Executor:
             outer = _rank.get()
             while waiting:
                 index, item = waiting.popleft()
-                _rank.set((*outer, index))
+                _rank.set((*outer, -index if prefers_last else index))
                 results[index] = function(item)
             return ()
 
@@ -150,7 +157,7 @@ class Executor:
         raise WorkerDiedError
 
     def _wait_for_turn(self, stop: Callable[[], bool]) -> bool:
-        """Wait until a worker is free that no earlier item needs. Return False if stopped first."""
+        """Wait until a worker is free that no preferred item needs. Return False if stopped."""
         self._queued.append(rank := _rank.get())
         try:
             while len(self._busy) + sum(each < rank for each in self._queued) >= self.jobs:
