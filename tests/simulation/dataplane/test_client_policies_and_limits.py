@@ -61,7 +61,8 @@ def test_passive_health_check_skips_failed_backend(tmp_path: Path) -> None:
     # A third of the requests during the 2 s timeout, plus the one that was in service.
     assert len(first_wave_s) == pytest.approx(20 / 3 + 1, abs=1.1)
     assert first_wave_s.max() < 6.1
-    assert np.all(slow_starts_s[len(first_wave_s) :] > 10.8)
+    # The last of them fails after 2 s, and the backend is then skipped for 3 s.
+    assert np.all(slow_starts_s[len(first_wave_s) :] > first_wave_s.max() + 2 + 3 - 0.01)
 
 
 def test_retries_on_same_backend_fail_after_all_backoffs(tmp_path: Path) -> None:
