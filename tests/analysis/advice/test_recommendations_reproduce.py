@@ -68,9 +68,11 @@ def check_capacity_change(file: Path, recommendation: Recommendation, workload: 
     result = netsim.run(load(file, recommendation.set), advice="quick", failure_matrix=False)
     factor = result.summary.capacity.factor
 
-    if promised.factor.high is None:  # No load failed.
+    if promised.factor.value is None:  # No load failed.
         assert factor.value is None
         assert factor.low == pytest.approx(promised.factor.low, rel=0.1)
+    elif promised.factor.high is None:  # Single runs give no interval.
+        assert factor.value == pytest.approx(promised.factor.value, rel=0.1)
     else:
         assert promised.factor.low <= factor.value <= promised.factor.high
     if recommendation.runs:
