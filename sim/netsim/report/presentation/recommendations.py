@@ -157,6 +157,8 @@ def _iter_recommendation_effects(
     if before.rps is not None and after.rps is not None:
         digits = choose_max_load_significant_digits(result.summary)
         max_loads = [format_max_load(rps, digits) for rps in (before.rps, after.rps)]
+        if after.rps.value and after.rps.high is None:  # It is from single runs.
+            max_loads[1] = f"about {format_max_load(after.rps, 2)}"
         is_lower = _is_clearly_higher(before.rps.value, after.rps.value)
         yield RecommendationEffect("Max load", max_loads[0], max_loads[1], is_lower)
     condition = _format_condition(result, recommendation)
