@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from unittest import mock
+
 import pytest
 
+import netsim
 from netsim.analysis.check import check
 from netsim.analysis.loading import loads
 from netsim.report.html.network_layers import sum_latency_by_network_layer
-from netsim.report.presentation import build_run_view
+from netsim.report.presentation import build_run_view, capacity
 from netsim.report.presentation.causes import has_negligible_errors
 from netsim.report.presentation.failure_matrix import describe_worst_case
+from netsim.report.presentation.view import Detail
 from netsim.report.text.check import render_check
 from tests.report.text.sample_results import (
     estimate,
@@ -119,3 +123,26 @@ def test_rare_errors_matter_only_to_a_threshold(
     result = result.model_copy(update={"workload_metrics": {"users": users}})
 
     assert has_negligible_errors(result) == is_negligible
+
+
+@pytest.mark.slow
+def test_imbalance_of_the_bottleneck_is_traced_to_that_of_its_caller() -> None:
+    """Each node sends its one connection to the first task of web, which keeps four to store."""
+    text = """netsim: 1
+duration: 5s
+runs: 1
+nodes: {node: {count: 5, role: manager, cores: 8}}
+networks: {app: {}}
+services:
+  web:
+    {replicas: 10, networks: [app], ports: ["80:80"], calls: [{to: store, connection: {pool: 4}}]}
+  store: {replicas: 20, networks: [app], work: {cpu: 10ms, workers: 1}}
+load: {users: {from: outside, to: "web:80", rate: 100/s, connection: {pool: 5}}}
+"""
+    result = netsim.run(loads(text), advice="none")
+
+    with mock.patch.object(capacity, "find_main_service", return_value="store"):
+        shown = [x for x in capacity.list_slowdowns(result) if "web" in x]
+
+    assert {"web", "store"} <= {each.where for each in result.summary.slowdowns}
+    assert not any(isinstance(each, Detail) for each in shown)

@@ -191,9 +191,13 @@ def find_main_service(result: ResultData) -> str | None:
 def list_slowdowns(result: ResultData) -> Iterator[str]:
     """Yield a sentence for the first slowdowns of each kind, and one that names the others.
 
-    An imbalance is only a detail, unless its service has a part in the bottleneck.
+    An imbalance is only a detail, unless its service has a part in the bottleneck, or calls an
+    unbalanced one that has.
     """
     names = {*list_bottleneck_names(result.summary), find_main_service(result)}
+    # If few tasks of a caller have requests, so have few of their connections.
+    uneven = names & {x.where for x in result.summary.slowdowns if x.code == "slowdown.imbalance"}
+    names |= {x.name for x in result.setup.services if not uneven.isdisjoint(x.callees)}
     kinds = group_by_key(
         ((x.code, x.code == "slowdown.imbalance" and x.where not in names), x)
         for x in result.summary.slowdowns
