@@ -98,7 +98,7 @@ class TextSection(NamedTuple):
                 hidden += 1
         # Readers add the number to the rows that they see, so it must not include paragraphs.
         has_table = any(isinstance(each, TextTable) for each in kept)
-        # Nor can entries be counted beside a paragraph, which may stand for several more.
+        # Nor can entries be counted next to a paragraph, which may stand for several more.
         is_list = all(isinstance(each, ListEntry) for each in self.blocks)
         count = hidden_rows if has_table else hidden * is_list
         more = f"{count:,} more with -v" if count else "more with -v" * bool(hidden)
