@@ -73,7 +73,8 @@ def main() -> int:
     options = parser.parse_args()
     precompile_engine(everything=True)
     table = Table("Case", "CPU time (s)", "Estimate", "Ratio", "Memory (MiB)", "Estimate", "Ratio")
-    measurements, miss_count = {}, 0
+    measurements = {}
+    miss_count = 0
     cases = [case for case in list_cases() if case[0].startswith(options.only)]
     for name, source, runs in track(cases, "Measuring", console=Console(stderr=True)):
         scenario = load(source) if isinstance(source, Path) else loads(source)

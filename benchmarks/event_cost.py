@@ -43,7 +43,8 @@ def measure_event_ns(plane: DataPlane, *, prefetch: bool = True) -> float:
     """Simulate one round and return the CPU time per event."""
     run = plane.memory.run
     run.prefetch.until_ps = -NEVER if prefetch and run.units.prefetch else NEVER
-    start_events, start_s = run.handled_resource_event_count, time.process_time()
+    start_events = run.handled_resource_event_count
+    start_s = time.process_time()
     plane.advance(
         plane.now_ps + ROUND_CONTAINER_SECONDS * 10**12 // len(plane.topology.model.tasks)
     )

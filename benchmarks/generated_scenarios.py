@@ -18,7 +18,8 @@ def generate_two_tier(container_count: int, duration_s: float = 1, load_factor: 
     replicas = max(1, container_count // pair_count // 2)
     prefix_length = 32 - (container_count + 2 * pair_count + 2 * node_count).bit_length()
     rate_per_s = round(REQUEST_RATE_PER_CONTAINER * load_factor * 2 * replicas)
-    services, load = {}, {}
+    services = {}
+    load = {}
     for pair in range(pair_count):
         services[f"web{pair}"] = {
             "replicas": replicas,

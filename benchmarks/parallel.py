@@ -81,13 +81,15 @@ def _record(folder: str, *arguments: str) -> None:
     from netsim.__main__ import run_command
 
     del os.environ["NETSIM_NO_CACHE"]
-    sys.argv, recorder = ["netsim", "run", *arguments, "-o", folder], Recorder()
+    sys.argv = ["netsim", "run", *arguments, "-o", folder]
+    recorder = Recorder()
     recorder.install()
     # Another `NETSIM_CACHE_DIR` would also lack the compiled engine.
     with patch("netsim.simulation.runner.cache.get_cache_root", lambda: folder):
         run_command()
     recorder.book()
-    work, by_section = list(iter_work(recorder.root)), defaultdict[str, float](float)
+    work = list(iter_work(recorder.root))
+    by_section = defaultdict[str, float](float)
     for each in work:
         by_section[each.section] += each.cpu_s
     startup_s = max(recorder.startup_s.values(), default=0.0)

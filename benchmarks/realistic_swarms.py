@@ -67,18 +67,19 @@ def split(total, weights, minimum=0):
 
 def build_stack(rng, number, size, rps, auth):
     """Return the services of one stack, callers first."""
-    team, tiers = f"t{number:02}", (5, 4, 3)[(number - 1) % 3]
-    front, back = f"{team}-front", f"{team}-back"
+    team = f"t{number:02}"
+    tiers = (5, 4, 3)[(number - 1) % 3]
+    front = f"{team}-front"
+    back = f"{team}-back"
     gateway = Service(f"{team}-gateway", "edge", [front, "platform"], 1, rps, port=8000 + number)
     gateway.call(auth, 0.3)
-    services, callers = [gateway], [gateway]
+    services = [gateway]
+    callers = [gateway]
     for kind, count in zip(
         ("web", "api", "core"), split(size - 3, (1, 2, 2)[: tiers - 2], 1), strict=False
     ):
-        pool, networks = (
-            "compute" if kind == "api" else "app",
-            [front, back] if kind == "web" else [back],
-        )
+        pool = "compute" if kind == "api" else "app"
+        networks = [front, back] if kind == "web" else [back]
         tier = [
             Service(f"{team}-{kind}{i + 1}", pool, [*networks], 0.5 + 1.5 * rng.random())
             for i in range(count)
@@ -88,11 +89,10 @@ def build_stack(rng, number, size, rps, auth):
             weights = [1 / (k + 1) for k in range(len(targets))]
             for target, weight in zip(targets, weights, strict=False):
                 caller.call(target, weight / sum(weights), "2s" if kind == "web" else "1s")
-        services, callers = services + tier, tier
-    cache, db = (
-        Service(f"{team}-cache", "data", [back], 0.15),
-        Service(f"{team}-db", "data", [back], 2),
-    )
+        services = services + tier
+        callers = tier
+    cache = Service(f"{team}-cache", "data", [back], 0.15)
+    db = Service(f"{team}-db", "data", [back], 2)
     for caller in callers:
         caller.call(cache, 0.8, "500ms")
         caller.call(db, 0.2 + 0.4 * rng.random(), "500ms")
@@ -158,12 +158,11 @@ def describe_service(service, cpu_s):
 def generate(size, seed):
     """Return the scenario as a dictionary. `size` is a key of `SIZES`."""
     node_count, service_count, task_count, total_rps, stack_count = SIZES[size]
-    rng, nodes = random.Random(seed), build_nodes(node_count, seed)
+    rng = random.Random(seed)
+    nodes = build_nodes(node_count, seed)
     counts = {pool: nodes[pool]["count"] for pool in POOLS}
-    auth, ledger = (
-        Service("auth", "compute", ["platform"], 0.5),
-        Service("ledger", "data", ["platform"], 0),
-    )
+    auth = Service("auth", "compute", ["platform"], 0.5)
+    ledger = Service("ledger", "data", ["platform"], 0)
     rates = split(total_rps, [1 / (k + 1) for k in range(stack_count)])
     sizes = split(service_count - 2 - len(GLOBAL_SERVICES), [rate**0.5 for rate in rates], 6)
     stacks = [build_stack(rng, k + 1, sizes[k], rates[k], auth) for k in range(stack_count)]
@@ -184,7 +183,8 @@ def generate(size, seed):
             each.replicas = replicas
             cpu_s[each.name] = each.cost * counts[pool] * cores * utilization / sum(demands)
 
-    specs, addresses = {}, Counter()
+    specs = {}
+    addresses = Counter()
     for each in [*services, ledger]:
         addresses.update(
             dict.fromkeys([*each.networks, *["mesh"] * bool(each.port)], each.replicas)

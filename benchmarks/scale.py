@@ -26,7 +26,8 @@ from benchmarks.realistic_swarms import generate_yaml
 from tools.examples import EXAMPLE_FILES
 from tools.tables import ROOT, format_table, write_table
 
-RESULTS_FILE, BASELINE_FILE = ROOT / "benchmarks/results.json", ROOT / "out/baseline.json"
+RESULTS_FILE = ROOT / "benchmarks/results.json"
+BASELINE_FILE = ROOT / "out/baseline.json"
 GENERATED = ("small", "medium", "large")
 CASES = (
     "quickstart",
@@ -105,7 +106,8 @@ def time_command(arguments: list[str], folder: Path, settings: Settings) -> Figu
 def read_answer(file: Path) -> Figures:
     """Return the size of the swarm, the verdict and the max load in a result file."""
     result = json.loads(file.read_bytes())
-    summary, setup = result["summary"], result["setup"]
+    summary = result["summary"]
+    setup = result["setup"]
     return {
         "nodes": sum(group["count"] for group in setup["nodes"]),
         "tasks": sum(service["tasks"] for service in setup["services"]),
@@ -183,7 +185,8 @@ def main() -> int:
     parser.add_argument("--baseline", type=Path, metavar="CHECKOUT")
     parser.add_argument("--max-cpu-s", type=int, default=1800, help="stop a command at this time")
     parser.add_argument("--points", type=int, default=20, help="size of the sweep")
-    args, exit_code = parser.parse_args(), 0
+    args = parser.parse_args()
+    exit_code = 0
     if unknown := [case for case in args.cases if case not in CASES]:
         parser.error(f"unknown case {unknown[0]}; choose from {', '.join(CASES)}")
     if args.baseline and not (args.baseline / "sim/netsim").is_dir():

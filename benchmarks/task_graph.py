@@ -40,7 +40,8 @@ class Recorder:
         self.root: Branch = []
         self.startup_s: dict[int, float] = {}
         self._branch = ContextVar("branch", default=self.root)
-        self._section, self._since_s = ContextVar("section", default="other"), 0.0
+        self._section = ContextVar("section", default="other")
+        self._since_s = 0.0
 
     def install(self) -> None:
         """Wrap the executor, and the methods at which a section begins."""
@@ -129,7 +130,8 @@ def iter_work(branch: Branch) -> Iterator[Work]:
 
 def compute_elapsed_s(root: Branch, workers: int, startup_s: float) -> float:
     """Return the time of the recorded work, if a worker needs `startup_s` before its first task."""
-    env, idle = simpy.Environment(), 0
+    env = simpy.Environment()
+    idle = 0
     places = {"main": simpy.PriorityResource(env), "worker": simpy.PriorityResource(env, workers)}
 
     def follow(branch: Branch, rank: Any = ()) -> Generator[simpy.Event, None, None]:
@@ -141,7 +143,8 @@ def compute_elapsed_s(root: Branch, workers: int, startup_s: float) -> float:
             with places[step.place].request(rank) as turn:
                 yield turn
                 is_task = step.place == "worker"
-                is_new, idle = is_task and not idle, max(0, idle - is_task)
+                is_new = is_task and not idle
+                idle = max(0, idle - is_task)
                 yield env.timeout(step.cpu_s + is_new * startup_s)
                 idle += is_task
 

@@ -60,7 +60,8 @@ def run_cases(tree: Path, patterns: Sequence[str]) -> Iterator[tuple[str, RunSum
 
 def compare_trees(old: Path, new: Path, patterns: Sequence[str]) -> list[str]:
     """Print how each case compares between two source trees, and return those that differ."""
-    changed, count = [], 0
+    changed = []
+    count = 0
     with (
         closing(run_cases(old, patterns)) as old_runs,
         closing(run_cases(new, patterns)) as new_runs,

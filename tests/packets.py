@@ -66,7 +66,8 @@ class PacketHarness:
 
     def send(self, at_ps: int, size_bytes: int, flow_hash: int = 0, path_index: int = 0) -> None:
         """Schedule a packet's arrival at the first hop of a path."""
-        run, route = self.memory.run, self.route_ids[path_index]
+        run = self.memory.run
+        route = self.route_ids[path_index]
         self.sent += 1
         skb_id = SKB_HANDLERS.create_skb(
             run,

@@ -420,7 +420,8 @@ def _render_constants(title: str, file: str) -> str:
 
 
 def _render_networks() -> str:
-    internal_rows, egress_rows = [], []
+    internal_rows = []
+    egress_rows = []
     for title, example in EXAMPLE_NETWORKS.items():
         if isinstance(example, str):
             network = PREDEFINED_NETWORKS[example]

@@ -375,7 +375,8 @@ def _describe_type(schema: Schema) -> str:
 
 def _format_default(schema: Schema) -> str:
     """Format a default in scenario notation, or as a dash if it is empty or has its own table."""
-    value, units = schema.get("default"), _UNITS_BY_TYPE.get(_describe_type(schema))
+    value = schema.get("default")
+    units = _UNITS_BY_TYPE.get(_describe_type(schema))
     if isinstance(value, dict) and "kind" in value:
         value, units = value["mean"], _UNITS_BY_TYPE["size" if value["is_size"] else "duration"]
     if isinstance(value, dict) and "pool" in value:

@@ -62,7 +62,8 @@ def render_page() -> str:
     """Return the page as Markdown."""
     lines = [INTRO]
     for name in list_presets():
-        file, facts = load_program_files()[name], merge_program_files("app", name)
+        file = load_program_files()[name]
+        facts = merge_program_files("app", name)
         version = f" Measured on {file['measured_on']}." if "measured_on" in file else ""
         single = " It must have only one replica." if facts.get("singleton") else ""
         lines.append(f"\n## {name}\n\nModels {file['description']}.{version}{single}\n")

@@ -87,7 +87,8 @@ class ProgramGenerator:
         """Return an expression whose value is an integer or a bool."""
         random = self.random
         if depth <= 0:
-            constant, element = str(random.randint(-9, 9)), f"m[{random.randint(-4, 3)}]"
+            constant = str(random.randint(-9, 9))
+            element = f"m[{random.randint(-4, 3)}]"
             return random.choice([*VARIABLES, *VARIABLES, constant, element, "True"])
         operands = {name: self.expression(depth - random.randint(1, 2)) for name in "xyz"}
         return f"({random.choice(self.templates).format(**operands)})"
@@ -99,8 +100,11 @@ class ProgramGenerator:
 
     def statement(self, depth: int, *, in_loop: bool) -> Iterator[str]:
         """Yield the lines of one statement, nested at most `depth` levels deep."""
-        choice, x, y = self.random.choice, self.expression(2), self.expression(1)
-        name, kind = choice(VARIABLES), self.random.randrange(10 if depth else 5)
+        choice = self.random.choice
+        x = self.expression(2)
+        y = self.expression(1)
+        name = choice(VARIABLES)
+        kind = self.random.randrange(10 if depth else 5)
         if kind < 2:
             yield f"{name} = {x} % 1009 - 500"
         elif kind == 2:
@@ -128,7 +132,8 @@ def _is_safe(number: int) -> bool:
 def generate_program(seed: int, number: int) -> str:
     """Return the source of the function `f<number>`."""
     generator = ProgramGenerator(Random(f"{seed} {number}"), is_safe=_is_safe(number))
-    header, result = f"def f{number}(m, a, b, c, d):", "    return a + b * 3 + c * 5 + d * 7"
+    header = f"def f{number}(m, a, b, c, d):"
+    result = "    return a + b * 3 + c * 5 + d * 7"
     return "\n".join([header, *generator.block(2, in_loop=False), result])
 
 
@@ -148,7 +153,8 @@ def _load_programs(seed: int, numbers: range, file: Path) -> Any:
 
 def _compare_builds(plain: Any, fast: Any, number: int, random: Random) -> str:
     """Run a program on random inputs, and return `agree`, `stopped` or `differ`."""
-    outcome, checked = "agree", partial(BoundsCheckingRunner().call, BoundsCheckedMemory({}), plain)
+    outcome = "agree"
+    checked = partial(BoundsCheckingRunner().call, BoundsCheckedMemory({}), plain)
     for _ in range(INPUTS_PER_PROGRAM):
         cells = [random.randint(-50, 50) for _ in range(4)]
         args = [random.randint(-20, 20) for _ in VARIABLES]

@@ -79,7 +79,8 @@ def find_drift(
     """
     drift = {}
     for key in sorted({*baseline, *figures}):
-        old, new = baseline.get(key, 0), figures.get(key, 0)
+        old = baseline.get(key, 0)
+        new = figures.get(key, 0)
         tolerance = RELATIVE_TOLERANCE * abs(old)
         if old and new and key.startswith(("requests.", "drops.")):
             tolerance = max(tolerance, COUNT_TOLERANCE)

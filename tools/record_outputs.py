@@ -31,7 +31,8 @@ def _find_similar_line(line: str, lines: list[str], start: int) -> int:
 
 def update_excerpts(quoted: str, output: str) -> str:
     """Replace each excerpt with the output between the lines most like its first and last line."""
-    lines, excerpts = output.splitlines(keepends=True), []
+    lines = output.splitlines(keepends=True)
+    excerpts = []
     for excerpt in quoted.split("...\n"):
         if excerpt.rstrip() not in output:
             old = excerpt.strip().splitlines()

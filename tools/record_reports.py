@@ -113,7 +113,8 @@ def link_plotly_from_cdn(html: str) -> str:
 
 def update_readme(output: str, cpu_s: float) -> None:
     """Replace the README's sample output, its CPU time, and the output of its Python example."""
-    file, blocks = ROOT / "README.md", read_code_blocks(README_PAGE)
+    file = ROOT / "README.md"
+    blocks = read_code_blocks(README_PAGE)
     sample, printed = (block.text for block in blocks if block.language == "text")
     (script,) = (block for block in blocks if block.language == "python")
     text = file.read_text(encoding="utf-8").replace(sample, shorten_output(output))

@@ -32,5 +32,6 @@ def read_table(name: str) -> str:
 def write_table(name: str, table: str) -> None:
     """Replace the table after `<!-- NAME -->` on each page. Raises LookupError without one."""
     for page, match in _find_tables(name).items():
-        before, after = match.string[: match.start()], match.string[match.end() :]
+        before = match.string[: match.start()]
+        after = match.string[match.end() :]
         page.write_text(f"{before}{table}\n{after}", encoding="utf-8")

@@ -65,7 +65,8 @@ class Lab:
         for router, script in zip(routers, router_scripts, strict=True):
             router.enter("echo 1 > /proc/sys/net/ipv4/ip_forward\n" + script)
         client.enter("sleep 2")
-        self.events, self.start_s = sched.scheduler(), time.monotonic() + 1
+        self.events = sched.scheduler()
+        self.start_s = time.monotonic() + 1
 
     def connect_at(
         self, at_s: float, to: tuple[str, int], counts: Counter, hold_s: Callable[[str], float]

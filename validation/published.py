@@ -104,17 +104,21 @@ def simulate_setup(name: str, settings: dict[str, Any]) -> dict[str, Prediction]
     scenario = loads(
         yaml.safe_dump({"netsim": 1, "name": name, "start": "cold", **settings}, sort_keys=False)
     )
-    result, model = netsim.run(scenario, advice="none"), build_model(scenario)
+    result = netsim.run(scenario, advice="none")
+    model = build_model(scenario)
     (workload,) = result.workload_metrics.values()
-    faster, slower = [], []
+    faster = []
+    slower = []
     for factor in COST_FACTORS:
         spread = load_network_stack_uncertainty()._replace(faster=factor, slower=factor)
         (ranged,) = add_latency_and_throughput_ranges(
             model, result.workload_metrics, result.resource_metrics, spread
         ).values()
-        goodput, latency = ranged.goodput_range_bps, ranged.latency_range_s.get("p50")
+        goodput = ranged.goodput_range_bps
+        latency = ranged.latency_range_s.get("p50")
         assert goodput is not None
-        goodput_bps, p50_s = workload.goodput_bps.value or 1, workload.latency_s["p50"].value or 1
+        goodput_bps = workload.goodput_bps.value or 1
+        p50_s = workload.latency_s["p50"].value or 1
         faster.append((goodput.high / goodput_bps, latency.low / p50_s if latency else 1))
         slower.append((goodput.low / goodput_bps, latency.high / p50_s if latency else 1))
     return {

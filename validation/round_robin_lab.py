@@ -20,7 +20,8 @@ from collections import deque
 from pathlib import Path
 
 NODES, TASKS, POOL = 16, 32, 32
-CONNECTIONS, SAMPLE_INTERVAL = 12_000, 25 * NODES
+CONNECTIONS = 12_000
+SAMPLE_INTERVAL = 25 * NODES
 #: `shared` takes the nodes in turn, also for a second port. `one-address` reuses its source ports.
 CASES = ("round-robin", "random", "shared", "one-address")
 VIP, CLONE_NEWNET = "10.0.0.1", 0x40000000
@@ -43,7 +44,10 @@ def create_node() -> tuple[int, socket.socket]:
 
 def count_reached_tasks(case: str) -> list[int]:
     """Return samples of the number of tasks with a connection, starting when the pool is full."""
-    nodes, rng, turn, samples = [create_node() for _ in range(NODES)], random.Random(1), 0, []
+    nodes = [create_node() for _ in range(NODES)]
+    rng = random.Random(1)
+    turn = 0
+    samples = []
     pool = deque[tuple[socket.socket, socket.socket]]()
     for number in range(CONNECTIONS):
         turn += rng.randrange(NODES) if case == "random" else 1

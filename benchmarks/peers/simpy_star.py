@@ -37,7 +37,8 @@ def generate_packets(
 
 def main(hosts: int, until_s: float) -> None:
     """Simulate the star and print the packet hops and the CPU time as JSON."""
-    env, hop_count = simpy.Environment(), [0]
+    env = simpy.Environment()
+    hop_count = [0]
     nics, ports = ([simpy.Resource(env) for _ in range(hosts)] for _ in range(2))
     for i in range(hosts):
         env.process(generate_packets(env, [nics[i], ports[(i + 1) % hosts]], until_s, hop_count))

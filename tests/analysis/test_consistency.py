@@ -52,9 +52,11 @@ def test_campaign_goes_on_after_a_seed_exceeds_its_time() -> None:
 
 @pytest.mark.slow
 def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
-    healthy, overloaded = Case(0, tmp_path), Case(0, tmp_path)
+    healthy = Case(0, tmp_path)
+    overloaded = Case(0, tmp_path)
     healthy.write("zero.yaml", {"name": "free", "base": "zero"})
-    healthy.document, overloaded.document = Queue(0.2).build_scenario(), Queue(0.2).build_scenario()
+    healthy.document = Queue(0.2).build_scenario()
+    overloaded.document = Queue(0.2).build_scenario()
     overloaded.document["load"]["users"]["rate"] = "12/s"
     overloaded.result = run_plain(healthy.scenario, 5)
 

@@ -87,7 +87,8 @@ def test_observing_process_leaves_the_result_of_netsim_run_unchanged() -> None:
     def observe() -> Process:
         while True:
             yield sim.env.timeout(0.0371)
-            users, host = sim.workloads["users"], sim.hosts["ant"]
+            users = sim.workloads["users"]
+            host = sim.hosts["ant"]
             seen.append((users.completed, users.latency.count, host.nic.tx_bytes))
             assert sim.services["web"].received_requests >= users.completed
 
@@ -262,7 +263,8 @@ def test_throughput_follows_the_number_of_users() -> None:
 
 def test_live_counters_end_at_the_values_in_the_result() -> None:
     sim = create(ONE_SERVER, {"load.users.rate": "95/s", "load.users.timeout": "100ms"})
-    metrics, live = sim.run().workload_metrics["users"], sim.workloads["users"]
+    metrics = sim.run().workload_metrics["users"]
+    live = sim.workloads["users"]
     assert (live.sent, live.completed, live.failed, live.in_flight) == (
         metrics.sent,
         metrics.completed,
@@ -275,7 +277,8 @@ def test_live_counters_end_at_the_values_in_the_result() -> None:
 
 def test_resource_orders_users_as_in_plain_simpy() -> None:
     def model(env: simpy.Environment) -> list[tuple[int, float]]:
-        resource, start_s = simpy.PriorityResource(env, capacity=2), env.now
+        resource = simpy.PriorityResource(env, capacity=2)
+        start_s = env.now
         served = []
 
         def customer(number: int) -> Process:
@@ -373,7 +376,9 @@ def test_invalid_argument_raises_a_netsim_error(action: Callable[[Any], None]) -
 
 def autoscale(sim: netsim.Simulation, name: str, target: float, low: int, high: int) -> Process:
     """Follow the rule of the Kubernetes Horizontal Pod Autoscaler for single-worker tasks."""
-    env, service, cooldown_until = sim.env, sim.services[name], 0.0
+    env = sim.env
+    service = sim.services[name]
+    cooldown_until = 0.0
     yield env.timeout(0 - env.now)
     while True:
         before_s = service.worker_busy_s

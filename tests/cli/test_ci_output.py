@@ -92,7 +92,8 @@ def test_sarif_results_have_rules_and_locations() -> None:
 
     log = json.loads(Path("out.sarif").read_text(encoding="utf-8"))
     (run,) = log["runs"]
-    rules, first = run["tool"]["driver"]["rules"], run["results"][0]
+    rules = run["tool"]["driver"]["rules"]
+    first = run["results"][0]
     location = first["locations"][0]["physicalLocation"]
     assert log["version"] == "2.1.0"
     assert [result["level"] for result in run["results"][:2]] == ["error", "warning"]

@@ -20,7 +20,8 @@ RUN = "run tiny.yaml --set duration=4s --set warmup=1s"
 
 
 def test_repeated_run_gives_the_same_valid_result() -> None:
-    first, second = invoke_json(RUN), invoke_json(RUN)
+    first = invoke_json(RUN)
+    second = invoke_json(RUN)
 
     jsonschema.validate(first, build_json_schema())
     del first["manifest"]["wall_s"], second["manifest"]["wall_s"]

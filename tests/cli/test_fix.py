@@ -297,7 +297,8 @@ nodes: {{n: {{role: manager}}}}
 services: {{w: {{replicas: 4, ports: ["80:80"], update_config: {{parallelism: {parallelism}}}}}}}
 load: {{u: {{from: outside, to: "w:80", rate: 20/s, connection: new}}}}
 """)
-    runner, base = Runner(effort=Effort(lossless_events=0)), Experiment(scenario)
+    runner = Runner(effort=Effort(lossless_events=0))
+    base = Experiment(scenario)
     ((_, goal, _),) = iter_event_goals(runner, FixGoals(zero_downtime=True), runner.decide(base))
 
     (evidence,) = goal.gather(base, runner.effort.event)

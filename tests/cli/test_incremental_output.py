@@ -26,7 +26,8 @@ thresholds: [users.latency.p99 < 1s]
 
 def render_pieces(scenario: Scenario, *, failure_matrix: bool = False) -> list[str]:
     """Return what is printed after each step, and check that it adds up to the whole text."""
-    text, pieces = IncrementalRunText(verbose=False), []
+    text = IncrementalRunText(verbose=False)
+    pieces = []
 
     def show(partial: ResultData) -> None:
         pieces.append(text.render_finished_sections(partial))

@@ -66,7 +66,8 @@ class CommandSandbox:
 
     def __init__(self, directory: Path, command: str) -> None:
         self.directory, self.command = directory, command
-        self.cache, self.log = directory / "cache", directory / "log"
+        self.cache = directory / "cache"
+        self.log = directory / "log"
         (directory / "out").mkdir(parents=True)
         for name, text in INPUT_FILES.items():
             (directory / name).write_text(text)
@@ -157,7 +158,8 @@ def assert_file_is_complete(path: Path) -> None:
 @pytest.mark.parametrize("command", ARGUMENTS)
 def test_killed_command_leaves_a_state_to_restart_from(command: str, tmp_path: Path) -> None:
     rng = random.Random(command)
-    reference, started_at_s = CommandSandbox(tmp_path / "reference", command), time.monotonic()
+    reference = CommandSandbox(tmp_path / "reference", command)
+    started_at_s = time.monotonic()
     assert reference.start().wait() == 0, reference.log.read_text()
     run_time_s = time.monotonic() - started_at_s
     assert bool(reference.list_cached_runs()) == (command in ("run", "sweep", "plan"))
@@ -166,10 +168,12 @@ def test_killed_command_leaves_a_state_to_restart_from(command: str, tmp_path: P
         assert finished.read_results() == reference.read_results()
         assert len(finished.list_cached_runs()) == len(reference.list_cached_runs())
 
-    kills, sandbox = 0, CommandSandbox(tmp_path / "first", command)
+    kills = 0
+    sandbox = CommandSandbox(tmp_path / "first", command)
     while kills < KILL_COUNT:
         cached_before = sandbox.list_cached_runs()
-        process, started_at_s = sandbox.start(), time.monotonic()
+        process = sandbox.start()
+        started_at_s = time.monotonic()
         try:
             process.wait(rng.uniform(0, run_time_s * KILL_WINDOW_FRACTIONS.get(command, 1.0)))
         except subprocess.TimeoutExpired:

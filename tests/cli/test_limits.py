@@ -62,7 +62,8 @@ def test_check_json_lists_the_exceeded_limit_first() -> None:
 
 
 def test_quiet_check_prints_only_errors() -> None:
-    failing, passing = invoke("check full.yaml -q"), invoke(f"check full.yaml -q {FEWER_TASKS}")
+    failing = invoke("check full.yaml -q")
+    passing = invoke(f"check full.yaml -q {FEWER_TASKS}")
 
     assert failing.stdout == ""
     assert "full.yaml:7" in failing.stderr

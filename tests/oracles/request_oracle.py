@@ -156,7 +156,9 @@ class OracleSimulation:
         seed: int,
         replayed: Mapping[str, Sequence[tuple[int, int | None]]],
     ) -> None:
-        self.scenario, self.model, self.rng = scenario, model, random.Random(seed)
+        self.scenario = scenario
+        self.model = model
+        self.rng = random.Random(seed)
         self.clock = EventLoop(-(scenario.warmup or 0))
         self.links = {
             name: FifoLink(spec) for name, spec in build_link_specs_by_resource_name(model).items()
@@ -219,7 +221,8 @@ class OracleSimulation:
     def generate_arrivals(
         self, name: str, client: str, pool: BoundedPool, rate: float
     ) -> ProcessGenerator:
-        start_ps, gaps = self.clock.now_ps, 0.0
+        start_ps = self.clock.now_ps
+        gaps = 0.0
         poisson = self.scenario.load[name].rate.kind == "poisson"
         while True:
             gaps += self.rng.expovariate(1) if poisson else 1
@@ -246,7 +249,8 @@ class OracleSimulation:
     def run_request(
         self, name: str, client: str, pool: BoundedPool, work_ps: int | None = None
     ) -> ProcessGenerator:
-        start_ps, outcomes = self.clock.now_ps, self.requests[name]
+        start_ps = self.clock.now_ps
+        outcomes = self.requests[name]
         succeeded = yield from self.send_with_retries(
             RequestSender(client, self.scenario.load[name], pool, EevdfThread(), work_ps)
         )
@@ -316,7 +320,8 @@ class OracleSimulation:
 
     def connect(self, client: RequestSender, connection: OracleConnection) -> ProcessGenerator:
         """Resolve the name, select a backend and complete the TCP handshake in softirq."""
-        target, node = self.resolve(client), self.get_client_node(client)
+        target = self.resolve(client)
+        node = self.get_client_node(client)
         lookup = plan_dns_lookup(self.model, target, client.name, client.spec.to)
         if lookup is not None:
             cost = compute_dns_lookup_cost(self.model, lookup)
@@ -333,7 +338,8 @@ class OracleSimulation:
                 next(self.round_robin_counters[balancer, client.spec.to]) % len(target.candidates)
             ]
         ]
-        connection.peer, connection.flow_hash = peer, self.rng.getrandbits(32)
+        connection.peer = peer
+        connection.flow_hash = self.rng.getrandbits(32)
         syn, syn_ack = (
             self.get_path(client, connection, message, 0) for message in (SYN, RESPONSE)
         )
@@ -360,14 +366,16 @@ class OracleSimulation:
         self, client: RequestSender, connection: OracleConnection, end: str, packets: int
     ) -> None:
         """Send the ACKs for a message that has reached one end, or delay them."""
-        state, tcp = connection.acks[end], load_tcp_constants()
+        state = connection.acks[end]
+        tcp = load_tcp_constants()
         if self.clock.now_ps - state.received_ps > tcp.rto_min_ps + connection.rtt_ps:
             state.quick_acks = tcp.quick_acks
         count = int(packets > 1)
         if state.quick_acks and not state.is_interactive:
             has_gro = end == RESPONSE or client.name != OUTSIDE_ENDPOINT
             count = 1 if has_gro else min(packets, state.quick_acks)
-        state.received_ps, state.owes_ack = self.clock.now_ps, not count
+        state.received_ps = self.clock.now_ps
+        state.owes_ack = not count
         state.quick_acks = max(0, state.quick_acks - count)
         if count:
             self.charge_acks(client, connection, end, count, is_prepaid=packets > 1)
@@ -424,7 +432,8 @@ class OracleSimulation:
     ) -> ProcessGenerator:
         """Handle a request on a worker, and respond unless the client has timed out."""
         task = connection.peer
-        work, node = task.spec.work, task.node
+        work = task.spec.work
+        node = task.node
         accepts = 0 if connection.served else node.profile.cost("tcp.socket").fixed_ps
         yield request.wake_ps  # Applies even if all workers are busy.
         self.acknowledge(client, connection, RESPONSE, request.packets)
@@ -489,7 +498,8 @@ class OracleSimulation:
                     yield self.drop_message
                 pause, late = sent
             else:
-                core, (work, interrupt_ps) = self.get_receive_core(connection, resource), demand
+                core = self.get_receive_core(connection, resource)
+                (work, interrupt_ps) = demand
                 work += (
                     core.try_interrupt(
                         interrupt_ps, resource.profile.cost("irq.moderation").fixed_ps
@@ -497,7 +507,8 @@ class OracleSimulation:
                     if interrupt_ps
                     else 0
                 )
-                pause, late = core.run_softirq(work), 0
+                pause = core.run_softirq(work)
+                late = 0
         yield pause + late
 
     def drop_message(self, _: Callable[[], None]) -> None:
@@ -562,7 +573,8 @@ class OracleSimulation:
                 interrupt_ps = stage.cold_start_ps
                 if hops and isinstance(hops[-1], tuple) and hops[-1][0] is node:
                     before = hops.pop()[1]
-                    cost, interrupt_ps = cost + before[0], interrupt_ps + before[1]
+                    cost = cost + before[0]
+                    interrupt_ps = interrupt_ps + before[1]
                 hops.append((node, (cost, interrupt_ps)))
             elif stage.stage == "core.wake":
                 wake_ps = cost
@@ -571,7 +583,8 @@ class OracleSimulation:
             elif hops or wake_ps:
                 read_ps += cost
             else:
-                send_ps, cold_start_ps = send_ps + cost, cold_start_ps + stage.cold_start_ps
+                send_ps = send_ps + cost
+                cold_start_ps = cold_start_ps + stage.cold_start_ps
         return MessagePath(send_ps, cold_start_ps, tuple(hops), wake_ps, read_ps, packets)
 
 

@@ -59,7 +59,8 @@ class FifoLink:
     """A FIFO transmitter with a tail-drop queue."""
 
     def __init__(self, spec: LinkSpec) -> None:
-        self.rate_bps, self.buffer_bytes = spec.rate_bps, spec.buffer_bytes
+        self.rate_bps = spec.rate_bps
+        self.buffer_bytes = spec.buffer_bytes
         self.limit_skbs = spec.limit_skbs
         self.busy_until_ps = self.bytes = 0
         self.waiting: deque[tuple[int, int]] = deque()  # The departure time and bytes of each skb.
@@ -181,10 +182,8 @@ class EevdfCore:
                 and not self.is_eligible(current)
                 and self.pick_next() is thread
             ):
-                self.running, self.charged_until_ps = (
-                    thread,
-                    max(self.clock.now_ps, self.softirq_until_ps),
-                )
+                self.running = thread
+                self.charged_until_ps = max(self.clock.now_ps, self.softirq_until_ps)
         self.set_timer()
 
     def is_eligible(self, thread: EevdfThread) -> bool:
@@ -239,10 +238,8 @@ class EevdfCore:
             lag_ps = (
                 sum(t.vruntime_ps for t in self.threads) // len(self.threads) - thread.vruntime_ps
             )
-            thread.lag_ps, thread.slept_at = (
-                min(max(0, lag_ps), 2 * self.slice_ps),
-                (self, self.idle_periods),
-            )
+            thread.lag_ps = min(max(0, lag_ps), 2 * self.slice_ps)
+            thread.slept_at = (self, self.idle_periods)
             self.threads.remove(thread)
             self.running = None if thread is self.running else self.running
         if self.running is not None and self.running.vruntime_ps >= self.running.deadline_ps:
@@ -250,10 +247,8 @@ class EevdfCore:
             self.running = None
         self.idle_periods += not self.threads
         if self.running is None and self.threads:
-            self.running, self.charged_until_ps = (
-                self.pick_next(),
-                max(self.clock.now_ps, self.softirq_until_ps),
-            )
+            self.running = self.pick_next()
+            self.charged_until_ps = max(self.clock.now_ps, self.softirq_until_ps)
         self.set_timer()
         if not self.threads and self.softirq_until_ps <= self.clock.now_ps:
             self.pull_thread()
@@ -278,7 +273,8 @@ class BoundedPool:
 
     def __init__(self, make: Callable[[], Any], size: int, *, round_robin: bool) -> None:
         self.make, self.uncreated, self.round_robin = make, size, round_robin
-        self.free, self.waiting = deque[Any](), deque[Callable[[Any], None]]()
+        self.free = deque[Any]()
+        self.waiting = deque[Callable[[Any], None]]()
 
     def get(self, on_acquired: Callable[[Any], None]) -> None:
         if self.uncreated and (self.round_robin or not self.free):

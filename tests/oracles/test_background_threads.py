@@ -31,7 +31,8 @@ def simulate_run_means(
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return, for each run, a request's mean CPU and queueing time (s) and the CPU utilization."""
     scenario = load_scenario_text(SCENARIO_TEMPLATE.format(busy=busy, limit=limit), folder)
-    times, utilizations = [], []
+    times = []
+    utilizations = []
     for replication in range(runs):
         record = simulate_with_log(scenario, replication)
         split = record.workloads["jobs"].log.split

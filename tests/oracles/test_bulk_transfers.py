@@ -115,13 +115,15 @@ def predict_cubic_packets_per_s(rtt_s: float, loss: float) -> float:
         reduced = beta * window
         w_max = max(reduced, window * (1 + beta) / 2 if window < before else window)
         k_s = math.cbrt((w_max - reduced) / c) - rtt_s
-        t_s, step = max(k_s, rtt_s), 1.0
+        t_s = max(k_s, rtt_s)
+        step = 1.0
         while abs(step) > 1e-6:  # Newton's method for the time at which `count` packets are sent.
             sent = (w_max * t_s + c / 4 * ((t_s - k_s) ** 4 - k_s**4)) / rtt_s
             step = (sent - count) * rtt_s / (w_max + c * (t_s - k_s) ** 3)
             t_s = max(1e-6, t_s - step)
         before, window = window, w_max + c * (t_s - k_s) ** 3
-        packets, time = packets + count, time + t_s
+        packets = packets + count
+        time = time + t_s
     return packets / time
 
 
@@ -220,7 +222,8 @@ def test_single_flow_saturates_link_at_any_rtt(control: str, rtt_s: float, tmp_p
 
     BBR needs even less, but spends 200 ms of every 10 s probing the minimum RTT.
     """
-    rate, duration_s = 1e8, 20 + 2000 * rtt_s
+    rate = 1e8
+    duration_s = 20 + 2000 * rtt_s
     buffer_bytes = max(0.5 * rate / 8 * rtt_s, 45 * FRAME_BYTES)  # At least one GSO skb.
     record = simulate_transfers(
         tmp_path,
@@ -244,7 +247,8 @@ def test_slow_start_doubles_the_window_each_round_trip(
     the serialization time at 10 Gbit/s. In long transfers, the ACK of a last odd segment is
     delayed by 40 ms.
     """
-    rtt, slack_s = 0.08, 0.04 if rounds > 5 else 1e-4
+    rtt = 0.08
+    slack_s = 0.04 if rounds > 5 else 1e-4
     for extra in (0, 1):
         size = 10 * (2**rounds - 1) * MSS + extra
         load = (
@@ -264,7 +268,9 @@ def test_incast_collapses_with_small_buffer_but_not_with_large_one(tmp_path: Pat
     Those senders stall for the minimum RTO of 200 ms (Phanishayee et al., 2008). With a buffer
     for all data, the transfer runs at the port's rate.
     """
-    flows, size, rate = 40, 256 * 1024, 1e9
+    flows = 40
+    size = 256 * 1024
+    rate = 1e9
     load = f"  copy: {{from: src, to: dst, bulk: {flows * size}B, flows: {flows}}}"
     ideal = flows * size * FRAME_BYTES / MSS * 8 / rate
     duration_s = {}

@@ -40,7 +40,8 @@ def simulate_container_starts(count: int) -> tuple[float, float]:
     Both are medians of ten runs on an otherwise idle machine.
     """
     scenario = loads(SCENARIO_TEMPLATE.format(count=count))
-    model, table = build_model(scenario), replace(load_swarm_constants(), background_threads=0.0)
+    model = build_model(scenario)
+    table = replace(load_swarm_constants(), background_threads=0.0)
     samples = []
     with patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table):
         for number in range(10):
@@ -49,7 +50,8 @@ def simulate_container_starts(count: int) -> tuple[float, float]:
                 float(str(row["t_s"])) for row in record.timeline if row["what"] == "running"
             )
             log = record.workloads["users"].log
-            start_s, took_ms = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e9
+            start_s = log.start_ps / 1e12
+            took_ms = (log.finish_ps - log.start_ps) / 1e9
             meanwhile = took_ms[(start_s >= 1.1) & (start_s < last)]
             samples.append((last - 1, meanwhile.mean() - took_ms[start_s < 1].mean()))
     seconds, added_ms = np.median(samples, axis=0)

@@ -69,7 +69,8 @@ def test_cpu_wait_matches_real_kernel(row: dict[str, object], folder: Path) -> N
 
     Each measurement has 200 samples, which determine the mean to 0.05 ms or 5%.
     """
-    latency, idle_ms = row["late"], IDLE_LATENCY_MS[row["work_ms"]]
+    latency = row["late"]
+    idle_ms = IDLE_LATENCY_MS[row["work_ms"]]
     waits_ms = simulate_cpu_waits_ms(
         folder, row["busy"], round(1e3 * row["cpu_ms"]), row["rate_per_s"]
     )

@@ -14,7 +14,8 @@ SLOW_CASES = ("restarted-dockerd", "lost-quorum", "freeze", "partition-60s", "bl
     "case", ["killed-dockerd", *(pytest.param(x, marks=pytest.mark.slow) for x in SLOW_CASES)]
 )
 def test_failed_requests_agree_with_real_swarm(case: str) -> None:
-    predicted, measured = faults.predict(case), faults.read_failed(case)
+    predicted = faults.predict(case)
+    measured = faults.read_failed(case)
     assert measured
     assert [name for name in measured if not is_close(predicted[name], measured[name])] == []
 

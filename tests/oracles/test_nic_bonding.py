@@ -77,7 +77,8 @@ def test_link_failure_delays_connections_until_next_miimon_check(
     detected_s = next(float(str(line["t_s"])) for line in record.timeline if line["what"] == "bond")
     assert 4 < detected_s <= 6
     log = record.workloads["users"].log
-    start, latency_s = log.start_ps / 1e12, (log.finish_ps - log.start_ps) / 1e12
+    start = log.start_ps / 1e12
+    latency_s = (log.finish_ps - log.start_ps) / 1e12
     assert {REQUEST_OUTCOMES[int(outcome)] for outcome in log.outcome} == {"completed"}
     late = latency_s > 0.5
     between = (start > 4) & (start < detected_s - 0.01)

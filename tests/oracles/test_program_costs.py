@@ -57,7 +57,8 @@ def test_known_image_is_assumed_to_cost_what_was_measured(image: str) -> None:
 
 @pytest.mark.parametrize("name", ["adminer", "mediawiki", "redmine"])
 def test_known_image_is_assumed_to_make_the_measured_database_calls(name: str) -> None:
-    requests, database = CALIBRATION[name]["requests"], CALIBRATION[name]["backend"]
+    requests = CALIBRATION[name]["requests"]
+    database = CALIBRATION[name]["backend"]
     calls = identify_program(name).facts["cost"]["calls"]["database"]
     assert calls["count"] == pytest.approx(database["statements"] / requests, abs=0.5)
     total_s = calls["count"] * parse_cpu_range_s(calls)[1]

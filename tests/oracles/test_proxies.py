@@ -62,7 +62,8 @@ def test_backend_failure_affects_requests_as_measured(
     measured = MEASUREMENTS["found"][event][name]
     others = np.array(measured["others"]).reshape(-1, 3)
     assert len(log.outcome) == pytest.approx(measured["sent"], abs=1)
-    failed, recorded = log.outcome != 0, others[:, 1] != 200
+    failed = log.outcome != 0
+    recorded = others[:, 1] != 200
     assert failed.sum() == pytest.approx(recorded.sum(), rel=0.2, abs=8)
     slow = list_extra_delays_s(latency_s, measured["usual_s"])
     measured_slow = list_extra_delays_s(others[:, 2], measured["usual_s"])

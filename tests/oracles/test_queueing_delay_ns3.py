@@ -58,7 +58,9 @@ def simulate_queueing_delays(
 
     `max_skb_packets` limits the size of an skb; None keeps the default TSO size.
     """
-    flows, rtt, rate = int(row["flows"]), float(row["rtt_s"]), float(row["rate_bps"])
+    flows = int(row["flows"])
+    rtt = float(row["rtt_s"])
+    rate = float(row["rate_bps"])
     bulk = "\n".join(
         (
             f"  f{k}: {{from: src, to: dst, bulk: 4TiB, start: {100 * k + 1}ms, "

@@ -24,7 +24,8 @@ networks: {{net: {{driver: overlay}}}}
 
 
 def compute_confidence_interval(values: list[float], level: float = 0.99) -> tuple[float, float]:
-    mean, n = float(np.mean(values)), len(values)
+    mean = float(np.mean(values))
+    n = len(values)
     half = float(stdtrit(n - 1, (1 + level) / 2)) * float(np.std(values, ddof=1)) / math.sqrt(n)
     return mean - half, mean + half
 
@@ -58,7 +59,8 @@ def test_tandem_response_time_matches_jackson_network(tmp_path: Path, load: floa
         f"load:\n  jobs: {{from: src, to: a, rate: {load * 100}/s, connection: {{pool: 3000}}}}\n"
     )
     scenario = load_scenario_text(text, tmp_path)
-    means, utilizations = [], []
+    means = []
+    utilizations = []
     for replication in range(8):
         record = simulate_with_log(scenario, replication)
         splits = record.workloads["jobs"].log.split
@@ -102,7 +104,9 @@ def test_closed_network_matches_mean_value_analysis(tmp_path: Path, users: int) 
         f"think_time: {{exponential: {{mean: 100ms}}}}, connection: {{pool: 64}}}}\n"
     )
     scenario = load_scenario_text(text, tmp_path)
-    rates, times, utilizations = [], [], []
+    rates = []
+    times = []
+    utilizations = []
     for replication in range(8):
         record = simulate_with_log(scenario, replication)
         jobs = record.workloads["jobs"]

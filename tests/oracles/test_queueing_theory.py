@@ -77,12 +77,15 @@ def test_single_worker_matches_mm1_queue(load: float, tmp_path: Path) -> None:
 @pytest.mark.parametrize("load", [0.5, 0.95, 1.1])
 def test_constant_service_time_matches_lindley_recursion(load: float, tmp_path: Path) -> None:
     """For the same arrivals, each wait is exactly max(0, previous wait + service time - gap)."""
-    rate, duration_s = load * 100, 100
+    rate = load * 100
+    duration_s = 100
     (record,) = simulate_runs(
         tmp_path, "cpu: 0s, io_wait: 10ms, workers: 1", rate, duration_s, runs=1
     )
     gap = make_interarrival_sampler(ArrivalRate("poisson", ((0, rate),)), SEED, 0, "users")
-    now, free, waits = gap(0) / rate, 0.0, []
+    now = gap(0) / rate
+    free = 0.0
+    waits = []
     for index in itertools.count(1):
         wait = max(0.0, free - now)
         free = now + wait + 0.010
@@ -97,7 +100,8 @@ def test_constant_service_time_matches_lindley_recursion(load: float, tmp_path: 
 
 @pytest.mark.parametrize("load", LOADS)
 def test_multiple_workers_match_erlang_c(load: float, tmp_path: Path) -> None:
-    workers, length = 4, {0.5: 15, 0.8: 30, 0.95: 300}[load]
+    workers = 4
+    length = {0.5: 15, 0.8: 30, 0.95: 300}[load]
     work = f"cpu: 0s, io_wait: {{exponential: {{mean: 10ms}}}}, workers: {workers}"
     mean, half_width = estimate_mean(
         list_mean_waits_s(simulate_runs(tmp_path, work, load * 100 * workers, length))

@@ -191,7 +191,8 @@ def make_single_core_scenario(number: int) -> str:
     busy = (0.5, 0.8, 0.95, 1.3)[number % 4]
     mean_us = rng.randint(500, 9000)
     distribution = f"{{exponential: {{mean: {mean_us}us}}}}" if busy < 1 else f"{mean_us}us"
-    workers, pool = rng.choice([1, 3, 20]), rng.choice([3, 10, 40])
+    workers = rng.choice([1, 3, 20])
+    pool = rng.choice([3, 10, 40])
     timeout_keys = (
         f", timeout: {rng.randint(20, 150)}ms, retries: {{max: 1, backoff: 5ms}}"
         if busy > 1
@@ -220,7 +221,8 @@ def test_requests_sharing_a_core_match_oracle_within_10_ns(number: int, tmp_path
 
 def make_multi_core_scenario(number: int) -> str:
     """Return a random multi-core scenario below, near or above its CPU or link capacity."""
-    rng, busy = Random(number), (0.5, 0.9, 1.2)[number % 3]
+    rng = Random(number)
+    busy = (0.5, 0.9, 1.2)[number % 3]
     if number in (4, 9, 14):
         return make_slow_port_scenario(busy)
     cores = rng.choice([2, 4])
@@ -275,10 +277,12 @@ def compute_metrics(
 
 def collect_paired_metrics(scenario: Scenario) -> tuple[np.ndarray, np.ndarray]:
     """Return the metrics of the engine and of the oracle, with one row per run."""
-    model, rows = build_model(scenario), []
+    model = build_model(scenario)
+    rows = []
     for replication in range(RUN_PAIRS):
         record, oracle = run_engine_and_oracle(scenario, model, replication)
-        log, outcomes = record.workloads["asks"].log, oracle.requests["asks"]
+        log = record.workloads["asks"].log
+        outcomes = oracle.requests["asks"]
         done = log.outcome == 0
         busy = [
             sum(

@@ -100,7 +100,8 @@ def test_busy_nic_sends_at_line_rate_until_credit_is_exhausted(credit: int, size
 
 def test_credit_refills_at_baseline_rate_up_to_its_maximum() -> None:
     """After a pause, only the bytes beyond the refilled credit wait for the baseline rate."""
-    full, half = 10**6, SECOND_PS // 2
+    full = 10**6
+    half = SECOND_PS // 2
     for pause, left in ((0, 0), (half, 500_000), (60 * SECOND_PS, full)):
         nic = NicTransmitter(f"rate: 1Gbit, burst: {{baseline: 8Mbit, credit: {full}B}}")
         for _ in range(20):
@@ -150,7 +151,9 @@ def test_shared_buffer_occupancy_follows_dynamic_threshold(alpha: float, busy: i
 @pytest.mark.parametrize("room", [0, 1, 7, 44, 60])
 def test_port_accepts_same_packets_from_train_as_one_by_one(speed: int, room: int) -> None:
     """The train arrives at `speed` times the port's rate, so some space frees up meanwhile."""
-    rate, frame, packets = 10**9, 1500, 45
+    rate = 10**9
+    frame = 1500
+    packets = 45
     gap = frame * 8 * 1000 // speed
     accepted = count_packets_fitting_in_queue(
         room * frame, frame, packets, (packets - 1) * gap, rate

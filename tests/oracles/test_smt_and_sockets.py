@@ -94,7 +94,8 @@ def test_headroom_accounts_for_smt_slowdown(
         bottleneck = find_bottleneck(
             build_model(load(tmp_path / "scenario.yaml")), ResourceStatistics([record])
         )
-        headroom, utilization = bottleneck.headroom.value, bottleneck.utilization.value
+        headroom = bottleneck.headroom.value
+        utilization = bottleneck.utilization.value
         assert bottleneck.resource == "m-1/cpu"
         assert headroom is not None
         assert utilization is not None

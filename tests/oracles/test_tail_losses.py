@@ -124,7 +124,8 @@ def test_probe_time_counts_from_latest_send_or_ack() -> None:
 def test_lost_tails_of_two_skbs_cause_one_window_reduction() -> None:
     """An skb is identified by its send time, and its lost tail by that time plus 1 ps."""
     flow = make_reno_sender()
-    first, last = flow.on_send(0), flow.on_send(0)
+    first = flow.on_send(0)
+    last = flow.on_send(0)
     assert first < first + 1 < last
     flow.on_loss(3, 17, first + 1)
     before = flow.cwnd

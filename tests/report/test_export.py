@@ -150,7 +150,8 @@ def test_metrics_merge_the_slices_of_one_second(out: Path, result: netsim.Result
     families = text_string_to_metric_families((out / "metrics.txt").read_text())
     samples = {each.name.removeprefix("netsim_"): each.samples for each in families}
 
-    (started,), (p99,) = samples["started_requests_per_second"], samples["latency_p99_seconds"]
+    (started,) = samples["started_requests_per_second"]
+    (p99,) = samples["latency_p99_seconds"]
 
     assert len(result.series) > 1
     assert started.value == pytest.approx(result.workload_metrics["users"].sent)

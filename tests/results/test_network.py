@@ -11,9 +11,11 @@ from tests.network_limits import FOLDER, LIMITS, simulate_limit
 
 @pytest.mark.parametrize("name", LIMITS)
 def test_figures_equal_the_counters_of_a_simulation(name: str) -> None:
-    result, sim = simulate_limit(name), netsim.Simulation(FOLDER / f"{name}.yaml")
+    result = simulate_limit(name)
+    sim = netsim.Simulation(FOLDER / f"{name}.yaml")
     sim.run()
-    network, duration_s = result.network, result.setup.duration_s
+    network = result.network
+    duration_s = result.setup.duration_s
     links = {(each.owner, each.direction): each for each in network.links if each.kind == "node"}
 
     counters = next(iter(sim.hosts.values())).nat.source
@@ -55,7 +57,8 @@ def test_users_of_a_link_add_up_to_its_traffic() -> None:
 
 def test_traffic_between_racks_equals_that_on_their_links() -> None:
     result = simulate_limit("uplink")
-    traffic, links = result.table("zone_traffic"), result.table("links")
+    traffic = result.table("zone_traffic")
+    links = result.table("links")
     traffic = traffic[traffic.source != traffic.target]
 
     for end, direction in (("source", "out"), ("target", "in")):

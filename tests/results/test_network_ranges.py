@@ -46,12 +46,14 @@ def run(text: str) -> netsim.Result:
 
 def simulate_with_scaled_stages(text: str, factor: float) -> WorkloadMetrics:
     """Simulate with every stage cost multiplied by `factor`, which the range only estimates."""
-    scenario, profile = loads(text), load_profile("tuned")
+    scenario = loads(text)
+    profile = load_profile("tuned")
     stages = {
         name: replace(cost, **{key: round(getattr(cost, key) * factor) for key in SCALED_FIELDS})
         for name, cost in profile.stages.items()
     }
-    model, scaled = build_model(scenario), replace(profile, stages=stages)
+    model = build_model(scenario)
+    scaled = replace(profile, stages=stages)
     for node in model.nodes.values():
         object.__setattr__(node, "profile", scaled)
     record = simulate_data_plane(scenario, model, 1, 0)
@@ -71,7 +73,8 @@ def simulate_with_scaled_stages(text: str, factor: float) -> WorkloadMetrics:
 )
 def test_range_matches_simulations_with_scaled_stage_costs(load: str, nic: str) -> None:
     """The estimate is linear in the costs, and the simulation is not quite, hence 10%."""
-    text, spread = format_scenario(load, nic), load_network_stack_uncertainty()
+    text = format_scenario(load, nic)
+    spread = load_network_stack_uncertainty()
 
     x = run(text).workload_metrics["x"]
 

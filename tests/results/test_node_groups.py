@@ -73,7 +73,8 @@ def test_pools_count_with_the_connections_that_they_need(
 
 @pytest.mark.parametrize(("noise", "is_named"), [(0.02, True), (0.3, False)])
 def test_zone_that_leads_by_chance_is_not_named(noise: float, *, is_named: bool) -> None:
-    model, nodes = build_model(loads(SCENARIO)), {}
+    model = build_model(loads(SCENARIO))
+    nodes = {}
     for name, node in model.nodes.items():
         mean = 0.65 if node.labels.get("zone") == "a" else 0.5
         cpu = Estimate(mean, mean - noise, mean + noise)

@@ -15,7 +15,8 @@ def measure_outage_s(
     requests: list[int], failures: dict[int, int], outcome: int = RequestOutcome.TIMEOUT
 ) -> float:
     """Return the outage for the given number of requests and failures in each bucket."""
-    starts_ps, outcomes = [], []
+    starts_ps = []
+    outcomes = []
     for bucket, count in enumerate(requests):
         failed = failures.get(bucket, 0)
         starts_ps += [bucket * BUCKET_PS + n * BUCKET_PS // count for n in range(count)]

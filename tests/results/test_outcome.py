@@ -23,7 +23,9 @@ from netsim.results.schema.failure_matrix import Outcome
 from netsim.results.schema.thresholds import CheckKind, Status, ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
 
-TIMES_S, RPS, EVENT_S = np.arange(201), 30, 10
+TIMES_S = np.arange(201)
+RPS = 30
+EVENT_S = 10
 PLACES = {kind: Place(kind, "orders", "web" * (kind != "queue")) for kind in BACKGROUND_KINDS}
 OVERLOAD = Cause(code=CauseCode.OVERLOAD, where="web", message=message("impact.unexplained"))
 
@@ -32,7 +34,8 @@ def measure(
     kind: str, outage_s: float, *, hangs: bool = False, usual: float = 0, **swarm: Any
 ) -> ClientImpact:
     """Measure a run in which all work of a place is lost for a time. The swarm needs 20 s."""
-    started, lost = RPS * TIMES_S, RPS * np.clip(TIMES_S - EVENT_S, 0, outage_s)
+    started = RPS * TIMES_S
+    lost = RPS * np.clip(TIMES_S - EVENT_S, 0, outage_s)
     lost = lost + usual * (started - lost)
     account = Account(
         TIMES_S * PS_PER_S, started, started - lost, lost * (not hangs), lost * hangs, 0 * lost

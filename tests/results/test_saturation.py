@@ -31,7 +31,8 @@ def test_busiest_link_must_be_clearly_below_saturation(
     for utilizations in runs:
         links = {}
         for node, utilization in zip(("worker-1", "worker-2"), utilizations, strict=True):
-            name, busy_ps = f"{node}/eth0.tx", round(utilization * record.duration_ps)
+            name = f"{node}/eth0.tx"
+            busy_ps = round(utilization * record.duration_ps)
             links[name] = ResourceRecord(name, "nic_tx", node, servers=1, busy_ps=busy_ps)
         records.append(replace(record, resources={**record.resources, **links}))
 

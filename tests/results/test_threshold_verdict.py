@@ -85,7 +85,8 @@ def test_no_additional_runs_are_suggested_without_an_interval() -> None:
 
 
 def test_suggested_runs_decide_most_inconclusive_thresholds() -> None:
-    rng, is_decided = np.random.default_rng(4), []
+    rng = np.random.default_rng(4)
+    is_decided = []
     while len(is_decided) < 200:
         samples = rng.normal(10.0, 1.0, 5)
         estimate = estimate_mean(samples)

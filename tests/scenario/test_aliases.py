@@ -60,7 +60,8 @@ def test_requests_by_alias_finish_at_same_times_as_by_name() -> None:
     ]
 
     for name in ("in", "out"):
-        by_alias, by_name = logs[0][name].log, logs[1][name].log
+        by_alias = logs[0][name].log
+        by_name = logs[1][name].log
         assert len(by_alias.finish_ps)
         assert np.array_equal(by_alias.finish_ps, by_name.finish_ps)
         assert not by_alias.outcome.any()

@@ -46,7 +46,8 @@ def test_python_values_are_accepted_like_yaml_strings(tmp_path: Path) -> None:
         "load.users.rate": {"constant": "3/s"},
     }
     scenario = netsim.load(tmp_path / "f.yaml", values)
-    web, arrivals = scenario.services["web"], scenario.load["users"].rate
+    web = scenario.services["web"]
+    arrivals = scenario.load["users"].rate
     assert (web.replicas, len(web.ports), scenario.nodes["worker"].live_restore) == (8, 2, True)
     assert arrivals is not None
     assert arrivals.points == ((0, 3.0),)

@@ -32,7 +32,8 @@ def test_factor_scales_rates_users_and_transfers(scenario: Scenario) -> None:
     more = scale_scenario_load(scenario, 2.5).load
     assert more["steady"].rate is not None
     assert more["steady"].rate.points == ((0, 250.0),)
-    ramp, before = more["ramp"].rate, scenario.load["ramp"].rate
+    ramp = more["ramp"].rate
+    before = scenario.load["ramp"].rate
     assert ramp is not None
     assert before is not None
     assert [rate for _, rate in ramp.points] == [25.0, 100.0]

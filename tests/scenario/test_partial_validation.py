@@ -20,7 +20,8 @@ from tests.scenario.helpers import (
 
 @pytest.mark.slow
 def test_one_invalid_value_does_not_make_valid_names_unknown() -> None:
-    rng, rejected_count = random.Random(1), 0
+    rng = random.Random(1)
+    rejected_count = 0
     for file in SHIPPED_SCENARIOS:
         data = yaml.safe_load(file.read_text(encoding="utf-8"))
         for path in rng.sample(sorted(dict(iter_scalars(data)), key=str), 5):

@@ -53,7 +53,8 @@ def is_harmless(output: str) -> bool:
 
 
 def test_payload_in_any_scenario_string_is_escaped() -> None:
-    tested_keys, accepted_count = set(), 0
+    tested_keys = set()
+    accepted_count = 0
     for file in SHIPPED_SCENARIOS:
         data = yaml.safe_load(file.read_text())
         for path in list_string_paths(data):
@@ -80,7 +81,8 @@ def test_payload_in_any_scenario_string_is_escaped() -> None:
     "path", list_string_paths(STACK), ids=lambda path: ".".join(map(str, path))
 )
 def test_payload_in_any_stack_string_is_escaped(path: PathTuple, tmp_path: Path) -> None:
-    stack, scenario = tmp_path / "docker-stack.yml", tmp_path / "swarm.yaml"
+    stack = tmp_path / "docker-stack.yml"
+    scenario = tmp_path / "swarm.yaml"
     stack.write_text(json.dumps(copy_with_value(STACK, path, PAYLOAD)))
 
     imported = CliRunner().invoke(cli.app, ["import", str(stack), "-o", str(scenario)])

@@ -6,7 +6,8 @@ import pytest
 
 from netsim.scenario.thresholds import ThresholdSyntaxError, parse_threshold
 
-WORKLOADS, NODES = ["users", "backup"], ["worker-1", "manager-1"]
+WORKLOADS = ["users", "backup"]
+NODES = ["worker-1", "manager-1"]
 
 
 @pytest.mark.parametrize(

@@ -93,7 +93,8 @@ def test_peers_on_a_bridge_share_one_neighbor_table(
 
 @pytest.mark.parametrize(("first", "count"), [(32768, 600), (1001, 522)])
 def test_port_search_finds_a_port_exactly_when_one_is_free(first: int, count: int) -> None:
-    stepper, rng = ConntrackStepper(1), random.Random(1)
+    stepper = ConntrackStepper(1)
+    rng = random.Random(1)
     free_at_s = dict.fromkeys(range(first, first + count), 0.0)
     for step in range(3000):
         now_s = step / 16

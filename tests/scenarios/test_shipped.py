@@ -140,7 +140,8 @@ def test_mtu_black_hole_drops_large_requests_and_passes_small_ones() -> None:
 
     result = netsim.run(scenario)
 
-    small, large = result.workload_metrics["status"], result.workload_metrics["upload"]
+    small = result.workload_metrics["status"]
+    large = result.workload_metrics["upload"]
     assert small.errors == {}
     assert set(large.errors) == {"mtu"}
     # Requests fail if they enter at one of the 3 managers among the 7 nodes.

@@ -42,7 +42,8 @@ def measure_per_request(
     record: RunRecord, requests: int
 ) -> tuple[dict[str, float], dict[str, float]]:
     """Return the measured counterparts of `CALLS_PER_REQUEST` and `BUSY_PER_REQUEST_S`."""
-    calls, busy_s = Counter(), Counter()
+    calls = Counter()
+    busy_s = Counter()
     for name, pool in record.resources.items():
         if pool.kind == "workers":
             service = name.rpartition(".")[0]
@@ -77,7 +78,8 @@ def test_one_minute_matches_the_calculation_within_sampling_noise() -> None:
 @pytest.mark.full
 def test_half_an_hour_matches_the_calculation_within_two_percent() -> None:
     """The rarest calls happen 27,000 times, which gives a standard deviation of 0.6%."""
-    record, requests = simulate_shop("30m"), LOAD_RPS * 1800
+    record = simulate_shop("30m")
+    requests = LOAD_RPS * 1800
 
     calls, busy_s = measure_per_request(record, requests)
     cpu_ms = sum(cpu.busy_ps for cpu in record.resources.values() if cpu.kind == "cpu") / 1e9

@@ -13,7 +13,9 @@ from netsim.simulation.environment import PicosecondEnvironment
 
 def run_example_model(env):
     """Run a model that uses most of SimPy, with delays that floats represent exactly."""
-    log, desk, store = [], simpy.PreemptiveResource(env), simpy.Store(env, capacity=1)
+    log = []
+    desk = simpy.PreemptiveResource(env)
+    store = simpy.Store(env, capacity=1)
 
     def customer(number):
         yield env.timeout(0.25 * number)
@@ -66,7 +68,8 @@ def test_the_exception_of_a_process_keeps_its_traceback():
 
 
 def test_a_process_can_run_ahead_to_the_next_event_and_stop_early():
-    env, seen = PicosecondEnvironment(), []
+    env = PicosecondEnvironment()
+    seen = []
 
     def run_ahead():
         while True:

@@ -39,7 +39,8 @@ def finish(run: SimulationRun):
     "source", [QUIET_YAML, VRRP_YAML, QUIET_YAML + CRASH_YAML], ids=["quiet", "vrrp", "crash"]
 )
 def test_an_observer_finds_the_data_plane_at_its_own_time_and_changes_nothing(source, tmp_path):
-    run, rng = build_run(source, tmp_path), np.random.default_rng(1)
+    run = build_run(source, tmp_path)
+    rng = np.random.default_rng(1)
 
     def observe(env):
         while True:
@@ -54,7 +55,9 @@ def test_an_observer_finds_the_data_plane_at_its_own_time_and_changes_nothing(so
 
 def test_a_lagging_data_plane_pauses_less_often_and_changes_nothing(tmp_path):
     autoscale = "autoscale: {min: 2, max: 6, interval: 3s, target: {requests: 8/s}}, work:"
-    source, results, pauses = QUIET_YAML.replace("work:", autoscale) + CRASH_YAML, [], []
+    source = QUIET_YAML.replace("work:", autoscale) + CRASH_YAML
+    results = []
+    pauses = []
     for may_lag in (False, True):
         pauses.append([])
         run = build_run(source, tmp_path, may_lag=may_lag, progress=pauses[-1].append)
@@ -90,7 +93,8 @@ def test_a_swarm_that_is_created_late_has_the_state_of_one_that_always_ran(tmp_p
 
 @pytest.mark.parametrize("source", [QUIET_YAML, VRRP_YAML], ids=["plain", "vrrp"])
 def test_a_fault_that_is_injected_during_the_run_equals_a_planned_one(source, tmp_path):
-    planned, run = build_run(source + CRASH_YAML, tmp_path), build_run(source, tmp_path)
+    planned = build_run(source + CRASH_YAML, tmp_path)
+    run = build_run(source, tmp_path)
     run.env.run(until=10)
     run.env.process(run.fault_injector._inject(planned.scenario.faults[0]))
     differences = list_differences(finish(planned), finish(run))

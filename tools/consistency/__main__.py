@@ -36,7 +36,8 @@ def _format_summary(summaries: Sequence[FigureSummary]) -> Iterator[str]:
             if each.value is False:
                 yield f"seed {seed}: NOT {figure.name}: {each.detail}"
     for summary in summaries:
-        figure, count = summary.figure, len(summary.observations)
+        figure = summary.figure
+        count = len(summary.observations)
         target = (
             f"<= {figure.at_most:.0%}" if figure.at_most < math.inf else f">= {figure.at_least:.0%}"
         )
@@ -54,7 +55,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         for report in run_campaign(seeds, options.claims, options.processes, options.time_limit):
             print(json.dumps(report._asdict()), flush=True)
             reports.append(report)
-    summaries, cpu_s = summarize(reports), sum(sum(each.cpu_s.values()) for each in reports)
+    summaries = summarize(reports)
+    cpu_s = sum(sum(each.cpu_s.values()) for each in reports)
     total = f"{len(reports)} seeds, {cpu_s:.0f} s of CPU time"
     print(*_format_summary(summaries), total, sep="\n", file=sys.stderr)
     return 0 if summaries and all(each.is_met for each in summaries) else 1

@@ -65,7 +65,10 @@ class FigureSummary(NamedTuple):
 
 def check_seed(seed: int, claims: Sequence[str], folder: Path) -> SeedReport:
     """Check claims for one seed in this process. An exception becomes an observation."""
-    case, observations, cpu_s, errors = Case(seed, folder), [FINISHES.observe(value=True)], {}, []
+    case = Case(seed, folder)
+    observations = [FINISHES.observe(value=True)]
+    cpu_s = {}
+    errors = []
     for name in claims:
         started_s = time.process_time()
         try:

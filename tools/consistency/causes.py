@@ -27,12 +27,14 @@ ROUNDING = 1e-3
 @claim("causes")
 def check_causes(case: Case) -> Iterator[Observation]:
     """Plant one defect in a healthy scenario, and then a second one in its other branch."""
-    rng, kind = random.Random(case.seed), list(DEFECTS)[case.seed % len(DEFECTS)]
+    rng = random.Random(case.seed)
+    kind = list(DEFECTS)[case.seed % len(DEFECTS)]
     for file, kernel in KERNEL_BY_PROFILE.items():
         case.write(file, {"name": file.partition(".")[0], "base": "stock", "kernel": kernel})
     for _ in range(MAX_SCENARIOS_PER_SEED):
         site, other = generate_healthy(rng)
-        healthy, expected = deepcopy(site), DEFECTS[kind](site)
+        healthy = deepcopy(site)
+        expected = DEFECTS[kind](site)
         result = _simulate(case, "one", site)
         if is_harmful := _fails_requests(result, site):
             break
@@ -53,7 +55,8 @@ def check_causes(case: Case) -> Iterator[Observation]:
     second = DEFECTS[second_kind](other)
     result = _simulate(case, "two", other)
     if _fails_requests(result, site) and _fails_requests(result, other):
-        causes, kinds = _list_causes(result), f"{kind} and {second_kind}"
+        causes = _list_causes(result)
+        kinds = f"{kind} and {second_kind}"
         missing = [each for each in (expected, second) if not is_listed(each, causes)]
         yield BOTH_LISTED.observe(not missing, f"{kinds}: no {missing} in {_describe(causes)}")
         yield from _check_shares(result, kinds)

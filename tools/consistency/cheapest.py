@@ -22,7 +22,8 @@ def generate_problem(seed: int) -> tuple[dict[str, Any], dict[str, Any], int]:
     rng = random.Random(seed)
     catalog = {}
     for index in range(TYPE_COUNT):
-        cores, baseline = rng.choice([1, 2, 2, 4, 4, 8]), rng.choice([1, 1, 1, 0.4])
+        cores = rng.choice([1, 2, 2, 4, 4, 8])
+        baseline = rng.choice([1, 1, 1, 0.4])
         catalog[f"type{index}"] = {
             "cores": cores,
             "cpu_baseline": baseline,
@@ -30,7 +31,8 @@ def generate_problem(seed: int) -> tuple[dict[str, Any], dict[str, Any], int]:
             "nic": {"rate": rng.choice(["20Mbit", "1Gbit", "1Gbit"])},
             "price": f"{(1 + 4 * cores * baseline) * rng.uniform(0.7, 1.4):.2f} EUR/month",
         }
-    cpu_ms, on_workers = rng.choice([20, 40, 60]), {"constraints": ["node.role == worker"]}
+    cpu_ms = rng.choice([20, 40, 60])
+    on_workers = {"constraints": ["node.role == worker"]}
     web = {
         "ports": ["80:80"],
         "placement": on_workers,
@@ -63,7 +65,8 @@ def generate_problem(seed: int) -> tuple[dict[str, Any], dict[str, Any], int]:
 def check_cheapest(case: Case) -> Iterator[Observation]:
     """Solve a generated problem, then try the answer and each cheaper candidate on its own."""
     scenario, catalog, n_plus = generate_problem(case.seed)
-    file, catalog_file = case.write("problem.yaml", scenario), case.write("catalog.yaml", catalog)
+    file = case.write("problem.yaml", scenario)
+    catalog_file = case.write("catalog.yaml", catalog)
     plan = netsim.plan(file, cheapest="worker", catalog=catalog_file, n_plus=n_plus, margin=0)
 
     def find_status(machine: str, count: int) -> str | None:

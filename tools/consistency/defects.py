@@ -113,9 +113,11 @@ def _place(label: str) -> Keys:
 
 def _add_branch(scenario: Keys, rng: random.Random, branch: str) -> Site:
     names = [f"{branch}-{tier}" for tier in TIERS[: rng.randint(2, 4)]]
-    depth, rps = rng.randrange(1, len(names)), rng.choice((10, 15, 20))
+    depth = rng.randrange(1, len(names))
+    rps = rng.choice((10, 15, 20))
     for index, name in enumerate(names):
-        replicas, has_own_nodes = rng.choice((2, 2, 3)), index in (depth - 1, depth)
+        replicas = rng.choice((2, 2, 3))
+        has_own_nodes = index in (depth - 1, depth)
         work: Keys = {"cpu": {"exponential": {"mean": rng.choice(("500us", "2ms"))}}}
         work |= rng.choice(({}, {"io_wait": "5ms"}, {"threads": 1}))
         if index != depth and rng.random() < 0.4:  # These fill up when a callee is slow.
@@ -297,7 +299,8 @@ def _firewall(site: Site) -> Expected:
 
 @_defect
 def _partition(site: Site) -> Expected:
-    expected, groups = site.break_node("partition", "partition"), site.scenario["nodes"]
+    expected = site.break_node("partition", "partition")
+    groups = site.scenario["nodes"]
     nodes = {f"{name}-{n + 1}" for name in groups for n in range(groups[name]["count"])}
     alone = set(expected.places)
     site.scenario["faults"][-1]["partition"] = [sorted(alone), sorted(nodes - alone)]

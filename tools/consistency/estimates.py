@@ -40,7 +40,8 @@ def simulate_in_full(runner: Runner, series: CaseSeries) -> FailureImpact:
 
 def check_scenario(scenario: Scenario) -> Iterator[Observation]:
     """Yield the observations on each row of a scenario's matrix, and on its worst rows."""
-    runner, base = Runner(effort=EFFORTS["quick"], seed=scenario.seed), Experiment(scenario)
+    runner = Runner(effort=EFFORTS["quick"], seed=scenario.seed)
+    base = Experiment(scenario)
     written = runner.decide(base, runner.choose_rule(base, None, Stopping()))
     rows = FailureMatrix(runner, base, written).simulate().list_rows()
     pairs = [(row, simulate_in_full(runner, series)) for row, series in rows]

@@ -219,7 +219,8 @@ def shows_harm(before: Deployment, after: Deployment, exposure: Exposure, max_rp
     extra: dict[str, object] = {"duration": "3m", "runs": EXPLICIT_RUNS}
     if exposure == "load":
         rps = round(0.9 * max_rps)
-        before, after = replace(before, rps=rps, users=0), replace(after, rps=rps, users=0)
+        before = replace(before, rps=rps, users=0)
+        after = replace(after, rps=rps, users=0)
     elif exposure == "update":
         update = {before.service: {"image": before.build_image("next")}}
         extra["operations"] = [{"at": "5s", "update": update}]

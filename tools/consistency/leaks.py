@@ -214,7 +214,8 @@ class _Audit:
                 yield f"ended streams on connection {key}", conn.app.stream_count - streams[key]
 
     def _find_owned_connections(self) -> set[int]:
-        run, owners = self.run, list(self.attempts.values())
+        run = self.run
+        owners = list(self.attempts.values())
         for client in _list_rows(run.clients):
             owners += self._list_free_slots(client) if client.pool.connection_pool_size else []
         for channel in _list_rows(run.connection_managers):

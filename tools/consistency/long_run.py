@@ -64,7 +64,8 @@ def iter_failures_in_counts(result: netsim.Result, *, is_steady: bool) -> Iterat
                 if late > (1 + CLEAR_MARGIN) * (1 - percentile / 100) * load.sent:
                     yield f"{name}: {late} of {load.sent} requests took over {limit_s} s"
     for name, queue in result.queues.items():
-        waiting, published = queue.depth["end"].value or 0, queue.published.value or 0
+        waiting = queue.depth["end"].value or 0
+        published = queue.published.value or 0
         if waiting > CLEAR_MARGIN * published:
             yield f"{name}: {waiting} of {published} messages still wait"
 

@@ -24,7 +24,8 @@ WITHIN_BOUND = Figure("the max load is within the utilization bound")
 @claim("max-load")
 def check_max_load(case: Case) -> Iterator[Observation]:
     """Compare the max load with the bound, and simulate the low end of its interval for long."""
-    capacity, load = case.result.summary.capacity, case.steady.load
+    capacity = case.result.summary.capacity
+    load = case.steady.load
     if capacity is None or not (low := capacity.factor.low):
         return
     rates = case.demand.rps_by_workload
@@ -35,7 +36,8 @@ def check_max_load(case: Case) -> Iterator[Observation]:
         external_rps = sum(rates[name] for name in rates if load[name].from_ == "outside")
         own = [check for check in case.result.thresholds if not check.implicit]
         served = 1 - max((c.limit for c in own if c.metric.endswith(".errors")), default=0)
-        bound, rps = case.demand.max_load_factor * external_rps, capacity.rps
+        bound = case.demand.max_load_factor * external_rps
+        rps = capacity.rps
         is_within = served * (rps.value or rps.low or 0) <= bound * (1 + ROUNDING)
         yield WITHIN_BOUND.observe(is_within, f"{rps.value} req/s, bound {bound:.5g}")
     # The max load is reported as "without" the workloads that fail at any load.

@@ -47,7 +47,8 @@ class Queue:
 
     def build_scenario(self) -> dict[str, Any]:
         """Return the scenario at 40% utilization. It needs a host profile named `zero.yaml`."""
-        mean, limit = f"{self.service_s:g}s", f"{self.limit_s:g}s"
+        mean = f"{self.service_s:g}s"
+        limit = f"{self.limit_s:g}s"
         lognormal = {"lognormal": {"mean": mean, "cv": self.cv}}
         io_wait = {0.0: mean, 1.0: {"exponential": {"mean": mean}}}.get(self.cv, lognormal)
         users = {"from": "outside", "to": "web:80", "rate": f"{0.4 * self.service_rps:g}/s"}
@@ -67,14 +68,16 @@ class Queue:
 
     def compute_max_rps(self) -> float:
         """Return the exact max load, by bisection."""
-        low, high = 0.0, self.service_rps
+        low = 0.0
+        high = self.service_rps
         for _ in range(40):
             rps = (low + high) / 2
             low, high = (rps, high) if self._meets_limit(rps) else (low, rps)
         return high
 
     def _meets_limit(self, rps: float) -> bool:
-        busy, spare_rps = rps * self.service_s, self.service_rps - rps
+        busy = rps * self.service_s
+        spare_rps = self.service_rps - rps
         if self.metric is None:
             return True
         if self.metric == "mean":  # Pollaczek-Khinchine.
@@ -84,7 +87,8 @@ class Queue:
             blocking = busy * blocking / (servers + busy * blocking)
         waiting = blocking / (1 - busy / self.workers * (1 - blocking))
         # The latency is an exponential service time, after an exponential wait for those who wait.
-        limit, gap = self.limit_s / self.service_s, 1 - spare_rps * self.service_s
+        limit = self.limit_s / self.service_s
+        gap = 1 - spare_rps * self.service_s
         late = math.exp(-limit) * (1 + waiting * (math.expm1(gap * limit) / gap if gap else limit))
         return late < (0.01 if self.metric == "p99" else 0.001)
 
@@ -105,10 +109,13 @@ def check_queues(case: Case) -> Iterator[Observation]:
     """Search for the max load of every queue with the case's seed."""
     case.write("zero.yaml", {"name": "free", "base": "zero"})
     for name, queue in QUEUES.items():
-        file, exact = case.write("queue.yaml", queue.build_scenario()), queue.compute_max_rps()
+        file = case.write("queue.yaml", queue.build_scenario())
+        exact = queue.compute_max_rps()
         capacity = run_until_max_load(file, case.seed).summary.capacity
         assert capacity is not None
-        value, low, high = capacity.rps.value, capacity.rps.low or 0, capacity.rps.high or math.inf
+        value = capacity.rps.value
+        low = capacity.rps.low or 0
+        high = capacity.rps.high or math.inf
         detail = f"{name}: {value} ({low:.4g} to {high:.4g}), exactly {exact:.4g}"
         yield COVERS.observe(low <= exact <= high * (1 + ROUNDING), detail)
         yield HALF_WIDTH.observe((high - low) / 2 / exact, name)

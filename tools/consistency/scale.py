@@ -32,7 +32,8 @@ def _is_sustained(result: netsim.Result) -> bool:
 
 def check_file(file: str) -> Iterator[Observation]:
     """Check the p99 of each workload, and the max load."""
-    result, plain = netsim.run(file, advice="quick"), _run_long(file, 1)
+    result = netsim.run(file, advice="quick")
+    plain = _run_long(file, 1)
     for name in result.workload_metrics:
         p99, exact = (x.workload_metrics[name].latency_s["p99"].value for x in (result, plain))
         yield SAME_P99.observe(abs(p99 / exact - 1) <= TOLERANCE, f"{name} {p99} {exact}")

@@ -39,7 +39,8 @@ class _Generator:
         # The longest duration outlasts TIME_WAIT and the SYN retries.
         self.duration_s, self.rps = self.pick((30, 40), (30, 20), (40, 20), (60, 10), (150, 5))
         self.utilization = self.pick(0.05, 0.1, 0.2, 0.3, 0.5, 0.7, 0.9, 1.4)
-        self.worker_count, self.manager_count = self.pick(2, 3), self.pick(1, 1, 3)
+        self.worker_count = self.pick(2, 3)
+        self.manager_count = self.pick(1, 1, 3)
         self.services: dict[str, Keys] = {}
         self.scenario: Keys = {"duration": f"{self.duration_s}s", "services": self.services}
 
@@ -94,7 +95,8 @@ class _Generator:
         )
 
     def draw_service(self, presets: tuple[str, ...], *, is_bottleneck: bool = False) -> Keys:
-        replicas, workers = self.pick(1, 2, 2, 3), self.pick(1, 2, 8)
+        replicas = self.pick(1, 2, 2, 3)
+        workers = self.pick(1, 2, 8)
         busy_s = self.utilization * replicas / self.rps
         work: Keys = {"cpu": self.draw_duration(0.001), "io_wait": self.draw_duration(0.005)}
         limits = self.some(0.15, cpus=0.5)
@@ -193,7 +195,8 @@ class _Generator:
         self.add_call(["api" if "api" in self.services else "web"], self.draw_call("store"))
 
     def add_routes_and_port(self) -> None:
-        web, balancer = self.services["web"], self.scenario["outside"].get("load_balancer", {})
+        web = self.services["web"]
+        balancer = self.scenario["outside"].get("load_balancer", {})
         mode = "host" if self.chance(0.15) and "vrrp" not in balancer else "ingress"
         web["ports"] = [{"published": 80, "target": 80, "mode": mode}]
         if mode == "host":
@@ -202,7 +205,8 @@ class _Generator:
         web |= self.some(0.2, routes={"/static": static, "/page": {}})
 
     def add_load(self) -> None:
-        rate, think_s = f"{self.rps}/s", self.pick(1, 5)
+        rate = f"{self.rps}/s"
+        think_s = self.pick(1, 5)
         ramp = [["0s", f"{self.rps / 4}/s"], [f"{self.duration_s // 2}s", rate]]
         ramp += self.pick([], [[f"{self.duration_s}s", f"{self.rps / 4}/s"]])
         arrivals = self.pick(
@@ -223,7 +227,8 @@ class _Generator:
         return str(self.pick("manager-1", "worker-1", "worker-1", "worker-2"))
 
     def draw_fault(self, at_s: int) -> Keys:
-        node, service = self.pick_node(), self.pick(*self.services)
+        node = self.pick_node()
+        service = self.pick(*self.services)
         others = [name for name in ("manager-1", "worker-1", "worker-2") if name != node]
         faults: list[Keys] = [
             *({verb: node} for verb in ("crash", "crash", "reboot", "kill_daemon", "flap")),
@@ -243,7 +248,8 @@ class _Generator:
 
     def draw_operations(self, at_s: int) -> list[Keys]:
         """Draw an operation, and sometimes the one that undoes it."""
-        node, service = self.pick_node(), self.pick(*self.services)
+        node = self.pick_node()
+        service = self.pick(*self.services)
         change = self.pick({"force": True}, {"image": {"name": "next", "startup_time": "1s"}})
         is_manual = "autoscale" not in self.services[service]
         steps = self.pick(

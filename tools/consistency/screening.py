@@ -36,7 +36,8 @@ FULL_RUN_SEED = 4711
 
 def simulate_every_case(scenario: Scenario) -> list[FailureImpact]:
     """Return a row for each case, from one run with all workloads and without a budget."""
-    runner, rows = Runner(seed=FULL_RUN_SEED), []
+    runner = Runner(seed=FULL_RUN_SEED)
+    rows = []
     peak = runner.list_peaks(Experiment(scenario))[0]
     model = runner.models.get(peak.loaded)
     for case in list_cases(model, peak.pilot) + list_zone_failures(model) + list_drains(model):
@@ -85,7 +86,8 @@ def compare_rows(
 def _overlaps(row: FailureImpact, full: FailureImpact) -> bool:
     if row.is_ongoing or full.is_ongoing:  # The figures depend on the length of the run.
         return row.is_ongoing == full.is_ongoing
-    a, b = row.failed_requests, full.failed_requests
+    a = row.failed_requests
+    b = full.failed_requests
     return (a.low or 0) <= (b.high or 0) and (b.low or 0) <= (a.high or 0)
 
 

@@ -29,8 +29,10 @@ CATALOG = {
 
 def generate_swarm(seed: int) -> dict[str, Any]:
     """Return a scenario whose three workers are 35% to 90% utilized in the way of its kind."""
-    rng, kind = random.Random(seed), KINDS[seed % len(KINDS)]
-    rps, busy = rng.choice([30, 45]), 3 * rng.uniform(0.35, 0.9)
+    rng = random.Random(seed)
+    kind = KINDS[seed % len(KINDS)]
+    rps = rng.choice([30, 45])
+    busy = 3 * rng.uniform(0.35, 0.9)
     time = {"lognormal": {"mean": f"{1000 * busy / rps:.1f}ms", "cv": rng.choice([0.3, 1])}}
     worker: dict[str, Any] = {"count": 3, "cores": 1}
     web: dict[str, Any] = {
@@ -57,7 +59,9 @@ def generate_swarm(seed: int) -> dict[str, Any]:
     if kind == "tls-pool":
         load["users"]["connection"] = {"pool": rng.choice([100, 300, 600]), "tls": True}
     for name in ("users", "apps") if kind == "profiles" else ():
-        top_s, low, high = rng.choice([4, 12, 3600]), f"{0.2 * rps}/s", f"{0.6 * rps}/s"
+        top_s = rng.choice([4, 12, 3600])
+        low = f"{0.2 * rps}/s"
+        high = f"{0.6 * rps}/s"
         points = [["0s", low], [f"{top_s}s", high], [f"{top_s + 3}s", high], [f"{top_s + 6}s", low]]
         load[name] = users | {"rate": {"poisson": points}}
     return {
@@ -101,7 +105,8 @@ def check_load_interval(case: Case) -> Iterator[Observation]:
 @claim("answers")
 def check_answers(case: Case) -> Iterator[Observation]:
     """Apply the answers of `plan --min-nodes`, `plan --cheapest` and `fix --n-plus 1`."""
-    file, seed = case.write("swarm.yaml", generate_swarm(case.seed)), case.seed
+    file = case.write("swarm.yaml", generate_swarm(case.seed))
+    seed = case.seed
     plan = netsim.plan(file, min_nodes="worker")
     values = {"nodes.worker.count": round(plan.summary.value or 0)}
     yield from _confirm("min-nodes", [_run(file, seed, values)] if plan.status == "found" else [])

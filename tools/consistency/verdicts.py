@@ -67,7 +67,9 @@ def check_plan(case: Case) -> Iterator[Observation]:
     """Compare `run` in the steady state with the side of the max load that `plan` puts it on."""
     run = case.result if case.is_steady else netsim.run(case.steady, advice="none")
     plan = netsim.plan(case.file, max_load="users", search=COARSE_SEARCH)
-    current, low, high = plan.summary.current or 0, plan.summary.low or 0, plan.summary.high
+    current = plan.summary.current or 0
+    low = plan.summary.low or 0
+    high = plan.summary.high
     if run.status == "pass" and not case.is_steady and current > (high or math.inf):
         # By default, the capacity search can overturn a pass. It is skipped above to save time.
         run = netsim.run(case.steady, failure_matrix=False)

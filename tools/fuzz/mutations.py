@@ -147,7 +147,8 @@ def _merge_section(tree: Any, others: Sequence[Any], schema: Schema | None, rand
     section = random.choice(
         [item for item in MERGEABLE_SECTIONS if item in other] or [random.choice(list(other))]
     )
-    new, old = copy.deepcopy(other[section]), tree.get(section)
+    new = copy.deepcopy(other[section])
+    old = tree.get(section)
     if isinstance(new, dict) and isinstance(old, dict):
         tree[section] = {**old, **new}
     elif isinstance(new, list) and isinstance(old, list):

@@ -111,7 +111,8 @@ def generate_value(schema: Schema, names: list[str], random: Random, depth: int 
 def _generate_mapping(
     schema: Schema, names: list[str], random: Random, depth: int
 ) -> dict[str, Any]:
-    required, probability = schema.get("required", ()), 0.35 / (1 + depth)
+    required = schema.get("required", ())
+    probability = 0.35 / (1 + depth)
     mapping = {
         key: generate_value(option, names, random, depth + 1)
         for key, option in schema.get("properties", {}).items()

@@ -110,7 +110,8 @@ def score(case: Case, directory: Path, *, with_advice: bool = True) -> dict[str,
 
 def _make_default_run(path: Path) -> dict[str, Any]:
     """Run `netsim run` in this process, and return the content of `result.json`."""
-    result, terminal = path.with_name("result.json"), path.with_name("terminal.txt")
+    result = path.with_name("result.json")
+    terminal = path.with_name("terminal.txt")
     result.unlink(missing_ok=True)
     with terminal.open("w", encoding="utf-8") as text, redirect_stdout(text), redirect_stderr(text):
         code = run_command(["run", str(path), "--jobs", "1", "--out", str(path.parent)])

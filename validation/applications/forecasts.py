@@ -112,7 +112,8 @@ def convert_load_test_to_recording(light: SwarmRecording, test: dict[str, Any]) 
     The test has the same figures, request counts and the CPU time of each cgroup, every 2 s.
     """
     assert light.traffic is not None
-    step_s, containers = test["step_s"], []
+    step_s = test["step_s"]
+    containers = []
     for container in light.swarm.containers:
         cpu_s = np.cumsum([0, *test["cpus_by_step"][container.service.partition("_")[2]]]) * step_s
         samples = [ContainerStatsSample(k * step_s, each, 0, 0, 0) for k, each in enumerate(cpu_s)]
@@ -252,7 +253,8 @@ def _list_latency_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
             )
             cells = []
             for key, tolerance in TOLERANCE_BY_PERCENTILE.items():
-                predicted_s, measured_s = latency_s[key], test["latency_s"][key]
+                predicted_s = latency_s[key]
+                measured_s = test["latency_s"][key]
                 if not predicted_s:
                     cells += [f"timeouts / {_format(measured_s * 1e3)}", "**false overload**"]
                     continue
@@ -300,7 +302,8 @@ def forecast_program(run: dict[str, Any]) -> tuple[float, float, float]:
     Returns:
         The maximum load and the ends of its range, in req/s.
     """
-    light, limit = run["light"], run["cpu_limit"]
+    light = run["light"]
+    limit = run["cpu_limit"]
     image = CONFIG["programs"][run["name"]].get("container", {}).get("Image", run["name"])
     totals = np.array([[light["duration_s"]], [light["requests"]], [light["app"]["cpu_s"]]])
     cost = fit_cpu_cost(

@@ -61,7 +61,9 @@ def draw_arrivals(rps: float, duration_s: float, seed: int) -> list[float]:
 
 async def send_request(request: bytes, expected: bytes) -> tuple[float, float, bool]:
     """Send a request through nginx, and return its Unix start time, latency and success."""
-    loop, start_s, chunks = asyncio.get_running_loop(), time.time(), []
+    loop = asyncio.get_running_loop()
+    start_s = time.time()
+    chunks = []
     try:
         async with asyncio.timeout(REQUEST_TIMEOUT_S):
             with socket.socket() as connection:
@@ -72,7 +74,8 @@ async def send_request(request: bytes, expected: bytes) -> tuple[float, float, b
                     chunks.append(chunk)
     except OSError:
         chunks = []
-    latency_s, response = time.time() - start_s, b"".join(chunks)
+    latency_s = time.time() - start_s
+    response = b"".join(chunks)
     return start_s, latency_s, response[9:12] == b"200" and expected in response
 
 
@@ -90,8 +93,10 @@ async def apply_load(
     Returns:
         The CPU times at the start of each second and at the end, and the outcome of each request.
     """
-    start_s, rng = time.monotonic(), random.Random(-seed - 1000)
-    samples, outcomes = [], []
+    start_s = time.monotonic()
+    rng = random.Random(-seed - 1000)
+    samples = []
+    outcomes = []
 
     async def sample() -> None:
         for second in range(duration_s + 1):
@@ -121,7 +126,8 @@ async def apply_load(
 def measure_series(program: dict[str, Any], cgroups: dict[str, Cgroup]) -> dict[str, Any]:
     """Apply all loads to a running application, and return the slices of each by its name."""
     pilot = measure_phase(program, cgroups, CLOSED_LOOP_CLIENTS)
-    capacity_rps, seeds = pilot["requests"] / pilot["duration_s"], itertools.count(1)
+    capacity_rps = pilot["requests"] / pilot["duration_s"]
+    seeds = itertools.count(1)
     phases: dict[str, list[dict[str, Any]]] = defaultdict(list)
 
     def measure(name: str, fraction: float, duration_s: int) -> None:

@@ -79,7 +79,8 @@ def deploy_stack(stack: str, task_count: int) -> None:
     with tarfile.open(fileobj=archive, mode="w") as tar:
         for name in ("usr", "lib", "lib64", "app", "tmp"):
             folder = tarfile.TarInfo(name)
-            folder.type, folder.mode = tarfile.DIRTYPE, 0o755
+            folder.type = tarfile.DIRTYPE
+            folder.mode = 0o755
             tar.addfile(folder)
     for node in NODES:
         connect(node).api.import_image_from_data(archive.getvalue(), repository="shop/app", tag="1")
@@ -90,7 +91,8 @@ def deploy_stack(stack: str, task_count: int) -> None:
 
 def wait_for_tasks(task_count: int, timeout_s: float = 120) -> None:
     """Wait until `task_count` tasks are running and have had time to start listening."""
-    manager, deadline_s = connect(NODES[0]), time.monotonic() + timeout_s
+    manager = connect(NODES[0])
+    deadline_s = time.monotonic() + timeout_s
     while sum(task["Status"]["State"] == "running" for task in manager.api.tasks()) != task_count:
         if time.monotonic() > deadline_s:
             raise TimeoutError("not all tasks started in time")
@@ -124,7 +126,8 @@ def start_load_generator(
 
 def _run_probe(results: Any, deadline_s: float) -> None:
     join_lab_cgroup("watch")
-    rng, delays_s = random.Random(1), []
+    rng = random.Random(1)
+    delays_s = []
     while time.monotonic() < deadline_s:
         time_s = time.monotonic() + rng.expovariate(10)
         time.sleep(max(0.0, time_s - time.monotonic()))

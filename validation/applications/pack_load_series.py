@@ -73,7 +73,8 @@ def join_access_log(log: str, slices: list[dict[str, Any]], start_s: float) -> I
 
 def build_recording(name: str, series: dict[str, Any], phase: str) -> SwarmRecording:
     """Return the recording of one load."""
-    memory_mib, slices = series["memory_mib"], series["phases"][phase]
+    memory_mib = series["memory_mib"]
+    slices = series["phases"][phase]
     start_s = round(slices[0]["samples"][0]["time_s"])
     services = api.parse_services_response([describe_service(name, key) for key in memory_mib], {})
     swarm = api.RecordedSwarm([NODE], services, {}, dict.fromkeys(services, 1), [name])
@@ -130,7 +131,8 @@ def summarize_load_test(name: str, slices: list[dict[str, Any]]) -> dict[str, An
 def main() -> None:
     """Convert the file that is named on the command line."""
     name, path = sys.argv[1:]
-    series, folder = json.loads(Path(path).read_text()), DATA / "applications" / name
+    series = json.loads(Path(path).read_text())
+    folder = DATA / "applications" / name
     for phase in RECORDED_LOAD_FRACTIONS:
         (folder / phase).mkdir(parents=True, exist_ok=True)
         for file_name, text in build_recording(name, series, phase).serialize_files().items():

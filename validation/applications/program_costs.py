@@ -121,7 +121,8 @@ def wait_for_port(port: int) -> None:
 
 def send_requests(requests: Sequence[bytes], expected: bytes, interval_s: float = 0.0) -> int:
     """Send requests in turn for `PHASE_S`, check each response, and return how many were sent."""
-    start_s, count = time.monotonic(), 0
+    start_s = time.monotonic()
+    count = 0
     for request in itertools.islice(itertools.cycle(requests), MAX_REQUESTS_PER_CLIENT):
         with socket.create_connection(ADDRESS, REQUEST_TIMEOUT_S) as connection:
             connection.sendall(request)
@@ -173,7 +174,8 @@ def run_program(name: str, lab: Path) -> Iterator[tuple[dict[str, Any], dict[str
     os.environ["PATH"] += f":{lab}/conda/bin:{lab}/node_modules/.bin"
     os.environ |= {"LAB": str(lab), "FILES": str(FILES)}
     run_shell("ip link set lo up")
-    program, cgroups = CONFIG["programs"][name], {}
+    program = CONFIG["programs"][name]
+    cgroups = {}
     with ExitStack() as stack:
         os.chdir(stack.enter_context(tempfile.TemporaryDirectory(dir=lab)))
         Path.cwd().chmod(0o777)

@@ -120,7 +120,8 @@ class StoreService(Service):
 class ApiService(Service):
     """Returns the ten articles with the most similar descriptions."""
 
-    callees, cpu_per_word_s = ("store",), 200e-6
+    callees = ("store",)
+    cpu_per_word_s = 200e-6
 
     def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
         """Rank the store's articles by the number of shared words."""
@@ -136,7 +137,8 @@ class ApiService(Service):
 class ShopWebService(Service):
     """Renders the similar articles as compressed HTML."""
 
-    callees, cpu_per_word_s = ("api",), 100e-6
+    callees = ("api",)
+    cpu_per_word_s = 100e-6
 
     def build_response(self, article_id: int, *callee_responses: bytes) -> bytes:
         """Return the articles as a gzipped HTML list."""
@@ -168,9 +170,11 @@ class ArticleRequestHandler(BaseHTTPRequestHandler):
         """Send the response and write the access log."""
         start_s = time.time()
         try:
-            status, body = 200, self.build_response(int(self.path.rpartition("/")[2]))
+            status = 200
+            body = self.build_response(int(self.path.rpartition("/")[2]))
         except OSError as error:
-            status, body = 502, str(error).encode()
+            status = 502
+            body = str(error).encode()
         self.wfile.write(
             f"HTTP/1.0 {status} .\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body
         )

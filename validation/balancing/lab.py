@@ -115,9 +115,11 @@ async def open_client(case: Case, vip: str, stack: AsyncExitStack) -> Callable[[
 
 async def measure(cases: list[Case]) -> None:
     """Serve and send the requests of all cases, and print each task's count in each window."""
-    loop, counts = asyncio.get_running_loop(), defaultdict[int, Counter[str]](Counter)
+    loop = asyncio.get_running_loop()
+    counts = defaultdict[int, Counter[str]](Counter)
     tasks = {x: (case, [0.0] * case["workers"]) for case in cases for x in case["backends"]}
-    connections, lags_s = Counter[str](), []
+    connections = Counter[str]()
+    lags_s = []
 
     class Server(asyncio.Protocol):
         def connection_made(self, transport: Any) -> None:
@@ -125,7 +127,8 @@ async def measure(cases: list[Case]) -> None:
             connections[tasks[self.address][0]["name"]] += 1
 
         def data_received(self, data: bytes) -> None:
-            (case, free_at_s), now_s = tasks[self.address], loop.time()
+            (case, free_at_s) = tasks[self.address]
+            now_s = loop.time()
             counts[int((now_s - start_s) / WINDOW_S)][self.address] += 1
             end_s = max(now_s, free_at_s[0]) + random.expovariate(1 / case["wait_s"])
             heapq.heapreplace(free_at_s, end_s)
@@ -188,7 +191,8 @@ def main(name: str) -> None:
     """Run a set in a guest or a namespace."""
     from validation.uml import run_script
 
-    script, args = Path(__file__).resolve(), (name, shutil.which("nginx") or "nginx")
+    script = Path(__file__).resolve()
+    args = (name, shutil.which("nginx") or "nginx")
     if any(case["via"] == "ipvs" for case in load_cases(name)):
         output = run_script(script, *args, timeout_s=3 * WINDOWS * WINDOW_S)
     else:

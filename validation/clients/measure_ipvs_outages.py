@@ -111,9 +111,13 @@ def measure_outage_s(call: Callable[[], object], fault_s: float) -> float | None
 
 def run_trial(trial: int, delay_s: int) -> dict[str, float | None]:
     """Silence the backends of all four clients at once, and return each client's outage."""
-    calls, setup, faults, replacements = {}, [], [], []
+    calls = {}
+    setup = []
+    faults = []
+    replacements = []
     for number, (name, port, connect, is_tuned) in enumerate(CLIENTS, 4 * trial + 1):
-        vip, old = f"10.1.1.{number}", f"10.2.1.{number}"
+        vip = f"10.1.1.{number}"
+        old = f"10.2.1.{number}"
         service = f"-t {vip}:{port}"
         # The static neighbor entry keeps ICMP errors away, as on an overlay network.
         setup += [

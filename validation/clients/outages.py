@@ -137,7 +137,8 @@ def measure_redelivery_s(run: SimulationRun, fault_ps: int) -> float:
 
 def measure_first_job_s(run: SimulationRun, fault_ps: int) -> float:
     """Return the time until the task `worker.1` takes its first job after the fault."""
-    plane, elapsed_s = run.data_plane, 0.25
+    plane = run.data_plane
+    elapsed_s = 0.25
     assert plane is not None
     run.env.run(until=fault_ps / PS_PER_S + elapsed_s)
     before, _ = plane.get_worker_counters("worker.1")

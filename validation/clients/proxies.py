@@ -124,7 +124,8 @@ def run_silently(*command: str) -> None:
 
 def configure_proxy(name: str, folder: Path, module_dir: str) -> list[str]:
     """Write the configuration of a proxy and return the command that starts it."""
-    port, config = PORT_BY_PROXY[name], folder / f"{name}.conf"
+    port = PORT_BY_PROXY[name]
+    config = folder / f"{name}.conf"
     lines: dict[str, tuple[str, list[str]]] = {
         "nginx": (NGINX_CONFIG, [f"server {item}:{BACKEND_PORT};" for item in BACKEND_ADDRESSES]),
         "haproxy": (
@@ -210,7 +211,8 @@ async def send_request(port: int, start_s: float) -> tuple[float, int, float]:
 
     The status is 0 if the connection was closed, and -1 after a timeout.
     """
-    sent, status = time.monotonic(), 0
+    sent = time.monotonic()
+    status = 0
     with contextlib.suppress(OSError):
         try:
             async with asyncio.timeout(CLIENT_TIMEOUT_S):
@@ -227,7 +229,8 @@ async def send_request(port: int, start_s: float) -> tuple[float, int, float]:
 
 async def generate_load(port: int) -> list[tuple[float, int, float]]:
     """Send requests to a proxy at a constant rate and return their outcomes."""
-    start_s, requests = time.monotonic(), []
+    start_s = time.monotonic()
+    requests = []
     for k in range(RATE_PER_S * LOAD_DURATION_S):
         await asyncio.sleep(max(0.0, start_s + k / RATE_PER_S - time.monotonic()))
         requests.append(asyncio.create_task(send_request(port, start_s)))
@@ -248,9 +251,12 @@ def start_backends() -> Iterator[list[subprocess.Popen[bytes]]]:
             process = subprocess.Popen(["unshare", "-n", "sleep", "3600"])
             holders.append(process)
             time.sleep(1)
-            near, far, nsenter = f"n{k}", f"f{k}", ["nsenter", "-t", str(process.pid), "-n"]
+            near = f"n{k}"
+            far = f"f{k}"
+            nsenter = ["nsenter", "-t", str(process.pid), "-n"]
             backends.append(subprocess.Popen([*nsenter, sys.executable, __file__, "--serve"]))
-            near_mac, far_mac = f"02:00:00:00:01:0{k}", f"02:00:00:00:02:0{k}"
+            near_mac = f"02:00:00:00:01:0{k}"
+            far_mac = f"02:00:00:00:02:0{k}"
             peer = f"peer name {far} address {far_mac} netns {process.pid}"
             run_silently(*f"ip link add {near} address {near_mac} type veth {peer}".split())
             run_silently("ip", "address", "add", f"10.98.{k}.1/24", "dev", near)

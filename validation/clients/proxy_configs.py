@@ -121,7 +121,8 @@ def _format_config(row: Row) -> str:
     router = {"rule": "PathPrefix(`/`)", "service": "app"}
     http = {"routers": {"app": router}, "services": {"app": {"loadBalancer": balancer}}}
     if "middleware" in row.config:
-        http["middlewares"], router["middlewares"] = {"m": row.config["middleware"]}, ["m"]
+        http["middlewares"] = {"m": row.config["middleware"]}
+        router["middlewares"] = ["m"]
     return yaml.safe_dump({"http": http})
 
 
@@ -160,7 +161,8 @@ def write_stack(row: Row, folder: Path) -> Path:
 def build_scenario(row: Row, folder: Path) -> Scenario:
     """Import a row's stack, and replace the assumed nodes, work and load with the lab's."""
     imported = yaml.safe_load(import_stack(write_stack(row, folder)).to_yaml(str(folder))[0])
-    load, proxy = row.load, imported["services"]["proxy"]
+    load = row.load
+    proxy = imported["services"]["proxy"]
     if row.id.startswith("nginx/"):  # The lab had one worker process.
         proxy.setdefault("work", {})["threads"] = 1
     work = {"io_wait": f"{load.get('service_ms', load.get('query_ms', 50))}ms"}
@@ -172,7 +174,8 @@ def build_scenario(row: Row, folder: Path) -> Scenario:
     long_s = [left + STOP_DELAY_S for left in load.get("stop_with_seconds_left", ())]
     operations = [{"at": "5s", "scale": {"proxy": 0}}] if long_s else []
     for seconds in [5] if "long_request" in actions else long_s:
-        route, share = f"/{seconds}s", {} if long_s else {"share": "0%"}
+        route = f"/{seconds}s"
+        share = {} if long_s else {"share": "0%"}
         calls = [call | {"route": route} for call in proxy["calls"]]
         proxy.setdefault("routes", {"/": {}})[route] = {"calls": calls, **share}
         app.setdefault("routes", {"/": {}})[route] = {"work": {"io_wait": route[1:]}, **share}
@@ -225,7 +228,8 @@ def predict(row: Row, runs: int = RUNS_PER_ROW) -> Prediction:
     """Simulate a row. Only requests that start within the lab's duration are counted."""
     with tempfile.TemporaryDirectory() as folder:
         scenario = build_scenario(row, Path(folder))
-    seconds, failed = row.load["seconds"], []
+    seconds = row.load["seconds"]
+    failed = []
     for run in range(runs):
         record = simulate(scenario, build_model(scenario), 1, run, keep_requests=True)
         for log in (each.log for each in record.workloads.values()):

@@ -39,7 +39,8 @@ def run_probe_jobs(
 ) -> None:
     """Run jobs at random times until `end_s`, and report the start and delay of each."""
     (PROBE_CGROUP / "cgroup.procs").write_text(str(os.getpid()))
-    rng, delays = random.Random(seed), []
+    rng = random.Random(seed)
+    delays = []
     due_s = time.monotonic() + 0.2
     while due_s < end_s:
         due_s += rng.expovariate(rate_per_s)
@@ -79,10 +80,12 @@ def measure_starts(options: argparse.Namespace, count: int, trial: int) -> dict[
     for process in probes:
         process.start()
     time.sleep(BASELINE_DURATION_S)
-    before, start_s = read_docker_cpu_s(group), time.monotonic()
+    before = read_docker_cpu_s(group)
+    start_s = time.monotonic()
     with ThreadPoolExecutor(count) as pool:
         list(pool.map(lambda container: container.start(), containers))
-    started_s, cpu_s = time.monotonic(), read_docker_cpu_s(group) - before
+    started_s = time.monotonic()
+    cpu_s = read_docker_cpu_s(group) - before
     delays = [row for _ in probes for row in results.get()]
     for process in probes:
         process.join()

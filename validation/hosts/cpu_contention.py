@@ -80,7 +80,8 @@ def serve_requests(
 
 def send_requests(port: int, count: int, rate_per_s: float, *, reconnect: bool) -> list[float]:
     """Send requests one at a time and return their send times."""
-    rng, sent = random.Random(1), []
+    rng = random.Random(1)
+    sent = []
     due_s = time.monotonic() + 0.5
     conn: socket.socket | None = None
     for _ in range(count):
@@ -130,7 +131,8 @@ def measure_delays(
         process.start()
     sent = send_requests(listener.getsockname()[1], count, rate_per_s, reconnect=reconnect)
     server_cpu_s, *times = from_server.get()
-    busy_cpu_s, slices_s = [], []
+    busy_cpu_s = []
+    slices_s = []
     for _ in busy_processes:
         cpu_s, *process_slices_s = from_busy.get()
         busy_cpu_s.append(cpu_s)

@@ -36,7 +36,8 @@ def spin_forever() -> None:
 def run_probe_jobs(count: int, results: Queue[list[float]]) -> None:
     """Run jobs at random times and report how much longer each took than its CPU time."""
     join_cgroup()
-    rng, delays_s = random.Random(1), []
+    rng = random.Random(1)
+    delays_s = []
     due_s = time.monotonic() + 0.5
     for _ in range(count):
         due_s += rng.expovariate(RATE_PER_S)

@@ -107,7 +107,8 @@ def load_fastest_throughput_samples() -> dict[str, list[float]]:
 
 def load_measured_performance() -> dict[str, PathPerformance]:
     """Return the median throughput and round-trip time, by path."""
-    throughputs_bps, rtts_us = load_fastest_throughput_samples(), load_medians("rtt_us")
+    throughputs_bps = load_fastest_throughput_samples()
+    rtts_us = load_medians("rtt_us")
     return {
         path: PathPerformance(statistics.median(throughputs_bps[path]), rtts_us[path])
         for path in ENDPOINTS_BY_PATH

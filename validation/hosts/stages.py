@@ -77,7 +77,9 @@ def create_network() -> Iterator[dict[str, str]]:
         for name in namespaces.values():
             run_command("ip", "netns", "add", name)
             run_command("ip", "-n", name, "link", "set", "lo", "up")
-        c, h, s = namespaces["c"], namespaces["h"], namespaces["s"]
+        c = namespaces["c"]
+        h = namespaces["h"]
+        s = namespaces["s"]
         for a, device, b, peer_device in (
             (c, "h0", h, "c0"),
             (h, "s0", s, "h0"),

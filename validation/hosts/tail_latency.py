@@ -50,7 +50,8 @@ def create_overlay(namespaces: dict[str, str]) -> Iterator[dict[str, str]]:
     tasks = {f"{end}-task": f"{namespaces[end]}-task" for end in "cs"}
     try:
         for number, end in enumerate("cs", 1):
-            host, task = namespaces[end], tasks[f"{end}-task"]
+            host = namespaces[end]
+            task = tasks[f"{end}-task"]
             for command in (
                 f"netns add {task}",
                 f"-n {host} link add br0 up type bridge",
@@ -87,7 +88,9 @@ def echo_forever(sockets: list[socket.socket]) -> None:
 
 def time_round_trips_ns(sockets: list[socket.socket], duration_s: float) -> list[int]:
     """Keep one message in flight on each socket, and return all round-trip times in order."""
-    poller, sent_at_ns, times_ns = watch_sockets(sockets), {}, []
+    poller = watch_sockets(sockets)
+    sent_at_ns = {}
+    times_ns = []
     for sock in sockets:
         sent_at_ns[sock.fileno()] = time.perf_counter_ns()
         sock.send(MESSAGE)

@@ -65,7 +65,8 @@ def build_hosts() -> Topology:
 
 def measure() -> None:
     """Record all figures, and the tools' own output for the median round of the fitted ones."""
-    namespaces, trials = build_hosts().namespaces, defaultdict(list)
+    namespaces = build_hosts().namespaces
+    trials = defaultdict(list)
     for server in {server for _, server, _ in PATHS.values()}:
         for program in "sockperf server --tcp", "iperf3 -s":
             command = f"ip netns exec {namespaces[server]} taskset -c 0 {program}"

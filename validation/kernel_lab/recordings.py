@@ -67,7 +67,8 @@ def _simulate(path: Path) -> dict[str, Any]:
 
 def predict(row: Row) -> float:
     """Return netsim's value for a row."""
-    result, (owner, metric) = _simulate(row.path), row.metric.split(".")
+    result = _simulate(row.path)
+    (owner, metric) = row.metric.split(".")
     if metric == "tx_bytes_per_request":
         rate_per_s = sum(x["throughput_per_s"]["value"] for x in result["workloads"].values())
         nic_bps = build_model(netsim.load(row.path)).nodes[owner].nic.rate

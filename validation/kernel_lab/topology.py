@@ -193,10 +193,14 @@ class Topology:
         if container["networks"] == ["host"]:
             self.namespaces[name] = node
             return
-        parent, mtu, address = node, 1500, f"172.18.0.{number}"
+        parent = node
+        mtu = 1500
+        address = f"172.18.0.{number}"
         routes = ["route add default via 172.18.0.1"]
         if number in overlay:
-            parent, mtu, address = f"ov-{node}", 1450, f"10.1.0.{number}"
+            parent = f"ov-{node}"
+            mtu = 1450
+            address = f"10.1.0.{number}"
             routes = [f"neigh add 10.1.0.{x} lladdr {_format_mac(x)} dev eth0" for x in overlay]
             self.addresses[name] = address
         self.add_namespace(name, node)

@@ -19,7 +19,8 @@ from time import monotonic, sleep
 
 from validation.kernel_lab.topology import Spec, Topology, enter, parse_quantity, shell
 
-ZEROS, SINK = memoryview(bytes(1 << 24)), memoryview(bytearray(1 << 20))
+ZEROS = memoryview(bytes(1 << 24))
+SINK = memoryview(bytearray(1 << 20))
 BULK_WRITE_BYTES = 1 << 17
 CALL_PORT_OFFSET = 500
 _idle_threads: dict[str, list[SimpleQueue]] = defaultdict(list)
@@ -78,7 +79,9 @@ class Traffic:
         self.latencies_s: list[float] = []
         self.failure_count = self.bulk_bytes = 0
         self._start_s = self._end_s = math.inf
-        self._topology, self._spec, self._pool = topology, spec, SimpleQueue()
+        self._topology = topology
+        self._spec = spec
+        self._pool = SimpleQueue()
         self._policy = spec["connection"] if isinstance(spec.get("connection"), dict) else {}
         self._tls = self._policy.get("tls") and _create_tls_contexts()
         self._timeout_s = parse_quantity(spec["timeout"]) if "timeout" in spec else None
@@ -90,7 +93,8 @@ class Traffic:
         )
         target = spec["to"].split(":")[0]
         container = topology.containers.get(target, {})
-        self._address, self._work = (topology.addresses[target], port), container.get("work", {})
+        self._address = (topology.addresses[target], port)
+        self._work = container.get("work", {})
         self._wait_s = parse_quantity(self._work.get("io_wait", 0))
         self._calls = [
             Traffic(topology, call, port + CALL_PORT_OFFSET) for call in container.get("calls", [])
@@ -107,7 +111,9 @@ class Traffic:
 
     def start_clients(self, start_s: float, end_s: float, seed: str) -> None:
         """Send from now until `end_s`, and measure from `start_s` on."""
-        spec, self._start_s, self._end_s = self._spec, start_s, end_s
+        spec = self._spec
+        self._start_s = start_s
+        self._end_s = end_s
         enter(self._topology.namespaces[spec["from"]])
         for _ in range(self._policy.get("pool", 0)):
             self._pool.put((None, 0))
@@ -131,7 +137,8 @@ class Traffic:
     def _create_socket(self) -> socket.socket:
         if "datagram" in self._spec:
             return socket.socket(type=socket.SOCK_DGRAM)
-        sock, algorithm = socket.socket(), self._policy.get("congestion", "cubic")
+        sock = socket.socket()
+        algorithm = self._policy.get("congestion", "cubic")
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, algorithm.encode())
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return sock
@@ -196,7 +203,8 @@ class Traffic:
         _discard(sock, int.from_bytes(sock.recv(4)) if self._lognormal else self._response_bytes)
 
     def _request(self) -> None:
-        began_s, has_pool = monotonic(), "pool" in self._policy
+        began_s = monotonic()
+        has_pool = "pool" in self._policy
         sock, uses = self._pool.get() if has_pool else (None, 0)
         try:
             sock = sock or self._connect()
@@ -219,7 +227,8 @@ class Traffic:
                 sleep(parse_quantity(self._spec["think_time"]))
 
     def _pipeline(self) -> None:
-        sock, starts_s = self._connect(), deque()
+        sock = self._connect()
+        starts_s = deque()
         while monotonic() < self._end_s:
             while len(starts_s) < self._spec["users"]:
                 starts_s.append(monotonic())
@@ -237,7 +246,8 @@ class Traffic:
         sock.sendto(struct.pack("d", monotonic()).ljust(size_bytes), self._address)
 
     def _repeat_at_random(self, action: Callable[[], None], seed: str) -> None:
-        time_s, generator = monotonic(), random.Random(seed)
+        time_s = monotonic()
+        generator = random.Random(seed)
         while monotonic() < self._end_s:
             time_s += generator.expovariate(parse_quantity(self._spec["rate"]))
             sleep_until(time_s)

@@ -43,7 +43,8 @@ def start_switch(topology: Topology, seed: str) -> subprocess.Popen[bytes]:
     subprocess.check_call(["gcc", "-O2", "-o", "/run/switch", source, "-lm"])
     ports = [topology.add_node(name) for name in topology.nodes]
     fabric = topology.scenario.get("fabric", {})
-    latency_s, racks = parse_quantity(fabric.get("latency", 0)), fabric.get("leaf_spine", {})
+    latency_s = parse_quantity(fabric.get("latency", 0))
+    racks = fabric.get("leaf_spine", {})
     spines = [int(parse_quantity(racks.get(key, 0))) for key in ("spines", "uplink", "buffer")]
     command = [
         "/run/switch",

@@ -88,11 +88,13 @@ def measure_counters(lab: Lab, folder: Path) -> Iterator[dict[str, Any]]:
         for name in ("idle", *lab.model.scenario.load):
             for node in lab.addresses:  # Older entries would expire during the measurement.
                 run_script("shell", node, IN_EACH_NAMESPACE.format("conntrack -F"))
-            start_s, before = time.time(), read()
+            start_s = time.time()
+            before = read()
             with _start(_build_client_command(lab, folder, name, duration_s)) as client:
                 client.stdout.readline()
                 time.sleep(IPVS_STATS_DELAY_S)
-                seconds, after = time.time() - start_s, read()
+                seconds = time.time() - start_s
+                after = read()
             increase = {node: after[node] - before[node] for node in after}
             yield {"workload": name, "seconds": round(seconds, 1), "counters": increase}
             time.sleep(2)  # The pool closes.
@@ -114,7 +116,8 @@ def _build_client_command(lab: Lab, folder: Path, name: str, duration_s: float) 
         return ["sleep", duration_s]
     load = lab.model.scenario.load[name]
     rate_per_s = round(load.rate.peak_per_s)
-    count, pool = round(rate_per_s * duration_s), load.connection.pool or 0
+    count = round(rate_per_s * duration_s)
+    pool = load.connection.pool or 0
     arguments = ["call", load.to.port or PEER_PORT, count, rate_per_s, pool]
     tasks = lab.list_running_tasks()
     if load.from_ == "outside":
@@ -160,8 +163,11 @@ def simulate_counters(folder: Path, workload: str) -> Counters:
     counters = {}
     for node in model.nodes.values():
         host = simulation.hosts[node.name]
-        nic, vxlan, bridge = host.nic, host.vxlan, host.bridges["docker_gwbridge"]
-        frames, tunneled = nic.tx_packets + nic.rx_packets, vxlan.tx_packets + vxlan.rx_packets
+        nic = host.nic
+        vxlan = host.vxlan
+        bridge = host.bridges["docker_gwbridge"]
+        frames = nic.tx_packets + nic.rx_packets
+        tunneled = vxlan.tx_packets + vxlan.rx_packets
         each = counters[node.hostname] = Counter(
             nic_bytes=nic.tx_bytes + nic.rx_bytes - ETHERNET_FRAMING_BYTES * frames,
             nic_packets=frames,

@@ -100,7 +100,8 @@ def create_clients(lab: Lab) -> dict[str, Client]:
     """Return a client for each workload, whose load balancer checks the published port."""
     clients = {}
     for name, load in lab.model.scenario.load.items():
-        tasks, nodes = lab.model.services[load.to.name], list(lab.addresses.values())
+        tasks = lab.model.services[load.to.name]
+        nodes = list(lab.addresses.values())
         if tasks[0].spec.ports[0].mode == "host":
             nodes = [nodes[task.node.index] for task in tasks]
         clients[name] = Client(
@@ -136,9 +137,11 @@ async def perform_trial(lab: Lab, case: str) -> dict[str, Any]:
         raise LabError(f"requests keep failing in case {case}")
 
     loops = (loop for x in clients.values() for loop in (x.run(), x.nodes.monitor_health()))
-    faults, traffic = load_case(case).faults, asyncio.gather(*loops, return_exceptions=True)
+    faults = load_case(case).faults
+    traffic = asyncio.gather(*loops, return_exceptions=True)
     await wait_until_quiet()
-    start_s, stalls = time.time(), count_stalled_joins()
+    start_s = time.time()
+    stalls = count_stalled_joins()
     await asyncio.gather(*(asyncio.to_thread(inject, lab, fault) for fault in faults))
     await wait_until_quiet()
     traffic.cancel()
@@ -154,7 +157,8 @@ async def perform_trial(lab: Lab, case: str) -> dict[str, Any]:
 
 def main() -> None:
     """Predict or measure the cases on the command line."""
-    (command, *cases), path = sys.argv[1:], FOLDER / "predicted.json"
+    (command, *cases) = sys.argv[1:]
+    path = FOLDER / "predicted.json"
     predicted = json.loads(path.read_text())
     predicted |= {case: predict(case) for case in dict.fromkeys(cases) if case not in predicted}
     path.write_text(json.dumps(predicted, indent=1) + "\n")

@@ -158,7 +158,8 @@ class Lab:
 
         `unavailable` is the number of nodes that cannot run the tasks of global services.
         """
-        tasks, wanted = self.list_running_tasks(), Counter[str]()
+        tasks = self.list_running_tasks()
+        wanted = Counter[str]()
         for name, spec in self.model.scenario.services.items():
             nodes = {task.node.index + 1 for task in self.model.services[name]}
             lost = nodes & {*self.crashed, unavailable} if spec.is_global else ()
@@ -185,7 +186,8 @@ class Lab:
         """Boot the crashed nodes, and wait until they have rejoined and all tasks run."""
         for node in sorted(self.crashed):
             run_script("boot", node)
-        nodes, self.crashed = sorted(self.crashed), set()
+        nodes = sorted(self.crashed)
+        self.crashed = set()
 
         def has_rejoined(node: int) -> bool:
             # The managers may still have the state from before the crash.

@@ -110,7 +110,8 @@ class Client:
         pool: asyncio.Queue[Connection | None] = asyncio.Queue()
         for _ in range(self.pool_size):
             pool.put_nowait(None)
-        start_s, due_s = time.monotonic(), 0.0
+        start_s = time.monotonic()
+        due_s = 0.0
         async with asyncio.TaskGroup() as pending:
             while (due_s := due_s + self.rng.expovariate(self.get_rate_per_s(due_s))) < duration_s:
                 await asyncio.sleep(start_s + due_s - time.monotonic())
@@ -123,14 +124,16 @@ class Client:
         for _ in range(1 + self.retries):
             if (result := await self._attempt(pool, path)) == "200":
                 break
-        request.end_s, request.result = time.time(), result
+        request.end_s = time.time()
+        request.result = result
 
     async def _attempt(self, pool: asyncio.Queue[Connection | None], path: int) -> str:
         connection, has_slot, is_reusable = None, False, False
         try:
             async with asyncio.timeout(self.timeout_s):
                 if self.pool_size:
-                    connection, has_slot = await pool.get(), True
+                    connection = await pool.get()
+                    has_slot = True
                 if connection and (connection[0].at_eof() or connection[0].exception()):
                     connection[1].close()
                     connection = None

@@ -64,7 +64,8 @@ class Agent:
     """The part of a worker that talks to the managers."""
 
     def __init__(self, root_certificate: bytes, addresses: list[str]) -> None:
-        self.credentials, self.addresses = [root_certificate], addresses
+        self.credentials = [root_certificate]
+        self.addresses = addresses
         self.tasks: set[bytes] = set()
         self.session, self.synced_s = b"", 0.0
 
@@ -102,9 +103,11 @@ class Agent:
                 async with self.dial() as self.channel:
                     description = encode({1: self.name})
                     stream = self.call("Dispatcher/Session", {1: description}, "unary_stream")
-                    (self.session,), backoff_s = decode(await stream.read(), 1), 0.0
+                    (self.session,) = decode(await stream.read(), 1)
+                    backoff_s = 0.0
                     await asyncio.gather(self.send_heartbeats(self.session), self.receive_tasks())
-            backoff_s, self.session = min(8, 0.1 + 2 * backoff_s), b""
+            backoff_s = min(8, 0.1 + 2 * backoff_s)
+            self.session = b""
             await asyncio.sleep(random.uniform(0, backoff_s))
 
     async def send_heartbeats(self, session: bytes) -> None:
@@ -148,10 +151,12 @@ def read_usage(node: int) -> tuple[float, int]:
 
 async def measure(workers: int, tasks: int) -> dict[str, Any]:
     """Return the duration of each phase, and each manager's CPU time and memory, leader first."""
-    api, phases = docker.APIClient(get_docker_url(1)), {}
+    api = docker.APIClient(get_docker_url(1))
+    phases = {}
 
     async def run_phase(name: str, work: Callable[[], Awaitable[object]]) -> None:
-        start_s, before = time.time(), [read_usage(x)[0] for x in MANAGERS]
+        start_s = time.time()
+        before = [read_usage(x)[0] for x in MANAGERS]
         await work()
         await asyncio.sleep(SETTLE_S)
         after = [read_usage(x) for x in MANAGERS]
@@ -176,7 +181,8 @@ async def measure(workers: int, tasks: int) -> dict[str, Any]:
     await asyncio.sleep(SETTLE_S)
     api.create_network("net", "overlay", ipam={"Config": [{"Subnet": "10.64.0.0/16"}]})
     api.remove_network("ingress")  # Its /24 has no room for that many nodes.
-    cluster, addresses = api.inspect_swarm(), [f"{get_address(x)}:2377" for x in MANAGERS]
+    cluster = api.inspect_swarm()
+    addresses = [f"{get_address(x)}:2377" for x in MANAGERS]
     agents = [Agent(cluster["TLSInfo"]["TrustRoot"].encode(), addresses) for _ in range(workers)]
     sessions = []
     for agent in agents:

@@ -181,7 +181,8 @@ def measure_gossip_removal(lab: SwarmUnderTest, rng: random.Random) -> dict[str,
     """Disconnect a worker and time when the other nodes remove it and add it again."""
     victim = rng.choice([n for n in lab.list_workers() if n not in lab.previous_victims])
     lab.previous_victims.add(victim)
-    others, address = [n for n in lab.nodes if n != victim], re.escape(lab.addresses[victim])
+    others = [n for n in lab.nodes if n != victim]
+    address = re.escape(lab.addresses[victim])
     sizes = lab.get_log_sizes()
     start_s = lab.set_link_state([victim], "down")
     time.sleep(lab.options.down_s)
@@ -322,7 +323,8 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--out", type=Path, required=True)
     options = parser.parse_args()
-    lab, rng = SwarmUnderTest(options), random.Random(options.seed)
+    lab = SwarmUnderTest(options)
+    rng = random.Random(options.seed)
     with options.out.open("a", encoding="utf-8") as out:
         for number in range(options.trials):
             wait_until(lab.is_converged, 240)

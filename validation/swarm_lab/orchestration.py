@@ -143,7 +143,8 @@ class Recorder:
     def send(self, name: str, command: Json) -> None:
         """Carry out a command from `draw_command`."""
         service = self.api.inspect_service(name)
-        path, version = f"services/{name}/update", service["Version"]["Index"]
+        path = f"services/{name}/update"
+        version = service["Version"]["Index"]
         if "exit" in command:
             for task in self.list_running(name)[:1]:
                 container = task["Status"]["ContainerStatus"]["ContainerID"]
@@ -164,16 +165,19 @@ class Recorder:
 
     def wait_until_quiet(self) -> None:
         """Wait until no task has changed for `QUIET_S`."""
-        last, since_s = None, time.time()
+        last = None
+        since_s = time.time()
         while time.time() < since_s + QUIET_S:
             tasks = {(x["ID"], x["DesiredState"], x["Status"]["State"]) for x in self.api.tasks()}
             if tasks != last:
-                last, since_s = tasks, time.time()
+                last = tasks
+                since_s = time.time()
             time.sleep(0.5)
 
     def record(self, seed: int) -> list[Json]:
         """Run the sequences of one seed. A step is [time (s), command, tasks, update state]."""
-        rng, drained = random.Random(seed), None
+        rng = random.Random(seed)
+        drained = None
         services = {f"s{seed}-{n:02}": draw_service(rng) for n in range(SERVICE_COUNT)}
         steps: dict[str, list[object]] = {name: [] for name in services}
         for name, service in services.items():
@@ -184,7 +188,8 @@ class Recorder:
             at_s = round(time.time() - start_s, 1)
             if rng.random() < (0.6 if drained else 0.3):
                 operation = self.toggle(drained or rng.choice(list(HOSTNAMES)))
-                commands, drained = dict.fromkeys(services, operation), operation.get("drain")
+                commands = dict.fromkeys(services, operation)
+                drained = operation.get("drain")
             else:
                 commands = {name: draw_command(rng, service) for name, service in services.items()}
                 for name, command in commands.items():

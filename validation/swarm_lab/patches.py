@@ -48,7 +48,8 @@ def predict(folder: Path) -> None:
 
 def measure(lab: Lab, stack: Path) -> None:
     """Deploy a stack file, perform the updates that are still missing, and remove it."""
-    folder, lab.model = stack.parent, _build_model(stack)
+    folder = stack.parent
+    lab.model = _build_model(stack)
     done = [each["row"] for each in read_trials(folder) if each["file"] == stack.name]
     services = json.loads((folder / "predicted.json").read_text())
     if not (missing := [x for x in services for _ in range(TRIALS - done.count(f"update {x}"))]):

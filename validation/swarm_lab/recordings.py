@@ -77,7 +77,8 @@ class Comparison:
 
 def is_close(predicted: float, trials: list[int]) -> bool:
     """Return whether a number of failed requests agrees with the range of the trials."""
-    low, high = min(trials), max(trials)
+    low = min(trials)
+    high = max(trials)
     lowest = min(low / MAX_FACTOR, low - MAX_DIFFERENCE)
     return lowest <= predicted <= max(high * MAX_FACTOR, high + MAX_DIFFERENCE)
 
@@ -119,7 +120,8 @@ def read_trials(folder: Path) -> list[dict[str, Any]]:
 
 def compare(folder: Path, rows: list[Row] | None = None) -> list[Comparison]:
     """Pair the rows that have trials with them. By default, the rows are the saved predictions."""
-    trials, services = read_trials(folder), netsim.load(folder / "scenario.yaml").services
+    trials = read_trials(folder)
+    services = netsim.load(folder / "scenario.yaml").services
     replicated = [name for name, spec in services.items() if not spec.is_global]
     pairs = (
         Comparison(row, [trial for trial in trials if trial["row"] == row.key], replicated)

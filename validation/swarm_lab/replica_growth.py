@@ -84,7 +84,8 @@ def main() -> None:
     )
     count = 0
     for replicas in options.replicas:
-        before, start_s = usage.wait_until_idle(), time.monotonic()
+        before = usage.wait_until_idle()
+        start_s = time.monotonic()
         service.reload()
         service.scale(replicas)
         elapsed_s = (

@@ -78,7 +78,8 @@ def format_fixes(folders: Iterable[Path]) -> str:
             new = fixed.get(old.row.key)
             figures = (f"{new.row.failed:.0f}", _list_failed(new)) if new else ("-", "not repeated")
             rows.append((folder.name, _describe_event(old.row), _list_failed(old), *figures))
-            before, after = before + fmean(old.failed), after + fmean((new or old).failed)
+            before = before + fmean(old.failed)
+            after = after + fmean((new or old).failed)
         removed = 1 - after / before
         total = _mark(f"{after:.0f} ({removed:.0%} removed)", is_miss=removed < MIN_REMOVED_SHARE)
         rows.append((folder.name, "Sum of the means", f"{before:.0f}", "-", total))
@@ -121,7 +122,8 @@ def format_counters(folder: Path) -> str:
 
 def format_faults() -> str:
     """Return the predictions and the trials of `faults`, with a column for each workload."""
-    rows, names = [], ("mesh", "pool", "vip", "single", "lookup")
+    rows = []
+    names = ("mesh", "pool", "vip", "single", "lookup")
     for case, predicted in json.loads((faults.FOLDER / "predicted.json").read_text()).items():
         for suffix in ("", ", stalled join"):
             cells = {

@@ -57,7 +57,8 @@ class Load:
 @contextmanager
 def generate_load(lab: Lab) -> Iterator[Load]:
     """Send the scenario's workloads from another thread. They must be external and have a rate."""
-    scenario, clients = lab.model.scenario, {}
+    scenario = lab.model.scenario
+    clients = {}
     for name, spec in scenario.load.items():
         port = spec.to.port
         ports = scenario.services[spec.to.host].ports

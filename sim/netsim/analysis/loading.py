@@ -62,13 +62,15 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
     if len(files) != 1:
         _require_stack_files(files)
     file = name = files[0]
-    text, nodes = read_scenario_or_stack_file(file), Overrides.coerce(overrides).nodes
+    text = read_scenario_or_stack_file(file)
+    nodes = Overrides.coerce(overrides).nodes
     if (kind := detect_file_kind(text)) != "scenario":
         if files[1:] or kind == "stack":
             # Imported here because plain scenarios should not pay for importing it.
             from netsim.importers.stack.importer import generate_scenario_yaml
 
-            text, name = generate_scenario_yaml(files, nodes), f"scenario generated from {file}"
+            text = generate_scenario_yaml(files, nodes)
+            name = f"scenario generated from {file}"
         else:
             reject_non_scenario_file(text, file)
     elif nodes is not None:

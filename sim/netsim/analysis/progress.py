@@ -69,7 +69,8 @@ class ProgressTracker:
         advice_s = max(MIN_ANALYSIS_TIME_S, TRIALS_TO_RUNS_TIME_RATIO * runs_s)
         later = {"advice": advice_s, "matrix": max(advice_s, MIN_MATRIX_PS * per_ps)}
         self._expected_s = [runs_s, *(later[each] for each in steps)]
-        self._on_progress, self._cost = on_progress or (lambda fraction: None), cost
+        self._on_progress = on_progress or (lambda fraction: None)
+        self._cost = cost
         self._planned_runs, self._step, self._runs_done = runs, 0, 0.0
 
     def estimate_total_s(self, workers: int) -> float:
@@ -88,5 +89,6 @@ class ProgressTracker:
 
     def finish_step(self) -> None:
         """Go on to the next step."""
-        self._step, self._runs_done = self._step + 1, 0.0
+        self._step = self._step + 1
+        self._runs_done = 0.0
         self.add_runs(0)

@@ -59,8 +59,11 @@ def run(
 
     In addition to what `netsim.run` accepts, `scenario` can be a model that is already built.
     """
-    execution, progress = execution or Execution(), progress or ProgressCallbacks()
-    stopping, effort, model = stopping or Stopping(), get_effort(advice), _load_model(scenario)
+    execution = execution or Execution()
+    progress = progress or ProgressCallbacks()
+    stopping = stopping or Stopping()
+    effort = get_effort(advice)
+    model = _load_model(scenario)
     if first_run < 1:
         raise EngineError(f"runs are numbered from 1, so the first run cannot be {first_run}")
     if isinstance(baseline, (str, os.PathLike)):
@@ -88,7 +91,8 @@ def run(
         first = runner.shorten(base, rule) or base
         steps = ["advice"] * (effort.level != "none") + ["matrix"] * command.has_failure_matrix
         tracker = ProgressTracker(progress.on_progress, cost, first, rule.min_runs, steps)
-        runner.on_progress, runner.setup_fraction = tracker.add_runs, cost.setup_time_fraction
+        runner.on_progress = tracker.add_runs
+        runner.setup_fraction = cost.setup_time_fraction
         runner.executor.call_time_s = tracker.run_time_s
         if progress.on_forecast:
             progress.on_forecast(tracker.estimate_total_s(workers))
@@ -147,7 +151,8 @@ class _Report:
     def add(self, evidence: Evidence) -> None:
         if not self.verdict:
             assert evidence.metrics is not None
-            wall_s, self._own_runs = time.perf_counter() - self.started_at_s, self.runner.runs
+            wall_s = time.perf_counter() - self.started_at_s
+            self._own_runs = self.runner.runs
             self._result = build_result(evidence.metrics, [], self.runner.engine, wall_s)
         self.verdict.append(evidence)
 
@@ -166,7 +171,9 @@ class _Report:
         )
 
     def build(self, interruption: Message | None = None) -> ResultData:
-        written, summary, result = self.verdict[0], self.sections.summary, self._result
+        written = self.verdict[0]
+        summary = self.sections.summary
+        result = self._result
         assert written.metrics is not None
         warnings = [
             *filter(None, [interruption]),

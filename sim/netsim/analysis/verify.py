@@ -218,7 +218,8 @@ def _compare_cpu_usage(
 
     Only the CPU time spent on requests is compared, because idle usage is not simulated.
     """
-    swarm, idle_cores = recording.swarm, _estimate_idle_cpu_usage_by_service(recording)
+    swarm = recording.swarm
+    idle_cores = _estimate_idle_cpu_usage_by_service(recording)
     scenario_names = strip_stack_prefixes(swarm, list(swarm.services))
     for service, usage in measure_service_usage(swarm).items():
         name = scenario_names.get(service, service)

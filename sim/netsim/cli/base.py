@@ -30,7 +30,8 @@ class NetsimCommand(TyperCommand):
         try:
             return super().parse_args(ctx, args)
         except Exception as error:
-            option, commands = getattr(error, "option_name", None), ctx.find_root().command.commands
+            option = getattr(error, "option_name", None)
+            commands = ctx.find_root().command.commands
             owners = [k for k, x in commands.items() if any(option in p.opts for p in x.params)]
             if len(owners) == 1 and self.name not in owners:
                 ctx.fail(f"No such option: {option}. It is an option of netsim {owners[0]}.")
@@ -55,7 +56,8 @@ class NetsimCommand(TyperCommand):
         panels = defaultdict(list)
         for param in self.get_params(ctx):
             if param.param_type_name == "argument":
-                title, label = "Arguments", param.metavar
+                title = "Arguments"
+                label = param.metavar
             else:
                 title = getattr(param, "rich_help_panel", None) or "General options"
                 label = f"{', '.join(sorted(param.opts, key=len))} {param.metavar or ''}".rstrip()

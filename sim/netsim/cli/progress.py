@@ -80,7 +80,8 @@ class TimeLeftEstimator:
 
     def set_forecast(self, total_s: float) -> None:
         """Restart the clock with a forecast of the total time."""
-        self._started_at_s, self._forecast_s = self._clock(), total_s
+        self._started_at_s = self._clock()
+        self._forecast_s = total_s
 
     def update(self, fraction_done: float) -> None:
         """Record the fraction of the work that is done, from 0 to 1."""
@@ -90,7 +91,8 @@ class TimeLeftEstimator:
 
     def estimate_remaining_s(self) -> float | None:
         """Return the seconds left, or None if they are unknown or the estimate has run out."""
-        done, elapsed_s = self.fraction_done, self._elapsed_at_update_s
+        done = self.fraction_done
+        elapsed_s = self._elapsed_at_update_s
         if self._forecast_s is None:
             total_s = elapsed_s / done if done else 0.0
         else:
@@ -143,7 +145,8 @@ def show_progress(
     estimator = TimeLeftEstimator()
 
     def build_line() -> Table:
-        done, remaining_s = estimator.fraction_done, estimator.estimate_remaining_s()
+        done = estimator.fraction_done
+        remaining_s = estimator.estimate_remaining_s()
         time_left = f"about {timedelta(seconds=math.ceil(remaining_s))} left" if remaining_s else ""
         line = Table.grid(padding=(0, 1))
         line.add_row("Simulating", ProgressBar(1.0, done, width=40), f"{done:4.0%}", time_left)

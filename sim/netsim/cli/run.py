@@ -234,10 +234,12 @@ def _build_model_within_limits(scenario: Scenario, *, ignore_limits: bool) -> Mo
     from netsim.results.findings import convert_limit_to_finding
 
     try:
-        model, is_complete = build_model(scenario), True
+        model = build_model(scenario)
+        is_complete = True
     except ModelError:
         # The cause may be an exceeded limit, which has its own message and exit code.
-        model, is_complete = build_model(scenario, audit=True), False
+        model = build_model(scenario, audit=True)
+        is_complete = False
     if ignore_limits:
         scenario.ignore_limits()
         if names := model.tasks_without_address:

@@ -67,7 +67,8 @@ def verify_scenario(
 
     max_error = options.parse_quantity("--tolerance", tolerance, parse_fraction)
     create_output_directory(out)
-    recording, scenario = read_recording(against), load(files, options.parse_overrides(set_values))
+    recording = read_recording(against)
+    scenario = load(files, options.parse_overrides(set_values))
     execution = options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet)
     simulate = partial(run, seed=seed, runs=runs, engine=engine, advice="none", execution=execution)
     result = Verification.wrap(

@@ -19,7 +19,8 @@ HUGE_PAGE_BYTES = 2 << 20
 def allocate_aligned_zeros(size: int) -> Int64Array:
     """Allocate `size` zeros at a cache line, or on huge pages if they fill half of one."""
     if 16 * size < HUGE_PAGE_BYTES:
-        alignment, zeros = CACHE_LINE_BYTES, np.zeros(size + CACHE_LINE_BYTES // 8, np.int64)
+        alignment = CACHE_LINE_BYTES
+        zeros = np.zeros(size + CACHE_LINE_BYTES // 8, np.int64)
     else:
         alignment = HUGE_PAGE_BYTES
         zeros = allocate_sparse_zeros((size + 2 * alignment // 8,), np.int64)

@@ -32,7 +32,8 @@ def get_or_create_cache_dir(name: str) -> str | None:
 def explain_unusable_cache_dir(name: str) -> str:
     """Return why a subdirectory of the cache cannot be used, or "" if it can."""
     root = get_cache_root()
-    parent, directory = os.path.dirname(root), os.path.join(root, name)
+    parent = os.path.dirname(root)
+    directory = os.path.join(root, name)
     try:
         for path in (parent, root, directory):
             os.makedirs(path, mode=0o700, exist_ok=True)

@@ -92,7 +92,8 @@ def _find_parent_key(text: str, line: int) -> str:
     """Return the dotted path of the innermost block that contains a line, counted from 1."""
     *earlier, own = text.split("\n")[: max(1, line)]
     offset = sum(len(each) + 1 for each in earlier) + len(own) - len(own.lstrip())
-    node, keys = parse_spans(text), []
+    node = parse_spans(text)
+    keys = []
     while inner := [
         (key, child)
         for key, child in node.list_own_children().items()

@@ -90,7 +90,8 @@ def _restore(code: int, data: bytes) -> object:
         return tuple.__new__(kind, state)
     value: Any
     if issubclass(kind, str):
-        value, state = str.__new__(kind, state[0]), state[1]
+        value = str.__new__(kind, state[0])
+        state = state[1]
     else:
         value = object.__new__(kind)
     if hasattr(kind, "__setstate__"):

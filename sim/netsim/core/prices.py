@@ -58,7 +58,8 @@ def sum_prices(items: Iterable[tuple[int, Price | None]]) -> Price | None:
     Returns:
         The total, or None if a price is unknown or the currencies differ.
     """
-    total, currencies = 0.0, set()
+    total = 0.0
+    currencies = set()
     for count, price in items:
         if price is None:
             return None

@@ -97,31 +97,38 @@ def parse_spans(text: str) -> Span:
     Raises:
         YamlEditError: The text is not valid YAML.
     """
-    events, anchors = yaml.parse(text, yaml.SafeLoader), dict[str, Span]()
+    events = yaml.parse(text, yaml.SafeLoader)
+    anchors = dict[str, Span]()
 
     def read(event: Any) -> Span:
-        start, end = event.start_mark.index, event.end_mark.index
+        start = event.start_mark.index
+        end = event.end_mark.index
         if isinstance(event, yaml.AliasEvent):
             return Span("alias", start, end, text[start:end], items=[anchors[str(event.anchor)]])
         if isinstance(event, yaml.ScalarEvent):
             source = _PROPERTIES_PATTERN.sub("", text[start:end], count=1)
-            start, source = end - len(source), source.rstrip()
+            start = end - len(source)
+            source = source.rstrip()
             node = Span("scalar", start, start + len(source), source, event.value)
         else:
             node = read_collection(event)
         if event.anchor:
-            node.anchor, anchors[event.anchor] = event.anchor, node
+            node.anchor = event.anchor
+            anchors[event.anchor] = node
         return node
 
     def read_collection(event: Any) -> Span:
         items = []
         while not isinstance(last := next(events), yaml.CollectionEndEvent):
             items.append(read(last))
-        is_mapping, opened = isinstance(event, yaml.MappingStartEvent), event.end_mark.index
+        is_mapping = isinstance(event, yaml.MappingStartEvent)
+        opened = event.end_mark.index
         if event.flow_style:
-            start, end = opened - 1, getattr(last.end_mark, "index", 0)
+            start = opened - 1
+            end = getattr(last.end_mark, "index", 0)
         else:  # The event of a list that is not indented ends after its first dash.
-            start, end = text.rfind("-", 0, opened + 1), items[-1].end
+            start = text.rfind("-", 0, opened + 1)
+            end = items[-1].end
             start = items[0].start if is_mapping else start
         node = Span("mapping" if is_mapping else "list", start, end, is_flow=event.flow_style)
         node.keys, node.items = (items[::2], items[1::2]) if is_mapping else ([], items)
@@ -172,7 +179,8 @@ def _replace_data(data: Any, path: KeyPath, value: Any) -> Any:
 
 def _write_and_restore_others(text: str, path: KeyPath, new: Span | None, expected: Any) -> str:
     """Write a value in place, then give the other users of its anchors their old values."""
-    old, text = parse_spans(text), _write(text, path, new)
+    old = parse_spans(text)
+    text = _write(text, path, new)
     for other in list(_list_differences(parse_spans(text).to_data(), expected)):
         if other == path[: len(other)] or not (value := old.find(other)):
             raise YamlEditError("the edit missed its target")
@@ -195,7 +203,8 @@ def _write_beside_anchor(text: str, path: KeyPath, new: Span | None, _: Any) -> 
         node = node and node.list_own_children().get(key)
         if node and node.anchor and node.kind == "mapping":
             start = text.rindex(f"&{node.anchor}", 0, node.start)
-            body, indent = text[start : node.end], " " * _get_column(text, node.start)
+            body = text[start : node.end]
+            indent = " " * _get_column(text, node.start)
             if node.is_flow:
                 return _write(f"{text[:start]}{{<<: {body}}}{text[node.end :]}", path, new)
             body = re.sub(r"\n(?=[^\r\n])", "\n" + " " * _get_indent_step(text), body)
@@ -208,7 +217,8 @@ def _write(text: str, path: KeyPath, new: Span | None) -> str:
     """Write a value. Aliases and merged values on its path first get a copy of their own."""
     parent = parse_spans(text)
     for depth, key in enumerate(path):
-        rest, child = path[depth + 1 :], parent.list_own_children().get(key)
+        rest = path[depth + 1 :]
+        child = parent.list_own_children().get(key)
         if child is None:
             if rest and (inherited := parent.list_children().get(key)):
                 return _write(_insert(text, parent, key, _refer_to(inherited)), path, new)
@@ -238,7 +248,8 @@ def _nest(path: KeyPath, node: Span | None) -> Span:
 
 
 def _replace(text: str, parent: Span, old: Span, new: Span) -> str:
-    head, tail = text[: old.start], text[old.end :]
+    head = text[: old.start]
+    tail = text[old.end :]
     if _is_block(new) and parent.kind == "mapping" and not (parent.is_flow or _is_block(old)):
         step = _get_indent_step(text)
         lines = _format_block(new, _get_column(text, parent.start) + step, step)
@@ -265,7 +276,8 @@ def _insert(text: str, parent: Span, key: str | int, new: Span) -> str:
 
 
 def _remove(text: str, parent: Span, child: Span) -> str:
-    index, starts = parent.items.index(child), [each.start for each in parent.keys or parent.items]
+    index = parent.items.index(child)
+    starts = [each.start for each in parent.keys or parent.items]
     if len(starts) == 1:
         head = text[: parent.start] if parent.is_flow else text[: parent.start].rstrip() + " "
         return head + ("{}" if parent.keys else "[]") + text[parent.end :]

@@ -45,7 +45,8 @@ def read_measurements(files_by_network: Mapping[str, Sequence[str]]) -> list[Mea
     Raises:
         ScenarioError: Files are unknown, truncated or from a failed run. It lists all of them.
     """
-    measurements, problems = [], list[Problem]()
+    measurements = []
+    problems = list[Problem]()
     for network, files in files_by_network.items():
         for file in files:
             try:
@@ -98,7 +99,8 @@ def _parse_iperf3(text: str, file: str) -> Measurement:
         document = json.loads(text)
     if "error" in document:  # iperf3 3.12 exits with 0 all the same.
         raise _refuse(file, "FAILED_RUN", f"iperf3 failed: {document['error']}")
-    start, test = document["start"], document["start"]["test_start"]
+    start = document["start"]
+    test = document["start"]["test_start"]
     if not document.get("end"):
         raise _refuse(file, *_TRUNCATED)
     cpu = document["end"]["cpu_utilization_percent"]

@@ -81,7 +81,8 @@ class CommandLine:
         """
         default = identify_program(image, service, base)
         files = load_program_files().items()
-        name, runtime = match_command(self.text), ""
+        name = match_command(self.text)
+        runtime = ""
         if name and load_program_files()[name].get("priority", 0) < 0:
             name, runtime = "", "" if default.name and not base else name
         # Services often share one environment file, so variables identify only an unknown
@@ -131,7 +132,8 @@ class CommandLine:
         Each item is the flag, directive or variable as it is written, its value and its location.
         """
         option = program.facts["options"][name]
-        arguments, here = self.list_flags(program), self._locations.get("", ("", 0))
+        arguments = self.list_flags(program)
+        here = self._locations.get("", ("", 0))
         # A short flag can be joined to its value, as in -w4.
         flags = [
             re.escape(flag) + ("(?=[ =])" if len(flag) > 2 else "")

@@ -110,7 +110,8 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     tasks = {task.name: task for replicas in services.values() for task in replicas} | containers
     deployed_networks = create_networks_with_subnets(scenario, problems)
     problems.raise_if_any()
-    ports, ingress = _assign_published_ports(scenario, problems), ingress_network_name(scenario)
+    ports = _assign_published_ports(scenario, problems)
+    ingress = ingress_network_name(scenario)
     services_using_routing_mesh = {port.endpoint for port in ports if port.mode == "ingress"}
     gateways: dict[tuple[str, ...], str | None] = {}
     for task in tasks.values():

@@ -74,7 +74,8 @@ class Flow:
     @property
     def address_count(self) -> int:
         """The number of destination addresses over which one sender spreads its connections."""
-        dns, is_discovered = self.client.dns, getattr(self.client, "discovery", None) is not None
+        dns = self.client.dns
+        is_discovered = getattr(self.client, "discovery", None) is not None
         is_vip = self.reachability.balancer and not self.reachability.entry_nodes
         is_pinned = not is_discovered and (dns.cache or dns.once or dns.address_selection != "any")
         return 1 if is_vip or is_pinned else len(self.stops[1])
@@ -138,7 +139,8 @@ def find_stops(
         reach = determine_how_target_is_reached(model, senders[0], target)
     except UnreachableError:
         return None
-    entries, backends = reach.entry_nodes, reach.candidates
+    entries = reach.entry_nodes
+    backends = reach.candidates
     if entries and target.members and all(x.node and x.name == target.name for x in target.members):
         entries = tuple(each.node for each in target.members)
     if reach.external:
@@ -172,7 +174,8 @@ def list_weights(model: Model, names: Sequence[str]) -> list[int]:
 
 def share_by_node(model: Model, names: Sequence[str]) -> dict[str, float]:
     """Return the fraction of the load of these tasks or hosts on each node, or "outside"."""
-    weights, nodes = list_weights(model, names), (get_node_name(model, name) for name in names)
+    weights = list_weights(model, names)
+    nodes = (get_node_name(model, name) for name in names)
     total = sum(weights)
     return {node: x / total for node, x in sum_by_key(zip(nodes, weights, strict=True)).items()}
 
@@ -188,10 +191,13 @@ def _list_domains(model: Model, name: str) -> tuple[_Domain, ...]:
     """Return the domains that a node is in: itself, its machine, its rack and its site."""
     if name == OUTSIDE_ENDPOINT:
         return (_Domain(),) * 4
-    node, switch, machine = model.nodes[name], model.switch, _Domain()
+    node = model.nodes[name]
+    switch = model.switch
+    machine = _Domain()
     if nic := node.hypervisor_nic:
         machine = _Domain((nic_tx_queue_name(node.machine, nic),), (f"switch/{node.machine}",))
-    rack, site = switch.rack_of(node), switch.site_of(node)
+    rack = switch.rack_of(node)
+    site = switch.site_of(node)
     return (
         _Domain(node.tx_queue_names_per_link, node.switch_port_names_per_link),
         machine,

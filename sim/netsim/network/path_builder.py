@@ -243,7 +243,8 @@ class PathBuilder:
                 is_split=self.is_segmented,
             )
         )
-        self._first_stage_on_node, self.is_encapsulated = len(self.stages), False
+        self._first_stage_on_node = len(self.stages)
+        self.is_encapsulated = False
 
 
 def convert_to_per_packet_cost(cost: StageCost) -> StageCost:

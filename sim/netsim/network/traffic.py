@@ -87,7 +87,8 @@ def encode_drop_rules_as_node_masks(
         NetsimError: Too many rules for one kind of traffic remain after those with the same senders
             or the same receivers have been merged.
     """
-    rules, masks = list(rules), ([0] * node_count, [0] * node_count)
+    rules = list(rules)
+    masks = ([0] * node_count, [0] * node_count)
     for kind in _BIT_MASK_PER_TRAFFIC_KIND:
         pairs = [(rule.senders, rule.receivers) for rule in rules if rule.traffic & kind]
         pairs = _merge_by_first_set_and_swap(_merge_by_first_set_and_swap(pairs))

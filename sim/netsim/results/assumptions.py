@@ -83,7 +83,8 @@ def _describe_assumed_pools(scenario: Scenario) -> Iterator[Message]:
 
 def describe_fabric(model: Model) -> Message:
     """Describe the topology of the physical network in a few words."""
-    leaf_spine, wan = model.fabric.leaf_spine, model.fabric.wan
+    leaf_spine = model.fabric.leaf_spine
+    wan = model.fabric.wan
     racks = leaf_spine and message(
         "setup.leaf_spine",
         racks=len(nodes_by_rack(model)),
@@ -112,7 +113,8 @@ def _describe_nat_gateway(gateway: NatGatewaySpec) -> Message:
 
 def _describe_ingress(model: Model) -> Message:
     balancer = model.scenario.outside.load_balancer
-    vrrp, check = balancer.vrrp, balancer.healthcheck
+    vrrp = balancer.vrrp
+    check = balancer.healthcheck
     if vrrp is not None:
         return message(
             "modeling.vrrp",
@@ -241,7 +243,8 @@ def _list_software_assumptions(scenario: Scenario) -> Iterator[Message]:
 
 def _list_control_plane_assumptions(model: Model, engine: str) -> Iterator[Message]:
     """Yield the assumptions about faults and about how the load and the control plane interact."""
-    scenario, constants = model.scenario, load_swarm_constants()
+    scenario = model.scenario
+    constants = load_swarm_constants()
     if any(
         fault.steal and constants.is_machine_frozen(fault.share or 0) for fault in scenario.faults
     ):
@@ -249,7 +252,8 @@ def _list_control_plane_assumptions(model: Model, engine: str) -> Iterator[Messa
     if scenario.load and scenario.services and engine != "flow":
         gossip_bps = steady_gossip_bps(model, constants)
         if gossip_bps.any():
-            low_bps, high_bps = float(gossip_bps.min()), float(gossip_bps.max())
+            low_bps = float(gossip_bps.min())
+            high_bps = float(gossip_bps.max())
             yield message("modeling.gossip", low_bps=low_bps, high_bps=high_bps)
     if not scenario.has_task_changes:
         yield message("modeling.no_faults")

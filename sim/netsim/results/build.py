@@ -62,8 +62,10 @@ def build_result(
     Returns:
         The result. Its `summary` has only the verdict, because the rest needs further simulations.
     """
-    model, records = metrics.model, metrics.records
-    scenario, first = model.scenario, records[0]
+    model = metrics.model
+    records = metrics.records
+    scenario = model.scenario
+    first = records[0]
     measured_model = metrics.measured_model
     limit = find_connection_limit_bottleneck(measured_model, metrics.bottleneck)
     metrics = replace(metrics, bottleneck=limit or _add_source_position_to_bottleneck(metrics))
@@ -123,7 +125,8 @@ def build_result(
 
 def _add_source_position_to_bottleneck(metrics: RunMetrics) -> Bottleneck:
     """Add the line and column of the scenario key that sets the size of the bottleneck."""
-    scenario, name = metrics.model.scenario, metrics.bottleneck.resource
+    scenario = metrics.model.scenario
+    name = metrics.bottleneck.resource
     if name is None:
         return metrics.bottleneck
     resource = metrics.resources[name]

@@ -28,10 +28,8 @@ from netsim.scenario.schema.targets import list_targets
 def compute_monthly_cost(model: Model, factors: Mapping[str, float] | None = None) -> MonthlyCost:
     """Return the cost of the nodes and of each call. `factors` multiply the workloads' rates."""
     scenario, prices = model.scenario, model.scenario.traffic_prices.by_kind
-    nodes, volumes = (
-        scenario.price,
-        sum_by_key(_iter_monthly_bytes(model, factors or {}) if prices else ()),
-    )
+    nodes = scenario.price
+    volumes = sum_by_key(_iter_monthly_bytes(model, factors or {}) if prices else ())
     calls = [
         TrafficCost(
             caller=caller,
@@ -95,7 +93,8 @@ def _iter_request_bytes(model: Model, flow: Flow, callee: str) -> Iterator[tuple
         if OUTSIDE_ENDPOINT in senders:
             yield "outbound", sum(plain[1:])
         elif OUTSIDE_ENDPOINT not in receivers:
-            near, far = _share_by_zone(model, senders), _share_by_zone(model, receivers)
+            near = _share_by_zone(model, senders)
+            far = _share_by_zone(model, receivers)
             share = sum(x * y for a, x in near.items() for b, y in far.items() if a != b)
             network = model.networks[flow.reachability.network]
             is_tunneled = network.driver.can_fragment(network.spec)
@@ -115,8 +114,6 @@ def _add_headers(size_bytes: int, header_bytes: int) -> int:
 
 def _share_by_zone(model: Model, names: Sequence[str]) -> dict[str | None, float]:
     """Return the share of these tasks or nodes at each site, or else with each label `zone`."""
-    label, shares = (
-        model.fabric.wan.label if model.fabric.wan else "zone",
-        share_by_node(model, names),
-    )
+    label = model.fabric.wan.label if model.fabric.wan else "zone"
+    shares = share_by_node(model, names)
     return sum_by_key((model.nodes[node].labels.get(label), x) for node, x in shares.items())

@@ -147,7 +147,8 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
 
 def _find_broken_references(result: ResultData) -> Iterator[str]:
     """Yield the parts of the network that refer to something that the result does not have."""
-    network, groups = result.network, {each.group for each in result.setup.nodes}
+    network = result.network
+    groups = {each.group for each in result.setup.nodes}
     cables = {(each.kind, each.owner) for each in network.links}
     zone_kind: LinkKind = "rack" if any(kind == "rack" for kind, _ in cables) else "site"
     has_zones = any(each.zone for each in network.hosts)

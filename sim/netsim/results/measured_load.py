@@ -26,7 +26,8 @@ def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
     That is one round trip to the client. If every request opens a connection, the TCP and TLS
     handshakes and the round trips of slow start are added.
     """
-    load, round_trips = scenario.load[workload], 1
+    load = scenario.load[workload]
+    round_trips = 1
     if load.connection.max_requests_per_connection == 1:
         windows = max(1, load.response_size.mean) / TCP_INITIAL_WINDOW_BYTES
         round_trips = 1 + load.connection.tls + math.ceil(math.log2(windows + 1))
@@ -55,10 +56,8 @@ def warn_if_latency_far_from_measured(metrics: RunMetrics) -> Iterator[Message]:
     """
     scenario = metrics.model.scenario
     for name, ratio in compute_peak_to_measured_rate_ratios(scenario).items():
-        measured, p50_s = (
-            scenario.load[name].measured,
-            metrics.workloads[name].latency_s["p50"].value,
-        )
+        measured = scenario.load[name].measured
+        p50_s = metrics.workloads[name].latency_s["p50"].value
         is_same_load = 1 / MEASURED_RATE_TOLERANCE_FACTOR < ratio < MEASURED_RATE_TOLERANCE_FACTOR
         if not (is_same_load and measured and measured.p50 and p50_s):
             continue
@@ -82,14 +81,16 @@ def explain_possible_overload(metrics: RunMetrics) -> Message | None:
     the highest plausible CPU time is assumed, and otherwise the estimate. Returns None if no such
     service would exceed `BUSY_UTILIZATION`.
     """
-    scenario, records = metrics.model.scenario, metrics.records
+    scenario = metrics.model.scenario
+    records = metrics.records
     ratio = max(compute_peak_to_measured_rate_ratios(scenario).values(), default=0.0)
     for assumed in scenario.assumptions if ratio else ():
         name = str(assumed.path[1])
         tasks = metrics.model.services.get(name)
         if assumed.path[2:4] != ("work", "cpu") or not tasks or name not in records[0].endpoints:
             continue
-        spec, runs = scenario.services[name], [record.endpoints[name] for record in records]
+        spec = scenario.services[name]
+        runs = [record.endpoints[name] for record in records]
         cpu_time = assumed.high if ratio > MEASURED_RATE_TOLERANCE_FACTOR else assumed.value
         extra_ps = parse_duration(cpu_time) - parse_duration(assumed.value)
         used_ps = sum(

@@ -167,7 +167,8 @@ def _list_callees(scenario: Scenario, service: str) -> Iterator[str]:
 
 
 def _describe_workload(load: WorkloadSpec) -> Message:
-    source, target = load.from_, load.to.label
+    source = load.from_
+    target = load.to.label
     if load.sessions:
         return message("sessions.workload", count=load.sessions, target=target)
     if load.bulk is not None:

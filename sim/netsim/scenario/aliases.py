@@ -126,7 +126,8 @@ class _NetworkAliasResolver:
         the service or container with that alias. If the target is not an alias that the sender can
         resolve, `client` is returned unchanged.
         """
-        caller, to = source if source in self.networks else source.rpartition(".")[0], client.to
+        caller = source if source in self.networks else source.rpartition(".")[0]
+        to = client.to
         if to.is_replica_set or caller not in self.networks:
             return client
         targets = []

@@ -80,7 +80,8 @@ def find_endpoint_publishing_port(
 
     Returns None if the target does not name a node or if nothing publishes the port.
     """
-    node, port = target.host, target.port
+    node = target.host
+    port = target.port
     if not port or get_endpoint_spec(scenario, node) or node not in scenario.node_names():
         return None
     owners = [
@@ -172,18 +173,21 @@ def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
 
     The result has a single item if the service or container defines no routes.
     """
-    work, routes = spec.work, getattr(spec, "routes", None)
+    work = spec.work
+    routes = getattr(spec, "routes", None)
     default_calls = tuple(call for _, call in _flatten_groups(spec.calls))
     if not routes:
         return (RouteHandler("", 1.0, work.cpu, work.io_wait, 0, default_calls),)
     remainder = max(0.0, 1 - sum(route.share or 0.0 for route in routes.values()))
     unweighted_count = sum(route.share is None for route in routes.values())
-    handlers, next_index = [], len(default_calls)
+    handlers = []
+    next_index = len(default_calls)
     for name, route in routes.items():
         share = remainder / unweighted_count if route.share is None else route.share
         own_calls = tuple(call for _, call in _flatten_groups(route.calls or ()))
         first, calls = (0, default_calls) if route.calls is None else (next_index, own_calls)
-        cpu, io_wait = route.work.cpu or work.cpu, route.work.io_wait or work.io_wait
+        cpu = route.work.cpu or work.cpu
+        io_wait = route.work.io_wait or work.io_wait
         handlers.append(RouteHandler(name, share, cpu, io_wait, first, calls))
         next_index += len(own_calls)
     return tuple(handlers)
@@ -259,8 +263,10 @@ def list_call_conditions(spec: EndpointSpec, path: PathTuple) -> list[CallCondit
     """
     entry: Any = spec
     if isinstance(spec, ServiceSpec) and path[0] == "routes":
-        entry, path = spec.routes[str(path[1])], path[2:]
-    conditions, indexes = [], path[1::2]
+        entry = spec.routes[str(path[1])]
+        path = path[2:]
+    conditions = []
+    indexes = path[1::2]
     for depth, index in enumerate(indexes):
         entry = entry.calls[index]
         # The checksum of a nested position is far above the index of any top-level entry.

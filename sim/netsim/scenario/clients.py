@@ -31,7 +31,8 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
         callee = resolve_target_to_endpoint(scenario, caller.to)
         if callee not in scenario.services:
             continue
-        location, policy = scenario.get_location(path), caller.connection
+        location = scenario.get_location(path)
+        policy = caller.connection
         if (wait_ps := scenario.services[callee].work.io_wait.mean) > scenario.duration:
             detail = message("scenario.endless_request", service=callee, wait_s=wait_ps / PS_PER_S)
             yield make_finding(
@@ -70,7 +71,8 @@ def get_effective_policy(scenario: Scenario, client: ClientSpec) -> ConnectionPo
 def find_idle_races(scenario: Scenario) -> Iterator[Finding]:
     """Yield a finding for each known pool that keeps idle connections longer than its server."""
     for path, caller, call in iter_endpoint_calls(scenario):
-        own_ps, server_ps = call.connection.idle, get_effective_policy(scenario, call).idle
+        own_ps = call.connection.idle
+        server_ps = get_effective_policy(scenario, call).idle
         if server_ps and server_ps != own_ps and (own_ps or not call.connection.is_pool_assumed):
             detail = message(
                 "scenario.idle_race",
@@ -103,7 +105,8 @@ def find_ineffective_schedulers(scenario: Scenario) -> Iterator[Finding]:
         for target in list_targets(client.to)
     }
     for name, service in scenario.services.items():
-        scheduler, has_weights = service.ipvs.scheduler, service.ipvs.weights is not None
+        scheduler = service.ipvs.scheduler
+        has_weights = service.ipvs.weights is not None
         if service.endpoint_mode == "dnsrr" and (scheduler != "rr" or has_weights):
             detail = message("scenario.scheduler_bypassed", service=name)
         elif scheduler in ("rr", "lc", "dh") and has_weights:

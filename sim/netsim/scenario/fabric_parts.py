@@ -31,16 +31,20 @@ def list_spines(scenario: Scenario) -> list[str]:
 
 def list_fabric_links(scenario: Scenario) -> list[FabricLink]:
     """Return the uplinks of each rack in turn, and then the WAN links."""
-    leaf_spine, wan, links = scenario.fabric.leaf_spine, scenario.fabric.wan, []
+    leaf_spine = scenario.fabric.leaf_spine
+    wan = scenario.fabric.wan
+    links = []
     if leaf_spine:
-        racks, spines = scenario.list_label_values(leaf_spine.label), range(leaf_spine.spines)
+        racks = scenario.list_label_values(leaf_spine.label)
+        spines = range(leaf_spine.spines)
         links = [FabricLink(rack, 1 + index) for rack in racks for index in spines]
     return [*links, *map(FabricLink, scenario.list_label_values(wan.label) if wan else ())]
 
 
 def find_fabric_links(scenario: Scenario, fault: FaultSpec) -> list[FabricLink]:
     """Return the links between switches that a fault is aimed at. A spine stands for all of its."""
-    name, links = str(fault.target), list_fabric_links(scenario)
+    name = str(fault.target)
+    links = list_fabric_links(scenario)
     if fault.verb not in FABRIC_FAULTS or (fault.kind.targets_nodes and scenario.match_nodes(name)):
         return []
     if name in list_spines(scenario):

@@ -99,7 +99,9 @@ class RequestFanOut:
 
         Callers come before their callees, except within a cycle.
         """
-        seen, stack, postorder = {root}, [(root, self._iter_callees(root))], []
+        seen = {root}
+        stack = [(root, self._iter_callees(root))]
+        postorder = []
         while stack:
             name, callees = stack[-1]
             callee = next(callees, None)
@@ -190,7 +192,8 @@ class RequestFanOut:
 
     def list_calls(self) -> list[ReachableCall]:
         """Return the calls that one request can cause, each with its expected count per request."""
-        calls, specs = [], self.scenario.endpoints
+        calls = []
+        specs = self.scenario.endpoints
         for name in self.order:
             for position, (path, call) in enumerate(iter_calls(specs[name])):
                 requests = sum(
@@ -211,7 +214,8 @@ class RequestFanOut:
         The CPU time is multiplied by `cpu_slowdown`, which can stand for the wait for a CPU. The
         wait for external services counts as I/O.
         """
-        scenario, external_ps = self.scenario, 0.0
+        scenario = self.scenario
+        external_ps = 0.0
         calls = self.list_calls() if scenario.external else []
         targets = ((each.call.to, each.expected_calls_per_request) for each in calls)
         for target, count in ((self._target, 1.0), *targets):

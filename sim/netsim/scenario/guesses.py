@@ -64,7 +64,8 @@ def list_choices(guesses: Mapping[int, Guess]) -> list[Choice]:
 
 
 def _guess_role(scenario: Scenario, name: str) -> Iterator[Guess]:
-    spec, role = scenario.services[name], identify_endpoint(scenario, name).role
+    spec = scenario.services[name]
+    role = identify_endpoint(scenario, name).role
     unnamed = identify_program(spec.image.name, "", spec.software)
     if not spec.role and role != unnamed.role:
         cpu = unnamed.facts["cost"]["cpu"][1]
@@ -77,7 +78,8 @@ def _guess_role(scenario: Scenario, name: str) -> Iterator[Guess]:
 
 
 def _guess_stop_and_startup(scenario: Scenario, name: str, check: Guess | None) -> Iterator[Guess]:
-    spec, program = scenario.services[name], identify_endpoint(scenario, name)
+    spec = scenario.services[name]
+    program = identify_endpoint(scenario, name)
     path = ("services", name, "image")
     written = image if isinstance(image := scenario.get_input_at(path), dict) else {}
     if "shutdown_time" not in written and program.is_stop_guessed(spec.software_options):

@@ -34,7 +34,8 @@ def read_ignore_rules(tree: YamlNode) -> tuple[list[IgnoreRule], list[Finding]]:
 
     Returns the ignore rules, and a finding (a message for the user) for each invalid entry.
     """
-    rules, findings = [], []
+    rules = []
+    findings = []
     owners = [((), tree), *tree.find_all("services", "*"), *tree.find_all("containers", "*")]
     for path, owner in owners:
         if (settings := owner.get_child(NETSIM_EXTENSION_KEY)) is None or settings.value is None:

@@ -111,18 +111,22 @@ class _OverrideWriter:
             value = None if node is None else node.value
             key: str | int | None
             if isinstance(value, list):
-                key, used = _parse_list_index(parts[0], len(value) + (self.option == "--add")), 1
+                key = _parse_list_index(parts[0], len(value) + (self.option == "--add"))
+                used = 1
                 if key is None:
-                    name, items = format_key_path(path), f"a list of {len(value)}"
+                    name = format_key_path(path)
+                    items = f"a list of {len(value)}"
                     help = "select an item by its index, starting at [0]"
                     self._abort(f'"{name}" is {items} and has no item {parts[0]}', help)
             elif isinstance(value, dict | None):
                 key, used = self._resolve_key(path, value or {}, parts)
             else:
-                name, found = format_key_path(path), format_yaml_value(value)
+                name = format_key_path(path)
+                found = format_yaml_value(value)
                 help = f'set "{name}" as a whole'
                 self._abort(f'"{name}" is the single value {found} and has no "{parts[0]}"', help)
-            path, parts = (*path, key), parts[used:]
+            path = (*path, key)
+            parts = parts[used:]
         return path
 
     def _resolve_key(

@@ -58,7 +58,8 @@ def compute_load_factor_for_rate(scenario: Scenario, rps: float) -> float:
     Raises:
         ScenarioError: One of these workloads has users instead of a rate, or there are none.
     """
-    workloads, rates = list_counted_workloads(scenario), get_peak_rates(scenario)
+    workloads = list_counted_workloads(scenario)
+    rates = get_peak_rates(scenario)
     peaks = [rates[name] for name in workloads if name in rates]
     if len(peaks) < len(workloads) or not sum(peaks):
         text = "a rate can replace only workloads that have a rate"

@@ -49,7 +49,8 @@ def inline_csv_rates(
         The concatenated contents of the files, for the scenario's hash, and each file's
         `ArrivalRate.speed` by key path.
     """
-    texts, speeds = [], dict[PathTuple, float]()
+    texts = []
+    speeds = dict[PathTuple, float]()
     for path, rate in tree.find_all("load", "*", "rate"):
         if _is_csv_reference(rate):
             rate.value = {"poisson": YamlEntry(rate.line, rate.col, replace(rate))}
@@ -66,7 +67,8 @@ def inline_csv_rates(
                 text = format_expected_vs_found_message(error.expected, error.found or "")
             except ScenarioError as error:
                 (problem,) = error.problems
-                code, text = problem.code, f"cannot load {problem.file}: {problem.message}"
+                code = problem.code
+                text = f"cannot load {problem.file}: {problem.message}"
             node.value = "1/s"  # A valid placeholder avoids a second problem for the same value.
             problems.append(tree.create_problem((*path, *keys), code, text))
     return "".join(texts), speeds
@@ -84,7 +86,8 @@ def _inline_csv_file(node: YamlNode, scope: FileScope) -> tuple[str, float]:
     """
     value = node.to_python()
     options: dict[str, Any] = value if isinstance(value, dict) else {"series": value}
-    name, speed = options.pop("series"), options.pop("speed", 1)
+    name = options.pop("series")
+    speed = options.pop("speed", 1)
     if options:
         raise UnitError(
             "UNKNOWN_KEY",
@@ -121,13 +124,15 @@ def _parse_csv(text: str, file: str) -> Iterator[tuple[int, float]]:
         if number > MAX_CSV_LINES:
             raise UnitError("BAD_VALUE", f"at most {MAX_CSV_LINES:,} lines", found=found)
         try:
-            time_ps, rate_per_s = _parse_time_ps(cells[0]), _parse_rate_per_s(cells[1])
+            time_ps = _parse_time_ps(cells[0])
+            rate_per_s = _parse_rate_per_s(cells[1])
         except (ValueError, IndexError, OverflowError):
             expected = 'a time and a rate, such as "60,1200" or "08:30,1200"'
             raise UnitError("BAD_VALUE", expected, found=found) from None
         if previous_ps is not None and time_ps < previous_ps:
             raise UnitError("BAD_VALUE", "times in ascending order", found=found)
-        first_ps, previous_ps = time_ps if first_ps is None else first_ps, time_ps
+        first_ps = time_ps if first_ps is None else first_ps
+        previous_ps = time_ps
         yield time_ps - first_ps, rate_per_s
     if first_ps is None:
         raise UnitError("BAD_VALUE", "lines with a time and a rate", found=f"none in {file}")

@@ -184,7 +184,8 @@ def parse_scenario(
         scenario._assumptions = stack.assumptions
         scenario._guesses = list_guesses(scenario, stack.guesses)
         uncalled = find_uncalled_upstreams(scenario, stack.upstreams)
-        rules, findings = [*stack.ignore_rules, *rules], [*uncalled, *stack.findings, *findings]
+        rules = [*stack.ignore_rules, *rules]
+        findings = [*uncalled, *stack.findings, *findings]
     scenario._ignore_rules = tuple(rules)
     scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))
     factor = overrides.load
@@ -213,7 +214,8 @@ def _confine_named_files(
 
 def override_input(scenario: Scenario, values: Mapping[str, str]) -> Scenario:
     """Return a copy whose input has further `--set` options. Its values are not loaded again."""
-    changed, tree = scenario.model_copy(), scenario._tree
+    changed = scenario.model_copy()
+    tree = scenario._tree
     if tree and isinstance(tree.value, dict):
         changed._tree = replace(tree, value=tree.value.copy())
         apply_overrides(changed._tree, Overrides(values), [])
@@ -226,7 +228,8 @@ def parse_input(scenario: Scenario, driver_checks: DriverCheckerFactory) -> Scen
     built = scenario._tree and _build_scenario(scenario._tree, driver_checks, problems)
     if not built or problems:
         return None
-    built._tree, built._source = scenario._tree, scenario.source
+    built._tree = scenario._tree
+    built._source = scenario.source
     return apply_presets(resolve_node_port_targets(built))
 
 
@@ -291,10 +294,12 @@ def _build_scenario(
     data = {k: v if k == "description" else sanitize_strings(v) for k, v in plain.items()}
     scenario: Scenario | None
     try:
-        scenario, is_partial = Scenario.model_validate(data), False
+        scenario = Scenario.model_validate(data)
+        is_partial = False
     except ValidationError as error:
         problems += translate_schema_errors(tree, error)
-        scenario, is_partial = build_scenario_without_invalid_values(tree), True
+        scenario = build_scenario_without_invalid_values(tree)
+        is_partial = True
     if scenario is None:
         return None
     if scenario.warmup is None:

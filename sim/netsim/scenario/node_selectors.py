@@ -20,10 +20,8 @@ def resolve_node_selectors(scenario: Scenario) -> Scenario:
 
     After a change of the nodes, another call updates the targets of calls.
     """
-    hosts, values = (
-        {*scenario.endpoints, *scenario.external, "outside", LOCALHOST},
-        dict[PathTuple, object](),
-    )
+    hosts = {*scenario.endpoints, *scenario.external, "outside", LOCALHOST}
+    values = dict[PathTuple, object]()
 
     def expand(name: str) -> list[str]:
         return [name] if name in hosts else scenario.match_nodes(name) or [name]

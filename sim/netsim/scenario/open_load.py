@@ -85,7 +85,8 @@ def list_least_loaded_groups(scenario: Scenario) -> list[set[str]]:
 
 def list_awaited_endpoints(scenario: Scenario, workload: str) -> set[str]:
     """Return the sender of a workload, and the endpoints that its requests can wait for."""
-    load, specs = scenario.load[workload], scenario.endpoints
+    load = scenario.load[workload]
+    specs = scenario.endpoints
     pending = {resolve_target_to_endpoint(scenario, t, load.from_) for t in list_targets(load.to)}
     reached: set[str] = set()
     while pending := pending - reached:

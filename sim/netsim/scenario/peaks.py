@@ -14,7 +14,8 @@ from netsim.scenario.schema.root import Scenario
 
 #: A load that is above this fraction of its top for less than this time is a burst. Queues can
 #: absorb a burst, so it is only simulated as it is written.
-NEAR_PEAK_FRACTION, MIN_PEAK_PS = 0.8, 2 * PS_PER_S
+NEAR_PEAK_FRACTION = 0.8
+MIN_PEAK_PS = 2 * PS_PER_S
 
 
 class Peak(NamedTuple):

@@ -41,7 +41,8 @@ def inherit_proxy_sizes(scenario: Scenario) -> Scenario:
 
 def _compute_forwarded_sizes(scenario: Scenario, key: str) -> dict[PathTuple, int]:
     """Return the mean of the size `key`, in bytes, for each call that passes requests on."""
-    weights, totals = defaultdict[PathTuple, float](float), defaultdict[PathTuple, float](float)
+    weights = defaultdict[PathTuple, float](float)
+    totals = defaultdict[PathTuple, float](float)
     clients = list(iter_clients(scenario))
     inheriting = {
         path for _, source, each in clients for path, _ in _follow(scenario, source, each, key)

@@ -102,10 +102,8 @@ def find_delivery_risks(scenario: Scenario) -> Iterator[Finding]:
     for name, spec in scenario.services.items():
         if spec.consume is None:
             continue
-        queue, location = (
-            resolve_consumer_queue_settings(scenario, name),
-            scenario.get_location(("services", name)),
-        )
+        queue = resolve_consumer_queue_settings(scenario, name)
+        location = scenario.get_location(("services", name))
         if queue.redeliver is None:
             detail = message("jobs.no_settings", service=name, queue=spec.consume)
             yield make_finding("job-delivery", location, detail)
@@ -141,7 +139,8 @@ def recommend_job_safety_options(
         The `software_options` to set on the service `consumer`, and a message that tells the user
         how to set them. The message is None if no option would help.
     """
-    spec, current = scenario.services[consumer], resolve_consumer_queue_settings(scenario, consumer)
+    spec = scenario.services[consumer]
+    current = resolve_consumer_queue_settings(scenario, consumer)
     options: dict[str, str] = {}
     settings = []
     for fix in identify_endpoint(scenario, consumer).facts.get("job_fixes", ()):

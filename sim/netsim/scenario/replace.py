@@ -50,7 +50,8 @@ def _get_field_name(model: BaseModel, key: str | int) -> str:
 def _replace_value_at_path(parent: Any, path: PathTuple, value: Any) -> Any:
     if not path:
         return value
-    key, rest = path[0], path[1:]
+    key = path[0]
+    rest = path[1:]
     if isinstance(parent, BaseModel):
         name = _get_field_name(parent, key)
         return parent.model_copy(

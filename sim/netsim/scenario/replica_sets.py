@@ -32,7 +32,8 @@ def resolve_replica_set_targets(scenario: Scenario) -> Scenario:
     """
 
     def resolve(_: PathTuple, source: str, client: ClientSpecT) -> ClientSpecT:
-        name, port = client.to.host, client.to.port
+        name = client.to.host
+        port = client.to.port
         spec = scenario.replica_sets.get(name)
         members = [each for each in spec.members if each in scenario.services] if spec else []
         if not members:

@@ -156,7 +156,8 @@ def _fit_startup_cpu(values: _ValuesByKey, facts: Mapping[str, Any], image: Imag
 
     A program whose start `is_cpu_bound` uses the CPU for all of the time that `image` gives.
     """
-    key, is_written = "image.startup_cpu", "startup_time" in image.model_fields_set
+    key = "image.startup_cpu"
+    is_written = "startup_time" in image.model_fields_set
     if is_written and facts.get(key, {}).get("is_cpu_bound"):
         return values | {key: format_exact_duration(image.startup_time)}
     if key not in values or not (is_written or "image.startup_time" in values):
@@ -294,7 +295,8 @@ def _apply_to_call(
     sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
     has_many_addresses = sees_tasks or call.to.is_tasks
     if call.to.group:  # Only with `discovery` does the caller choose among several services.
-        sees_tasks, has_many_addresses = False, call.discovery is not None
+        sees_tasks = False
+        has_many_addresses = call.discovery is not None
     values = {
         key: value
         for key, value in entries.items()

@@ -18,7 +18,8 @@ from netsim.scenario.schema.root import Scenario
 EXTREME_STANDARD_DEVIATIONS = 10.5
 #: The relative standard error of the mean size at which a sample is taken to include its tail.
 MAX_SIZE_ERROR = 0.05
-MIN_RESPONSE_DEADLINE_PS, MAX_RESPONSE_DEADLINE_PS = 30 * PS_PER_S, 3600 * PS_PER_S
+MIN_RESPONSE_DEADLINE_PS = 30 * PS_PER_S
+MAX_RESPONSE_DEADLINE_PS = 3600 * PS_PER_S
 
 
 def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 0.0) -> float:

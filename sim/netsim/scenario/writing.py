@@ -124,7 +124,8 @@ def distribution_to_data(value: Distribution) -> Any:
 
 def _add_unit(number: float, field: FieldInfo) -> float | str:
     """Return the spelling of a number from which the field's own parser gets it back."""
-    parser, exact = TypeAdapter[Any](field.rebuild_annotation()), Decimal(repr(number))
+    parser = TypeAdapter[Any](field.rebuild_annotation())
+    exact = Decimal(repr(number))
     spellings = [format_exact_seconds(round(number)), *(f"{exact:f}{unit}" for unit in _BASE_UNITS)]
     for each in (*spellings, f"{100 * exact:f}%"):
         with suppress(ValidationError):

@@ -192,7 +192,8 @@ class YamlNode:
         The position of the value's key is returned instead if `of_key` is true, or if the value is
         a mapping, a list or null.
         """
-        node, position = self, (self.file, self.line, self.col)
+        node = self
+        position = (self.file, self.line, self.col)
         for depth, part in enumerate(path, 1):
             child = node.get_child(part)
             if child is None:
@@ -200,7 +201,8 @@ class YamlNode:
             is_scalar = not isinstance(child.value, dict | list | None)
             use_key = of_key or depth < len(path) or not is_scalar
             start = node.value[str(part)] if use_key and isinstance(node.value, dict) else child
-            node, position = child, (child.file, start.line, start.col)
+            node = child
+            position = (child.file, start.line, start.col)
         return position
 
     def create_problem(

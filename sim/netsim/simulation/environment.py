@@ -118,9 +118,13 @@ class PicosecondEnvironment(simpy.Environment):
         This creates a part of the model only when it is needed. The result is the same as if it had
         existed from `start_ps`, provided that it has not interacted with the other parts so far.
         """
-        now_ps, queue = self.now_ps, self._queue
+        now_ps = self.now_ps
+        queue = self._queue
         suspended = self._before_advance, self._active_proc
-        self.now_ps, self._queue, self._before_advance, self._active_proc = start_ps, [], None, None
+        self.now_ps = start_ps
+        self._queue = []
+        self._before_advance = None
+        self._active_proc = None
         try:
             yield
             self.run_until_ps(now_ps if self.ended_at_ps is None else self.ended_at_ps)
@@ -148,7 +152,8 @@ class PicosecondEnvironment(simpy.Environment):
             raise EmptySchedule
         if self._before_advance is not None and self._queue[0][0] > self.now_ps:
             event, self._before_advance = self._before_advance, None
-            event._ok, event._value = True, self._queue[0][0]
+            event._ok = True
+            event._value = self._queue[0][0]
             callbacks, event.callbacks = event.callbacks, None  # type: ignore[assignment]
             for callback in callbacks:
                 callback(event)

@@ -63,7 +63,8 @@ class SchedulerHarness:
     def copy(self) -> SchedulerHarness:
         """Return an independent service with the same state."""
         twin = copy.copy(self)
-        twin.memory, twin._offsets = self.memory.copy(), dict(self._offsets)
+        twin.memory = self.memory.copy()
+        twin._offsets = dict(self._offsets)
         return twin
 
     def _call(self, function: Callable[..., Any], *args: int) -> Any:

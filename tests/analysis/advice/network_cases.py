@@ -16,7 +16,8 @@ from tests.analysis.advice.operational_laws import (
 
 # The utilization of a limit that any load exceeds.
 ALWAYS_EXCEEDED = math.inf
-KIB_BITS, MBIT_BPS = 8 * 1024, 1e6
+KIB_BITS = 8 * 1024
+MBIT_BPS = 1e6
 
 
 def _list_node_link_cases() -> list[BottleneckCase]:

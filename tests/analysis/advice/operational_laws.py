@@ -20,7 +20,8 @@ DEFAULT_POOL = 64
 # The round-trip time between two idle nodes, including CPU wake-ups.
 INTERNAL_RTT_MS = 0.3
 # Wire bytes per payload byte: 1398 B plus 52 B of TCP/IP, 38 B of Ethernet and 50 B of VXLAN.
-EXTERNAL_WIRE_RATIO, OVERLAY_WIRE_RATIO = 1488 / 1398, 1538 / 1398
+EXTERNAL_WIRE_RATIO = 1488 / 1398
+OVERLAY_WIRE_RATIO = 1538 / 1398
 
 
 @dataclass(frozen=True)
@@ -128,7 +129,8 @@ class SwarmPlan:
         return sorted(demands, key=lambda demand: -demand.utilization)
 
     def _list_cpu_demands(self) -> list[ResourceDemand]:
-        rates, demands = self.compute_service_rps(), []
+        rates = self.compute_service_rps()
+        demands = []
         for group, nodes in self.nodes.items():
             cpus = {
                 n: s.cpu_ms * rates[n] / 1e3 for n, s in self.services.items() if s.group == group
@@ -142,23 +144,28 @@ class SwarmPlan:
         return demands
 
     def _list_task_demands(self) -> list[ResourceDemand]:
-        rates, demands = self.compute_service_rps(), []
+        rates = self.compute_service_rps()
+        demands = []
         for name, service in self.services.items():
-            tasks, rate = self.count_tasks(name), rates[name]
+            tasks = self.count_tasks(name)
+            rate = rates[name]
             if service.cpus is not None:
-                used, available = rate * service.cpu_ms / 1e3, tasks * service.cpus
+                used = rate * service.cpu_ms / 1e3
+                available = tasks * service.cpus
                 text = f"{rate:g}/s x {service.cpu_ms:g} ms = {used:.3g} of {available:g} CPUs"
                 demands.append(ResourceDemand("cpu_limit", name, used / available, text))
             if service.workers is None:
                 continue
-            busy_ms, workers = self.compute_busy_ms(name), tasks * service.workers
+            busy_ms = self.compute_busy_ms(name)
+            workers = tasks * service.workers
             text = f"{rate:g}/s x {busy_ms:.3g} ms on {workers} workers"
             demands.append(ResourceDemand("workers", name, rate * busy_ms / 1e3 / workers, text))
         return demands
 
     def _list_pool_demands(self) -> list[ResourceDemand]:
         """Return the demand on the pools of workloads and on those of calling tasks."""
-        rates, demands = self.compute_service_rps(), []
+        rates = self.compute_service_rps()
+        demands = []
         rtt = float(str(self.extra_keys.get("outside", {}).get("rtt", "20ms")).removesuffix("ms"))
         for name, load in self.load.items():
             if load.pool is not None:
@@ -175,7 +182,8 @@ class SwarmPlan:
                 continue
             pool = connection["pool"] * self.count_tasks(name)
             for callee, count in service.calls.items():
-                rate, busy_ms = rates[name] * count, self.compute_busy_ms(callee) + INTERNAL_RTT_MS
+                rate = rates[name] * count
+                busy_ms = self.compute_busy_ms(callee) + INTERNAL_RTT_MS
                 text = f"{rate:g}/s x {busy_ms:.3g} ms on {pool} connections to {callee}"
                 demands.append(
                     ResourceDemand("client_pool", name, rate * busy_ms / 1e3 / pool, text)

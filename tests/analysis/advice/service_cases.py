@@ -611,15 +611,18 @@ def _list_uneven_cases() -> list[BottleneckCase]:
 
 def _list_chain_cases() -> list[BottleneckCase]:
     """Put the bottleneck at each position of chains of two to four services in turn."""
-    names, groups = ("traefik", "shop", "catalog", "postgres"), ("edge", "app", "search", "data")
+    names = ("traefik", "shop", "catalog", "postgres")
+    groups = ("edge", "app", "search", "data")
     utilizations = (0.05, 0.3, 0.9, 0.15, 0.6, 1.25)
-    codes, cases = ("workers", "cpu", "cpu_limit"), list[BottleneckCase]()
+    codes = ("workers", "cpu", "cpu_limit")
+    cases = list[BottleneckCase]()
     for length, position in ((n, k) for n in (2, 3, 4) for k in range(n)):
         utilization = utilizations[len(cases) % len(utilizations)]
         code = codes[len(cases) % len(codes)]
         rate = 20 if utilization < 0.2 else 80 if utilization < 0.5 else 160
         busy_ms = utilization * 8 / rate * 1e3
-        services, downstream_ms = dict[str, ServicePlan](), 0.0
+        services = dict[str, ServicePlan]()
+        downstream_ms = 0.0
         for k in reversed(range(length)):
             service = ServicePlan(
                 groups[k],

@@ -29,7 +29,8 @@ FAST_CASES = (
 def describe_mismatch(case: BottleneckCase, folder: Path) -> str | None:
     """Simulate a case and return how the summary differs from the calculation, if it does."""
     capacity = netsim.run(case.load(folder), advice="quick", failure_matrix=False).summary.capacity
-    factor, cause = capacity.factor.value, capacity.cause
+    factor = capacity.factor.value
+    cause = capacity.cause
     location = cause and f"{cause.where} {render(cause.message)}"
     is_close = abs(factor - case.factor) <= CAPACITY_TOLERANCE * case.factor
     if is_close and cause and cause.code == case.code and case.where in location:

@@ -84,16 +84,15 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
     assert changes
     assert all(render(candidate.description) for candidate in trial.bottleneck_candidates)
     for change in changes:
-        title, expected = render(change.title), change.apply_to(scenario).model_dump(exclude=PRICES)
+        title = render(change.title)
+        expected = change.apply_to(scenario).model_dump(exclude=PRICES)
         assert load(file, change.cli_overrides).model_dump(exclude=PRICES) == expected, title
 
 
 @pytest.mark.parametrize("kind", REMEDIES_BY_PLACE)
 def test_overrides_of_fault_remedies_match_the_simulated_values(kind: str) -> None:
-    checked, code = (
-        0,
-        next(k for k, x in load_data_table("changes.yaml")["remedies"].items() if kind in x),
-    )
+    checked = 0
+    code = next(k for k, x in load_data_table("changes.yaml")["remedies"].items() if kind in x)
     incidents = sorted((HERE.parents[1] / "data" / "causes").glob("*.yaml"))
     for file in (*EXAMPLE_FILES.values(), *HERE.glob("*.yaml"), *incidents):
         scenario = load_cached(file)
@@ -107,7 +106,8 @@ def test_overrides_of_fault_remedies_match_the_simulated_values(kind: str) -> No
                 overridden = load(file, Overrides(change.cli_overrides, add=change.cli_additions))
             except ScenarioError:  # The trial of such a change is rejected too.
                 continue
-            title, expected = render(change.title), change.apply_to(scenario).model_dump()
+            title = render(change.title)
+            expected = change.apply_to(scenario).model_dump()
             assert change.cli_additions or overridden.model_dump() == expected, title
             checked += 1
         if checked >= MAX_CHANGES_CHECKED:

@@ -28,10 +28,8 @@ def test_remedies_halve_the_failed_requests(overrides: dict[str, object], valida
     scenario = netsim.load(FILE, overrides)
     summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
     (cause,) = (cause for cause in summary.causes if cause.code == "stale_backends")
-    remedy, (alternative,) = (
-        summary.recommendations[0],
-        propose(validated.removeprefix("change."), scenario, "app"),
-    )
+    remedy = summary.recommendations[0]
+    (alternative,) = propose(validated.removeprefix("change."), scenario, "app")
     duration = {"duration": f"{remedy.duration_s:g}s"} if remedy.duration_s else {}
 
     recommended_failed, alternative_failed = (

@@ -16,7 +16,8 @@ from netsim.report.messages import render
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from tests.analysis.advice.remedies import propose
 
-FILE, TABLE = Path(__file__).parent / "odd_settings.yaml", load_data_table("changes.yaml")
+FILE = Path(__file__).parent / "odd_settings.yaml"
+TABLE = load_data_table("changes.yaml")
 ROWS = [code.removeprefix("change.") for code, kind in load_change_catalog().items() if kind.scope]
 BALANCERS = {"balancer_check": "{healthcheck: none}", "faster_vrrp": "{vrrp: {advert_int: 9s}}"}
 

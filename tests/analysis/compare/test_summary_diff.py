@@ -81,7 +81,8 @@ def test_lower_max_load_is_a_regression(
 def test_worse_node_failure_is_a_regression_on_whichever_node(
     failed: list[float], fields: dict[str, object], *, is_regression: bool
 ) -> None:
-    before, after = with_node_loss("a-1", [100, 110, 90]), with_node_loss("a-2", failed, **fields)
+    before = with_node_loss("a-1", [100, 110, 90])
+    after = with_node_loss("a-2", failed, **fields)
 
     assert compare_results(before, after).regression is is_regression
     assert not compare_results(after, before).regression
@@ -156,7 +157,8 @@ def test_finding_is_new_unless_its_service_was_only_renamed(tmp_path: Path) -> N
 
 @pytest.mark.full
 def test_cutting_six_replicas_to_one_fails_for_files_and_for_saved_results(tmp_path: Path) -> None:
-    before, after = write_stack(tmp_path, "web", 6), write_stack(tmp_path, "web", 1)
+    before = write_stack(tmp_path, "web", 6)
+    after = write_stack(tmp_path, "web", 1)
 
     from_files = netsim.compare(before, after, advice="quick")
     for name, result in zip("ab", from_files.results, strict=True):

@@ -42,7 +42,9 @@ def load_single_queue(folder: Path, overrides: dict[str, str] | None = None) -> 
 
 def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, int]:
     """Return for how many seeds the interval covers the true mean, and how many stopped early."""
-    scenario, covering, stopped_early = load_single_queue(folder), 0, 0
+    scenario = load_single_queue(folder)
+    covering = 0
+    stopped_early = 0
     with (
         mock.patch.dict(EFFORTS, none=Effort(level="none", large_scenario_events=0)),
         mock.patch.object(short_runs, "MIN_EVENTS", 0),

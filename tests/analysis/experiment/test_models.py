@@ -46,7 +46,8 @@ def simulate_last(*variants: dict[str, str]) -> WorkloadRecord:
     ],
 )
 def test_trial_does_not_depend_on_earlier_trials(change: dict[str, str]) -> None:
-    alone, after_another = simulate_last(change), simulate_last({}, change)
+    alone = simulate_last(change)
+    after_another = simulate_last({}, change)
 
     assert np.array_equal(alone.components_ps, after_another.components_ps)
 

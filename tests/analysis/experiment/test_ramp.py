@@ -25,7 +25,8 @@ def test_each_step_has_the_latency_of_its_load(tmp_path: Path) -> None:
     steps = climb(tmp_path, "users.latency.mean < 200us", (0.5, 1, 1.4, 1.6))
 
     for step in steps:
-        figures, rps = step.workloads["users"], 4000 * step.factor
+        figures = step.workloads["users"]
+        rps = 4000 * step.factor
         assert figures.throughput_per_s == pytest.approx(rps, rel=0.05)
         assert figures.latency_s["p50"] == pytest.approx(math.log(2) / (10_000 - rps), rel=0.1)
     assert find_crossing(steps) == pytest.approx(5000 / 4000, rel=0.05)

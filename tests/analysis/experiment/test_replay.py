@@ -55,7 +55,8 @@ def test_plain_run_repeats_each_kind_of_evidence(
 ) -> None:
     (file := tmp_path / "shop.yaml").write_text(SHOP)
     file.with_name("c.json").write_text(json.dumps(CATALOG))
-    by_kind, decide = dict[object, Evidence](), Runner.decide
+    by_kind = dict[object, Evidence]()
+    decide = Runner.decide
 
     def keep(runner: Runner, experiment: Experiment, *rule: StoppingRule) -> Evidence:
         evidence = decide(runner, experiment, *rule)

@@ -32,7 +32,8 @@ load: {users: {from: outside, to: 'web:80', rate: 10000/s, connection: {pool: 50
 
 
 def list_planned_durations_s(overrides: dict[str, str]) -> list[float]:
-    runner, base = Runner(), Experiment(loads(BUSY, overrides=overrides))
+    runner = Runner()
+    base = Experiment(loads(BUSY, overrides=overrides))
     rule = runner.choose_rule(base, None, netsim.Stopping())
     planned = [*filter(None, [runner.shorten(base, rule)])] + [base] * rule.may_shorten
     return [each.build().duration / SECOND_PS for each in planned]

@@ -55,10 +55,8 @@ def run_without_advice(overrides: dict[str, Any] | None = None) -> Trial:
 def simulate_matrix(
     overrides: dict[str, Any] | None = None, stop: Callable[[], bool] = lambda: False
 ) -> Summary:
-    runner, base = (
-        Runner(effort=EFFORTS["quick"]),
-        Experiment(loads(SHOP, overrides=overrides or {})),
-    )
+    runner = Runner(effort=EFFORTS["quick"])
+    base = Experiment(loads(SHOP, overrides=overrides or {}))
     sections = Summarizer(runner, [runner.decide(base)], Summary())
     runner.stop = stop
     with suppress(Interrupted):

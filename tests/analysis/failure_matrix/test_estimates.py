@@ -51,7 +51,8 @@ load: {users: {from: outside, to: "app:80", rate: {constant: 0.2/m}, timeout: 5s
 
 
 def screen(text: str = SWARM, **values: str) -> FailureMatrix:
-    runner, base = Runner(), Experiment(loads(text, overrides=values))
+    runner = Runner()
+    base = Experiment(loads(text, overrides=values))
     return FailureMatrix(runner, base, runner.decide(base))
 
 
@@ -69,7 +70,8 @@ def test_estimate_is_close_to_a_plain_run_and_equals_its_chart(label: str) -> No
     matrix = screen(SWARM.replace("4s", "0s") if label == "crash app" else SWARM)
     series = estimate(matrix, label)
 
-    row, full = series.row, simulate_in_full(matrix.runner, series)
+    row = series.row
+    full = simulate_in_full(matrix.runner, series)
 
     assert (row.method, row.result, row.has_interval) == ("estimated", full.result, False)
     assert 1 / 1.5 < row.failed.value / full.failed.value < 1.5
@@ -131,7 +133,8 @@ def test_sample_of_an_update_spans_the_beat_of_its_batches_and_a_polling_proxy()
 def test_fix_is_the_same_whether_or_not_it_waits_for_the_other_rows() -> None:
     def list_fixes(*, is_early: bool) -> list[object]:
         effort = Effort(matrix_events=1e6, required_case_events=0, partial_matrix_events=0)
-        runner, base = Runner(effort=effort), Experiment(loads(SWARM))
+        runner = Runner(effort=effort)
+        base = Experiment(loads(SWARM))
         matrix = FailureMatrix(runner, base, runner.decide(base))
         with mock.patch.object(matrix, "stays_estimated", return_value=is_early) as asked:
             fixes = list(simulate_and_fix(matrix))

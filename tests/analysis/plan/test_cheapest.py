@@ -196,7 +196,8 @@ def test_capacity_of_burstable_instance_is_its_baseline() -> None:
 
 
 def find_cheapest(folder: Path, scenario: str, **options: Any) -> netsim.Plan:
-    file, catalog = write(folder, "s.yaml", scenario), write(folder, "c.yaml", CATALOG)
+    file = write(folder, "s.yaml", scenario)
+    catalog = write(folder, "c.yaml", CATALOG)
     return netsim.plan(file, cheapest="worker", catalog=catalog, **options)
 
 

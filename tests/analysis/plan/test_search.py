@@ -110,7 +110,8 @@ duration: 100s
 load: {jobs: {from: src, to: a, rate: {constant: 40/s}, connection: {pool: 400}}}
 """
     )
-    thresholds, expected_rps = ["bottleneck.utilization < 80%"], 0.8 / 0.012
+    thresholds = ["bottleneck.utilization < 80%"]
+    expected_rps = 0.8 / 0.012
 
     plan = netsim.plan(
         file, max_load="jobs", thresholds=thresholds, search=SearchOptions(max_runs=2)

@@ -61,7 +61,9 @@ class FakeRunner(Runner):
         self, formula: Callable[[Experiment], float], half_width: float = 0, metric: str = "latency"
     ) -> None:
         super().__init__()
-        self.formula, self.check, self.asked = formula, (half_width, metric), list[Experiment]()
+        self.formula = formula
+        self.check = (half_width, metric)
+        self.asked = list[Experiment]()
 
     def climb(self, ramp: Experiment) -> list[Step]:
         loads = (ramp.at_load(ramp.load_factor * each) for each in ramp.ramp)

@@ -64,7 +64,8 @@ def look_up(table: Table) -> Goal[Row]:
 
 
 def solve(table: Table, *guards: Table) -> list[str]:
-    search, goal = ChangeSearch(Experiment(SCENARIO).with_changes, 4), look_up(table)
+    search = ChangeSearch(Experiment(SCENARIO).with_changes, 4)
+    goal = look_up(table)
     changes: Changes = search.improve(goal, (), 4, list(map(look_up, guards)))
     return [str(path[1]) for c in search.prune([goal], changes) for path in c.values_by_key_path]
 
@@ -109,10 +110,8 @@ def test_nodes_that_are_added_twice_are_counted_from_the_original_size() -> None
 
 
 def test_change_that_helped_by_luck_is_removed_by_a_better_experiment() -> None:
-    search, lucky = (
-        ChangeSearch(Experiment(SCENARIO).with_changes, 4),
-        look_up({"": (1, "a"), "a": (0, "")}),
-    )
+    search = ChangeSearch(Experiment(SCENARIO).with_changes, 4)
+    lucky = look_up({"": (1, "a"), "a": (0, "")})
     changes = search.improve(lucky, (), 4)
 
     search.replace_goal(lucky, look_up({"": (1, "a"), "a": (1, "a")}))
@@ -126,7 +125,8 @@ nodes: {node: {role: manager}}
 services: {a: {ports: ["80:80"]}}
 load: {users: {from: outside, to: "a:80", rate: 1/s}}
 """)
-    (retries,), replicas = propose("retries", scenario, ""), change_replicas("a", 1, 2)
+    (retries,) = propose("retries", scenario, "")
+    replicas = change_replicas("a", 1, 2)
 
     class EitherHelps(Row):
         def propose_changes(self) -> Iterator[ScenarioChange]:
@@ -149,7 +149,8 @@ def test_only_a_probe_ignores_the_settings_for_another_update(
         def propose_changes(self) -> Iterator[ScenarioChange]:
             yield from propose("healthcheck", SCENARIO, "a")
 
-    search, read = ChangeSearch(Experiment(SCENARIO).with_changes, 4), Mock()
+    search = ChangeSearch(Experiment(SCENARIO).with_changes, 4)
+    read = Mock()
     own = create_goal(lambda x: NeedsCheck(int(not x.services["a"].healthcheck), ""))
     other = replace(create_goal(read), stopped=("b",), rule=rule)
     changes = search.improve(replace(own, stopped=("a",)), (), 1)

@@ -71,7 +71,8 @@ def test_points_share_their_random_numbers(write_sweep: WriteSweep) -> None:
 def test_repeated_sweep_comes_from_the_cache(write_sweep: WriteSweep) -> None:
     file = write_sweep(TWO_POINTS)
 
-    first, second = netsim.sweep(file), netsim.sweep(file)
+    first = netsim.sweep(file)
+    second = netsim.sweep(file)
 
     assert (count_cached(first), count_cached(second)) == (0, 2)
     assert second.to_csv() == first.to_csv()
@@ -93,7 +94,8 @@ def test_interrupted_sweep_continues_from_the_cache(write_sweep: WriteSweep) -> 
         on_progress=lambda _: signal.raise_signal(signal.SIGINT)
     )
 
-    partial, complete = netsim.sweep(file, progress=press_ctrl_c), netsim.sweep(file)
+    partial = netsim.sweep(file, progress=press_ctrl_c)
+    complete = netsim.sweep(file)
 
     assert partial.interrupted
     assert [point.status for point in partial.points] == ["ok", "not run"]

@@ -53,7 +53,9 @@ def ishigami(positions: Float64Array) -> Float64Array:
 
 def test_sobol_matches_analytic_indices_of_ishigami_function() -> None:
     """The variances are from Saltelli et al., Global Sensitivity Analysis, 2008."""
-    a, b, pi = 7.0, 0.1, np.pi
+    a = 7.0
+    b = 0.1
+    pi = np.pi
     variance = a**2 / 8 + b * pi**4 / 5 + b**2 * pi**8 / 18 + 0.5
     first_order = np.array([0.5 * (1 + b * pi**4 / 5) ** 2, a**2 / 8, 0.0]) / variance
     interaction = np.array([1, 0, 1]) * 8 * b**2 * pi**8 / 225 / variance

@@ -41,9 +41,12 @@ class Memory:
 
     def __init__(self) -> None:
         self.cells = np.zeros(Root.WIDTH + 16, np.int64)
-        self.root, self.build = root_at(self.cells), BoundsCheckingRunner()
+        self.root = root_at(self.cells)
+        self.build = BoundsCheckingRunner()
         for table, first in ((self.root.items, Root.WIDTH), (self.root.others, Root.WIDTH + 8)):
-            table.first, table.width, table.rows = first, Item.WIDTH, 4
+            table.first = first
+            table.width = Item.WIDTH
+            table.rows = 4
 
     def call(self, function: Any, *args: Any) -> Any:
         watched = BoundsCheckedMemory({"cells": self.cells}, self.root, ["items"])
@@ -139,7 +142,8 @@ def read_address(root: Root, address: int) -> int:
 
 
 def test_array_bounds_are_checked() -> None:
-    memory, numbers = Memory(), np.arange(3)
+    memory = Memory()
+    numbers = np.arange(3)
     assert [memory.call(read_element, numbers, index) for index in (2, -3)] == [2, 0]
     for index in (3, -4):
         failure = memory.fail(read_element, numbers, index)

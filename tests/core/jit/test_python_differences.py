@@ -80,7 +80,8 @@ def test_refused_with_file_and_line(define: Define, body: str, reason: str) -> N
     assert raised.value.__notes__ == [f"{function.__code__.co_filename}, line {last_line}, in f"]
 
 
-INT64_MIN, NUMBERS = -1 << 63, np.arange(4)
+INT64_MIN = -1 << 63
+NUMBERS = np.arange(4)
 
 
 @pytest.mark.parametrize(

@@ -61,7 +61,8 @@ def compute_with_integers(a, b, actual):
 
 @entry_point
 def compute_with_floats(a, b, actual):
-    x, y = a / 7, float(b)
+    x = a / 7
+    y = float(b)
     actual[0] = x * y - x
     actual[1] = math.sqrt(abs(x)) + math.exp(-abs(y) / 1e9)
     actual[2] = math.log(abs(y) + 1.5) * math.cos(x) + math.log1p(abs(x))
@@ -77,7 +78,8 @@ def compute_with_floats(a, b, actual):
 )
 def test_arithmetic_matches_python(function: Any, kind: Any) -> None:
     for a, b in product(NUMBERS, NUMBERS):
-        actual, expected = np.zeros(16, kind), np.zeros(16, kind)
+        actual = np.zeros(16, kind)
+        expected = np.zeros(16, kind)
         assert function(a, b, actual) == interpret(function, a, b, expected)
         assert actual.tolist() == expected.tolist(), (a, b)
 
@@ -113,7 +115,8 @@ def run_loops(grid, net, first, last):
 def test_loops_arrays_and_named_tuples_match_python() -> None:
     actual = []
     for run in (run_loops, lambda *args: interpret(run_loops, *args)):
-        grid, net = np.zeros((3, 4), np.int64), Net(np.zeros(5, np.int64), np.zeros(40))
+        grid = np.zeros((3, 4), np.int64)
+        net = Net(np.zeros(5, np.int64), np.zeros(40))
         actual.append(
             (run(grid, net, 1, 27), grid.tolist(), net.sizes.tolist(), net.rates.tolist())
         )
@@ -262,7 +265,8 @@ def increment_counter(counter, offset):
 
 
 def test_row_view_is_shared_between_python_and_compiled_code() -> None:
-    memory, floats = np.zeros(Counter.WIDTH, np.int64), np.zeros(2)
+    memory = np.zeros(Counter.WIDTH, np.int64)
+    floats = np.zeros(2)
     counter = make_root_struct_accessor(Counter)(memory)
     counter.floats = floats.ctypes.data
     increment_counter(counter, 3)

@@ -27,7 +27,8 @@ def test_paired_comparison_matches_scipy() -> None:
 
 def test_unpaired_comparison_matches_scipy_welch_test() -> None:
     random = np.random.default_rng(2)
-    a, b = random.normal(10, 2, 8), random.normal(11, 0.5, 5)
+    a = random.normal(10, 2, 8)
+    b = random.normal(11, 0.5, 5)
     result = compare_means(a, b, paired=False)
     scipy_result = stats.ttest_ind(b, a, equal_var=False)
     bounds = scipy_result.confidence_interval(0.95)
@@ -70,7 +71,8 @@ def test_zero_baseline_has_no_relative_change() -> None:
 @pytest.mark.parametrize("paired", [True, False])
 def test_interval_of_relative_change_has_95_percent_coverage(*, paired: bool) -> None:
     """With 2,000 repetitions, the bounds are four standard deviations from 0.95."""
-    random, hits = np.random.default_rng(3), 0
+    random = np.random.default_rng(3)
+    hits = 0
     for _ in range(2000):
         common = random.normal(0, 1, 8) if paired else np.zeros(8)
         a, b = (mean + common + random.normal(0, 0.3, 8) for mean in (10.0, 10.5))

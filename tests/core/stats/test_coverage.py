@@ -46,7 +46,8 @@ def simulate_ar1(runs: int, length: int, phi: float, seed: int) -> Runs:
     """Return an AR(1) process with coefficient phi, mean 0 and variance 1, one row for each run."""
     random = np.random.default_rng(seed)
     result = np.empty((length, runs))
-    value, spread = random.normal(0, 1, runs), math.sqrt(1 - phi * phi)
+    value = random.normal(0, 1, runs)
+    spread = math.sqrt(1 - phi * phi)
     for k in range(length):
         result[k] = value
         value = phi * value + spread * random.normal(0, 1, runs)
@@ -113,8 +114,11 @@ def test_intervals_across_replications_cover_true_value(process: str) -> None:
     p99 here. With 40, the coverage of p99 drops to 92%.
     """
     make, mean, quantile = PROCESSES[process]
-    maximum, length, levels = 20, 20_000, (0.6, 0.9, 0.99)
-    means, quantiles = np.empty((RUNS, maximum)), np.empty((len(levels), RUNS, maximum))
+    maximum = 20
+    length = 20_000
+    levels = (0.6, 0.9, 0.99)
+    means = np.empty((RUNS, maximum))
+    quantiles = np.empty((len(levels), RUNS, maximum))
     for k in range(maximum):
         runs = make(RUNS, length, 100 + k)
         means[:, k] = runs.mean(axis=1)

@@ -48,7 +48,9 @@ def test_next_total_grows_with_squared_half_width() -> None:
 @pytest.mark.parametrize("law", ["normal", "exponential"])
 def test_sequentially_stopped_interval_has_95_percent_coverage(law: str) -> None:
     """Stop 1,000 experiments at 5% precision, with normal or with skewed replications."""
-    random, hits, counts = np.random.default_rng(6), 0, []
+    random = np.random.default_rng(6)
+    hits = 0
+    counts = []
     for _ in range(1000):
         if law == "normal":
             numbers = 1 + 0.12 * random.standard_normal(4000)

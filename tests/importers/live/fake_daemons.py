@@ -32,7 +32,9 @@ class FakeDaemon(socketserver.ThreadingTCPServer):
         else:  # Windows has no Unix sockets, and temporary paths on macOS are too long for them.
             super().__init__(("127.0.0.1", 0), ReplayHandler)
             self.url = f"tcp://127.0.0.1:{self.server_address[1]}"
-        self.responses, self.max_requests, self.requests = responses, until, list[str]()
+        self.responses = responses
+        self.max_requests = until
+        self.requests = list[str]()
         self.times: dict[str, int] = {}
         self.name = path.stem
 

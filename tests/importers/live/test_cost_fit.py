@@ -36,7 +36,8 @@ def record(
     """Record a single-threaded server, request by request, with one rate for each step."""
     rng = np.random.default_rng(1)
     counts = rng.poisson(np.multiply(rates, STEP_S))
-    used_s, idle_since_s = [0.0], 0.0
+    used_s = [0.0]
+    idle_since_s = 0.0
     for step, count in enumerate(counts):
         used_s.append(used_s[-1] + idle_cpus * STEP_S)
         for arrival_s in np.sort(step + rng.random(count)) * STEP_S:
@@ -65,7 +66,8 @@ def fit(*recordings: SwarmRecording, image: str = "own/app") -> CpuCost:
 def test_second_load_finds_the_cost_at_saturation_and_narrows_the_range() -> None:
     light, heavy = (record([rps] * 10, 0.0008, wakeup_s=0.002) for rps in (20, 400))
 
-    one, two = fit(light), fit(light, heavy)
+    one = fit(light)
+    two = fit(light, heavy)
 
     assert one.low_s < 0.0008 < one.high_s
     assert one.cpu_s > 0.0016  # A light load alone cannot find it.

@@ -43,12 +43,10 @@ class TlsDaemon(socketserver.ThreadingTCPServer):
 
     def __init__(self, responses: dict[str, list[object]], folder: Path) -> None:
         super().__init__(("127.0.0.1", 0), ReplayHandler)
-        self.responses, self.max_requests, self.requests, self.times = (
-            responses,
-            10**9,
-            list[str](),
-            dict[str, int](),
-        )
+        self.responses = responses
+        self.max_requests = 10**9
+        self.requests = list[str]()
+        self.times = dict[str, int]()
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(folder / "cert.pem", folder / "key.pem")
         context.load_verify_locations(folder / "ca.pem")

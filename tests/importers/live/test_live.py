@@ -141,7 +141,8 @@ def test_no_secret_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]
 def test_failing_daemon_is_reported_and_others_are_used(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    data, out = load_api_recording("28.5.2"), tmp_path / "shop.yaml"
+    data = load_api_recording("28.5.2")
+    out = tmp_path / "shop.yaml"
     with serve_daemons(tmp_path, data, {"worker-2": 5}) as servers:
         assert (
             main(

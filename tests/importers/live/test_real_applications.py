@@ -102,7 +102,8 @@ def test_two_recordings_remove_the_false_overload_of_express() -> None:
 @pytest.mark.sample("express-light")
 @by_folder(lab.ONE_RECORDING)
 def test_scenario_passes_verification_against_its_own_recording(case: Case) -> None:
-    scenario, (recording,) = loads(lab.import_case(case)), lab.read_recordings(case)
+    scenario = loads(lab.import_case(case))
+    (recording,) = lab.read_recordings(case)
 
     assert not verify(scenario, recording, case.folder, 0.2, partial(run, advice="none")).mismatches
 

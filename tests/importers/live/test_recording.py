@@ -118,7 +118,8 @@ def test_import_rejects_directory_that_is_not_a_recording(
 
 
 def test_anonymized_recording_has_no_names_and_same_structure(tmp_path: Path) -> None:
-    data, out = load_api_recording("29.7.2"), tmp_path / "out"
+    data = load_api_recording("29.7.2")
+    out = tmp_path / "out"
     with serve_daemons(tmp_path, data) as servers:
         assert (
             main(

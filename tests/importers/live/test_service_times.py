@@ -33,7 +33,8 @@ def draw_lognormal(rng: np.random.Generator, mean: float, cv: float, count: int)
 
 
 def test_fit_recovers_known_variability_and_wait() -> None:
-    costs, rng = [0.002, 0.006, 0.003], np.random.default_rng(5)
+    costs = [0.002, 0.006, 0.003]
+    rng = np.random.default_rng(5)
     total = sum(draw_lognormal(rng, cost, 0.5, 50_000) for cost in costs) + draw_lognormal(
         rng, 0.004, 1.5, 50_000
     )

@@ -60,7 +60,8 @@ FORMAT_NAMES = [name for name in RECORDED_LINES if "standard error" not in name]
 @pytest.mark.parametrize("name", FORMAT_NAMES)
 def test_arrival_times_are_within_timestamp_resolution(name: str, tmp_path: Path) -> None:
     log, lines = read_recorded_log(name, tmp_path)
-    program, exact = name.partition(":")[0], get_timestamp_resolution_s(log.log_format)
+    program = name.partition(":")[0]
+    exact = get_timestamp_resolution_s(log.log_format)
     hints = summarize_log(log).hints
     if np.isnan(exact):
         assert any("arrival times" in hint for hint in hints)

@@ -40,7 +40,8 @@ def test_timeouts_do_not_count_toward_the_response_size() -> None:
 
 
 def import_test(folder: Path, requests: Path) -> Path:
-    stack, out = folder / "stack.yml", folder / "api.yaml"
+    stack = folder / "stack.yml"
+    out = folder / "api.yaml"
     stack.write_text("services: {api: {image: 'registry.example/api:1', ports: ['8000:8000']}}\n")
     assert main(["import", str(stack), "--requests", str(requests), "-o", str(out), "--quiet"]) == 0
     return out

@@ -39,7 +39,8 @@ def get_server_record(name: str) -> dict[str, Any]:
 )
 def test_counts_sizes_and_latency_match_server_record(name: str) -> None:
     """Clients measure the server's latency plus up to 60 ms on the busy test machine."""
-    actual, true = read_traffic(FILES / name), get_server_record(name)
+    actual = read_traffic(FILES / name)
+    true = get_server_record(name)
     assert actual.requests == pytest.approx(true["requests"], rel=0.02 if "history" in name else 0)
     assert actual.errors == true["errors"]
     assert actual.is_client_side
@@ -52,7 +53,8 @@ def test_counts_sizes_and_latency_match_server_record(name: str) -> None:
 
 @pytest.mark.parametrize("name", ["locust_stats.csv", "k6-points.json", "k6-points.csv"])
 def test_arrival_times_match_server_record(name: str) -> None:
-    actual, true = read_traffic(FILES / name), get_server_record(name)
+    actual = read_traffic(FILES / name)
+    true = get_server_record(name)
     assert actual.start_s == pytest.approx(true["first_s"], abs=2.1)
     middle = (true["first_s"] + true["last_s"]) / 2
     assert float(actual.count_arrivals_before(middle)) == pytest.approx(
@@ -132,7 +134,8 @@ def test_har_skips_cached_and_third_party_requests(tmp_path: Path) -> None:
     elsewhere["request"]["url"] = f"https://cdn.example/{SECRET}.js"
     entries += [elsewhere, {**entries[1], "_fromCache": "memory"}]
     (tmp_path / "x.har").write_text(json.dumps(data, indent=2), encoding="utf-8-sig")
-    actual, plain = read_traffic(tmp_path / "x.har"), read_traffic(FILES / "browser.har")
+    actual = read_traffic(tmp_path / "x.har")
+    plain = read_traffic(FILES / "browser.har")
     assert actual.requests == plain.requests
     assert actual.hints[-1].endswith(": 2")
 

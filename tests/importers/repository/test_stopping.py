@@ -43,7 +43,8 @@ def test_stop_matches_measurement(run: dict, tmp_path: Path) -> None:
 
     shutdown_ps = netsim.load(stack.files[0]).services["web"].image.shutdown_time
 
-    is_cut, is_serving = run["inflight"][0] == "cut", str(run["new"][0]) == "200"
+    is_cut = run["inflight"][0] == "cut"
+    is_serving = str(run["new"][0]) == "200"
     measured = "cuts" if is_cut else "ignores" if is_serving else "drains"
     assert {None: "ignores", 0: "cuts"}.get(shutdown_ps, "drains") == measured
 

@@ -267,7 +267,8 @@ def test_range_includes_the_interval_if_no_assumption_matters(tmp_path: Path) ->
 
     summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
 
-    stated, interval = summary.range_per_s, summary.capacity.rps
+    stated = summary.range_per_s
+    interval = summary.capacity.rps
     assert stated.low <= interval.low < interval.high <= stated.high
 
 

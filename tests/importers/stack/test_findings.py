@@ -118,10 +118,8 @@ def test_empty_secrets_and_external_networks_are_reported() -> None:
         "services: {web: {image: a, environment: {S: $OTP_SECRET, T: $TITLE}, networks: [out]}}\n"
         "networks: {out: {external: true, name: traefik-net}}\n"
     )
-    (secret,), (network,) = (
-        find_by_code(text, "empty-secret"),
-        find_by_code(text, "external-resource"),
-    )
+    (secret,) = find_by_code(text, "empty-secret")
+    (network,) = find_by_code(text, "external-resource")
     assert secret.detail.params == {"variables": ("OTP_SECRET",), "services": ("web",)}
     assert network.remedy.params == {"kind": "network", "name": "traefik-net"}
 

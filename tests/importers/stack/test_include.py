@@ -46,7 +46,8 @@ def write_files(folder: Path, scenario: str = SCENARIO, stack: str = STACK) -> P
 
 def test_stack_services_and_networks_are_merged_into_scenario(tmp_path: Path) -> None:
     scenario = netsim.load(write_files(tmp_path))
-    web, db = scenario.services["web"], scenario.services["db-main"]
+    web = scenario.services["web"]
+    db = scenario.services["db-main"]
     assert (web.replicas, web.image.name, web.resources.limits.memory) == (
         2,
         "nginx:1.27",

@@ -38,7 +38,8 @@ def test_repository_gives_the_expected_answers(case: str, tmp_path: Path) -> Non
     scenario = netsim.load(folder / expected.pop("stack"))
     report = netsim.check(scenario)
 
-    services, found = scenario.services, {key for each in report.findings for key in each.keys}
+    services = scenario.services
+    found = {key for each in report.findings for key in each.keys}
     if "entry" in expected:
         assert list_entry_points(scenario) == set(expected.pop("entry"))
     assert list_edges(scenario) >= set(map(tuple, expected.pop("edges", ())))

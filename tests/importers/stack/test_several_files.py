@@ -37,7 +37,8 @@ def test_scenario_and_missing_file_are_both_reported() -> None:
 
 @pytest.mark.slow
 def test_run_compare_and_sweep_take_several_files(tmp_path: Path) -> None:
-    sweep, both = tmp_path / "sweep.yaml", ",".join(FILES)
+    sweep = tmp_path / "sweep.yaml"
+    both = ",".join(FILES)
     sweep.write_text(json.dumps({"sweep": {"scenario": FILES, "vary": {"seed": [1, 2]}}}))
 
     command = netsim.run(FILES, runs=1, advice="none").manifest.command

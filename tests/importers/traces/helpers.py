@@ -60,7 +60,8 @@ def write_traces(path: Path, roots: list[Node]) -> Path:
 
     def iter_batches(node: Node, trace: int, parent_id: str, service: str) -> Any:
         keys = dict(node["keys"])
-        service, span_id = keys.pop("service", service), f"{next(ids):016x}"
+        service = keys.pop("service", service)
+        span_id = f"{next(ids):016x}"
         start, end = (int((1000 * trace + ms) * 1e6) + 10**18 + 1 for ms in node["times_ms"])
         fields = {
             "traceId": f"{trace:032x}",

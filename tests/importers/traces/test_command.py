@@ -35,7 +35,8 @@ def write_shop_traces(path: Path) -> Path:
 
 def test_traces_replace_the_calls_of_a_stack_and_keep_its_proxy(tmp_path: Path) -> None:
     (stack := tmp_path / "stack.yml").write_text(STACK)
-    traces, out = write_shop_traces(tmp_path / "traces.jsonl"), tmp_path / "scenario.yaml"
+    traces = write_shop_traces(tmp_path / "traces.jsonl")
+    out = tmp_path / "scenario.yaml"
 
     document = invoke_json(f"import {stack} --traces {traces} --load 40/s -o {out}")
 
@@ -66,7 +67,8 @@ def test_missing_trace_file_is_invalid_input(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_measured_cpu_usage_is_divided_among_the_traced_calls(tmp_path: Path) -> None:
-    recording, out = REPO_ROOT / "tests/data/lab/forecasts/shop", tmp_path / "scenario.yaml"
+    recording = REPO_ROOT / "tests/data/lab/forecasts/shop"
+    out = tmp_path / "scenario.yaml"
     queries = [span(CLIENT, "SELECT", (n, n + 1), server_address="store") for n in range(1, 9, 2)]
     roots = [server("web", "/slow", (0, 34), *queries), server("web", "/fast", (0, 14), *queries)]
     traces = write_traces(tmp_path / "traces.jsonl", roots)
@@ -75,7 +77,8 @@ def test_measured_cpu_usage_is_divided_among_the_traced_calls(tmp_path: Path) ->
 
     invoke(f"import {recording} --traces {traces} -o {out}")
 
-    after, cpu_ps = netsim.load(out).services, before["web"].work.cpu.mean
+    after = netsim.load(out).services
+    cpu_ps = before["web"].work.cpu.mean
     # Durations have three significant digits.
     assert 4 * after["store"].work.cpu.mean == pytest.approx(
         before["store"].work.cpu.mean, rel=0.01

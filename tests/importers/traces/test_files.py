@@ -59,7 +59,8 @@ def test_otlp_json_is_read_in_every_framing(
 
 
 def test_protobuf_is_read_without_length_prefixes(tmp_path: Path) -> None:
-    stream, body = io.BytesIO(read("queue.otlp.pb")), b""
+    stream = io.BytesIO(read("queue.otlp.pb"))
+    body = b""
     while prefix := stream.read(4):
         body += stream.read(int.from_bytes(prefix))
 
@@ -115,7 +116,8 @@ def test_file_without_spans_is_an_error(tmp_path: Path, content: bytes) -> None:
     "name", ["links.otlp.jsonl", "queue.otlp.pb", "py_zipkin.zipkin.json", "hotrod.jaeger.json"]
 )
 def test_random_damage_gives_a_valid_scenario_or_a_clear_error(tmp_path: Path, name: str) -> None:
-    rng, original = random.Random(1), read(name)[:150_000]
+    rng = random.Random(1)
+    original = read(name)[:150_000]
     for _ in range(25):
         content = bytearray(original)
         for _ in range(rng.choice((1, 5, 50))):

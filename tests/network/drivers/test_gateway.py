@@ -7,7 +7,8 @@ import pytest
 from netsim.network.drivers.gateway import choose_gateway_network, sort_networks_in_dns_search_order
 from netsim.scenario.schema.networks import NetworkSpec
 
-BRIDGE, OVERLAY = NetworkSpec(driver="bridge"), NetworkSpec(driver="overlay", attachable=True)
+BRIDGE = NetworkSpec(driver="bridge")
+OVERLAY = NetworkSpec(driver="overlay", attachable=True)
 #: Observed on Docker 20.10.24 in swarm mode, with the bridges aa and zz and the overlays ov and ow.
 #: Each row has a container's networks, the one that resolves a name, and that of its default route.
 OBSERVED = [

@@ -54,7 +54,8 @@ class AllocationReplay:
 
 def test_swarm_allocation_matches_the_recording() -> None:
     """The recording has 31 tasks, four wraparounds, a full subnet and a node failure."""
-    swarm, recorded = AllocationReplay(), {row["what"]: row for row in ROWS}
+    swarm = AllocationReplay()
+    recorded = {row["what"]: row for row in ROWS}
     assert swarm.allocate() == recorded["a deployed"]["vip"]["a"]
     first = recorded["a deployed"]["tasks"]
     assert [swarm.allocate() for _ in first] == [row[4] for row in first]
@@ -118,7 +119,9 @@ def test_local_allocation_takes_the_lowest_free_address() -> None:
 @given(actions=st.lists(st.integers(0, 13), max_size=60), serial=st.booleans())
 def test_allocation_matches_a_reference_list(actions: list[int], *, serial: bool) -> None:
     """An action below 10 allocates an address, and any other action releases one."""
-    pool, held, last = AddressPool("10.1.2.0/29", serial=serial), [], address_to_int("10.1.2.0")
+    pool = AddressPool("10.1.2.0/29", serial=serial)
+    held = []
+    last = address_to_int("10.1.2.0")
     every = list(range(address_to_int("10.1.2.1"), address_to_int("10.1.2.7")))
     for action in actions:
         if action < 10:

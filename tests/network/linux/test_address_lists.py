@@ -8,7 +8,8 @@ from netsim.network.linux.conntrack.address_lists import LISTED, pack_entry
 from netsim.network.linux.conntrack.destinations import change_destination
 from netsim.network.linux.conntrack.table import FlowTable
 
-ADD, REMOVE = layout.CHANGE_ADD_DESTINATION, layout.CHANGE_REMOVE_DESTINATION
+ADD = layout.CHANGE_ADD_DESTINATION
+REMOVE = layout.CHANGE_REMOVE_DESTINATION
 KINDS = st.sampled_from((ADD, REMOVE, layout.CHANGE_SET_WEIGHT))
 HIGHEST_ADDRESS = 2**32 - 1
 
@@ -17,7 +18,8 @@ HIGHEST_ADDRESS = 2**32 - 1
 def test_answer_has_the_backends_with_a_positive_weight(
     order: list[int], changes: list[tuple[int, int, int]]
 ) -> None:
-    table, weights = FlowTable(1), dict.fromkeys(order, 1)
+    table = FlowTable(1)
+    weights = dict.fromkeys(order, 1)
     entries = [pack_entry(HIGHEST_ADDRESS, number, LISTED) for number in order]
     list_id = table.add_address_list(table.build_address_list(entries))
     for number, kind, weight in changes:

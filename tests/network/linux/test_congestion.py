@@ -26,7 +26,8 @@ def run_round_trips(
     sender: CongestionHarness, count: int, rtt_ps: int, start_ps: int = 0, packets_per_ack: int = 1
 ) -> list[int]:
     """Send a full window in each of `count` round trips and return cwnd after each of them."""
-    cwnds, now_ps = [], start_ps
+    cwnds = []
+    now_ps = start_ps
     for _ in range(count):
         cwnd = sender.cwnd
         skbs = [
@@ -68,11 +69,13 @@ def test_reno_doubles_in_slow_start_halves_on_loss_then_adds_one_per_rtt() -> No
 
 def test_window_is_reduced_once_per_window_of_data() -> None:
     sender = CongestionHarness("reno", 100)
-    first, second = sender.on_send(0), sender.on_send(0)
+    first = sender.on_send(0)
+    second = sender.on_send(0)
     sender.on_loss(1, 99, first)
     sender.on_loss(1, 98, second)
     assert sender.cwnd == 50
-    new, retransmission = sender.on_send(MILLISECOND_PS), sender.on_send(MILLISECOND_PS)
+    new = sender.on_send(MILLISECOND_PS)
+    retransmission = sender.on_send(MILLISECOND_PS)
     sender.on_loss(1, 49, new)  # The next reduction waits for the first two retransmissions.
     sender.on_ack(2 * MILLISECOND_PS, 1, 50, retransmission, MILLISECOND_PS, is_retransmission=True)
     assert sender.cwnd == 50
@@ -168,7 +171,8 @@ def test_hystart_leaves_slow_start_when_the_round_trip_grows() -> None:
     """Nine samples of a round must exceed the minimum RTT by an eighth, clamped to 4 to 16 ms."""
     for extra_ms, should_exit in ((15, False), (17, True)):
         sender = CongestionHarness("cubic", 40)
-        now_ps, base_rtt_ps = 0, 200 * MILLISECOND_PS
+        now_ps = 0
+        base_rtt_ps = 200 * MILLISECOND_PS
         for rtt_ps in (base_rtt_ps, base_rtt_ps + extra_ms * MILLISECOND_PS):
             sent = [sender.on_send(now_ps + k * 3 * MILLISECOND_PS) for k in range(12)]
             for sent_ps in sent:
@@ -200,7 +204,8 @@ def test_hystart_sees_no_ack_train_when_one_ack_covers_the_window() -> None:
     sender = CongestionHarness("cubic", 20)
     now_ps, rtt_ps = 0, 30_000_000
     for _ in range(5):
-        packets, sent = sender.cwnd, sender.on_send(now_ps)
+        packets = sender.cwnd
+        sent = sender.on_send(now_ps)
         now_ps = sent + rtt_ps
         sender.on_ack(now_ps, packets, packets, sent, rtt_ps)
         rtt_ps += 15_000_000

@@ -28,7 +28,8 @@ load:
 def test_contention_between_six_cores_matches_published_measurement() -> None:
     """XDP bench01 measured 1.82 Mpps on one core and 8.73 on six; 3.32 and 19.5 untracked."""
     cost = load_profile("stock").cost("conntrack.hit")
-    one_core_ns, six_cores_ns = 1000 / 1.82 - 1000 / 3.32, 6000 / 8.73 - 6000 / 19.5
+    one_core_ns = 1000 / 1.82 - 1000 / 3.32
+    six_cores_ns = 6000 / 8.73 - 6000 / 19.5
     slowdown = (
         compute_cpu_time_with_contention_ps(
             cost.fixed_ps,

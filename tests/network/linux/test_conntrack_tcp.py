@@ -96,7 +96,8 @@ class TcpBalancerNode:
 
 def test_connection_expires_after_900_s_idle_unless_it_is_used() -> None:
     node = TcpBalancerNode()
-    idle, used = node.open_connection(1, 0), node.open_connection(2, 0)
+    idle = node.open_connection(1, 0)
+    used = node.open_connection(2, 0)
     assert node.stepper.send_request_through_ipvs(used, 899 * SECOND_PS)
     assert node.stepper.send_request_through_ipvs(used, 1700 * SECOND_PS)
     assert not node.stepper.send_request_through_ipvs(idle, 1701 * SECOND_PS)
@@ -184,7 +185,8 @@ def test_reused_port_keeps_its_backend_only_with_conn_reuse_mode_0() -> None:
 
 def test_weight_0_stops_new_connections_and_removal_breaks_existing_ones() -> None:
     node = TcpBalancerNode()
-    first, second = node.open_connection(1, 0), node.open_connection(2, 0)
+    first = node.open_connection(1, 0)
+    second = node.open_connection(2, 0)
     node.stepper.schedule_backend_change(
         node.balancer, 0, layout.CHANGE_SET_WEIGHT, 0, 5 * SECOND_PS
     )
@@ -310,7 +312,8 @@ def test_scan_after_drop_evicts_closing_entries_from_nearly_full_table() -> None
 def test_kernels_since_6_5_reuse_nat_ports_of_closed_connections() -> None:
     node = TcpBalancerNode(tasks=1, can_reuse_time_wait_nat_ports=True)
     for i in range(65_000):  # within 16 s
-        flow_id, now_ps = node.begin_connection(i % 4, i * SECOND_PS // 4000), i * SECOND_PS // 4000
+        flow_id = node.begin_connection(i % 4, i * SECOND_PS // 4000)
+        now_ps = i * SECOND_PS // 4000
         assert node.send_syn(flow_id, now_ps) >= 0
         node.stepper.establish_connection(flow_id, now_ps)
         node.stepper.end_connection(flow_id, now_ps)

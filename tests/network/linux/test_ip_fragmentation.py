@@ -130,7 +130,8 @@ def test_reassembled_packets_are_merged_after_decapsulation(folder: Path) -> Non
     path = build_request_path(folder, 1400)
     names = [stage.stage for stage in path.stages]
     tunnel = names.index("vxlan.decap")
-    before, after = path.stages[names.index("nic.rx") + 1 : tunnel + 1], path.stages[tunnel + 1 :]
+    before = path.stages[names.index("nic.rx") + 1 : tunnel + 1]
+    after = path.stages[tunnel + 1 :]
     assert path.packets_per_rx_batch == 0
     assert {s.fixed_ps for s in before} == {0}
     assert all(s.per_packet_ps for s in before)

@@ -78,7 +78,8 @@ def test_distinguishable_throughputs_are_in_the_measured_order(
 def test_relative_throughput_matches_for_each_write_size(
     path: str, metric: str, predicted_bps_by_metric: dict[str, dict[str, float]]
 ) -> None:
-    predicted_bps, measured_bps = predicted_bps_by_metric[metric], fit.load_medians(metric)
+    predicted_bps = predicted_bps_by_metric[metric]
+    measured_bps = fit.load_medians(metric)
     expected = measured_bps[path] / measured_bps[BRIDGE]
     assert predicted_bps[path] / predicted_bps[BRIDGE] == pytest.approx(expected, rel=0.25)
 

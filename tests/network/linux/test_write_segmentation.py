@@ -76,7 +76,8 @@ def test_split_tail_predicts_which_writes_gain_from_nodelay(row: dict[str, Any])
     The measured speedups are 1.23 to 1.57 with a split and 0.97 to 1.03 without. Writes of 1 MiB
     are excluded, because the cost of one split is lost in the noise.
     """
-    write_bytes, mss = row["write_bytes"], row["segment_bytes"]
+    write_bytes = row["write_bytes"]
+    mss = row["segment_bytes"]
     max_skb_bytes = 65160 // mss * mss
     speedup = statistics.median(row["nodelay_bps"]) / statistics.median(row["plain_bps"])
     assert any(

@@ -86,10 +86,12 @@ services:
     placement: {preferences: [{spread: node.labels.zone}, {spread: node.labels.rack}]}
 """
     )
-    nodes, spec = list(model.nodes.values()), model.scenario.services["web"]
+    nodes = list(model.nodes.values())
+    spec = model.scenario.services["web"]
     placed = TaskPlacementRanker(nodes).place_tasks(spec, Counter(), 40)
     assert len(placed) == 3 + 7 * 4
-    ranker, counts = TaskPlacementRanker(nodes), Counter[str]()
+    ranker = TaskPlacementRanker(nodes)
+    counts = Counter[str]()
     for node in placed:
         fitting = ranker.nodes_with_capacity(nodes, spec, counts)
         allowed = [

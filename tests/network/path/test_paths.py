@@ -54,7 +54,8 @@ def stage_names(path: PacketPath, context: StageExecutionContext | None = None) 
 
 def wire_bytes(path: PacketPath) -> list[tuple[str, int]]:
     """Return each link of a path with the size of a full packet on it."""
-    total, sizes = 0, []
+    total = 0
+    sizes = []
     for stage in path.stages:
         total += stage.bytes_added
         if stage.context == StageExecutionContext.LINK:

@@ -62,7 +62,8 @@ def test_segment_size_is_that_of_the_real_kernel(
 def test_only_the_links_between_nodes_carry_vpn_headers() -> None:
     request, reply = round_trip(WIREGUARD, "outside", "web:80")
 
-    public_bytes, private_bytes = 1370 + 38, 1420 + 60 + 38
+    public_bytes = 1370 + 38
+    private_bytes = 1420 + 60 + 38
     assert [size for _, size in wire_bytes(request)] == [public_bytes, *[private_bytes] * 2]
     assert [size for _, size in wire_bytes(reply)] == [*[private_bytes] * 2, *[public_bytes] * 2]
 

@@ -103,7 +103,8 @@ class ChromiumTab:
         """Return the page's exceptions, console errors and warnings, and network requests."""
         problems = []
         for event in self._events:
-            method, params = event.get("method"), event.get("params", {})
+            method = event.get("method")
+            params = event.get("params", {})
             if method == "Runtime.exceptionThrown":
                 problems.append(str(params["exceptionDetails"]))
             elif method == "Log.entryAdded" and params["entry"]["level"] in ("error", "warning"):

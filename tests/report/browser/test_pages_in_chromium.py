@@ -23,7 +23,8 @@ from tests.report.simulated_results import QUICK_KINDS, simulate
 
 pytestmark = pytest.mark.skipif(CHROMIUM_PATH is None, reason="Chromium is not installed")
 
-DESKTOP_SIZE, PHONE_SIZE = (1280, 720), (390, 664)
+DESKTOP_SIZE = (1280, 720)
+PHONE_SIZE = (390, 664)
 
 LIST_LAYOUT_PROBLEMS = """
 (() => {
@@ -158,7 +159,8 @@ def test_network_fits_each_screen_and_its_parts_can_be_selected(
 @pytest.mark.slow
 def test_label_of_a_six_digit_max_load_fits_a_phone_screen(tab: ChromiumTab) -> None:
     result = simulate("large")
-    summary, rps = result.summary, Estimate(162_000, 122_000, 186_000)
+    summary = result.summary
+    rps = Estimate(162_000, 122_000, 186_000)
     update = {
         "load_rps": 100_000,
         "capacity": Capacity(factor=Estimate(1.62, 1.22, 1.86), rps=rps),

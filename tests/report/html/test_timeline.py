@@ -50,7 +50,8 @@ def test_errors_are_stacked_and_share_the_time_axis_with_the_phases() -> None:
 
 
 def test_fault_shows_its_causes_its_longest_phase_and_a_failed_request() -> None:
-    (event,), page = simulate("fault").failovers, render("fault")
+    (event,) = simulate("fault").failovers
+    page = render("fault")
 
     assert page.count("#timeline .areas path") == len(event.causes) > 0
     assert page.count("#timeline .waterfall li") == len(event.sample_request.hops) > 0

@@ -74,7 +74,8 @@ def test_question_is_stopped_at_the_time_limit(
 
 
 def test_canceled_question_publishes_no_further_stage(scenario_file: Path) -> None:
-    cancel, updates = threading.Event(), []
+    cancel = threading.Event()
+    updates = []
 
     def publish(update: dict[str, str]) -> None:
         updates.append(update)

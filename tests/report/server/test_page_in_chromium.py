@@ -53,7 +53,8 @@ def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_fi
     wait_for_stage(page, "final")
     page.get_by_label("Time in seconds").press("End")
 
-    flags, out = shlex.split(copy(page, "Copy flags")), scenario_file.with_name("out")
+    flags = shlex.split(copy(page, "Copy flags"))
+    out = scenario_file.with_name("out")
     subprocess.run([sys.executable, "-m", "netsim", "run", scenario_file, *flags, "-qo", out])
     report = BeautifulSoup((out / "report.html").read_text(encoding="utf-8"), "html.parser")
 

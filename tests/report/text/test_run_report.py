@@ -63,7 +63,8 @@ def test_output_does_not_grow_with_the_swarm(
     monkeypatch: pytest.MonkeyPatch, columns: str, workloads: int, max_lines: int
 ) -> None:
     monkeypatch.setenv("COLUMNS", columns)
-    small, long = samples.make_near_capacity().summary, samples.fixed_text("word " * 40)
+    small = samples.make_near_capacity().summary
+    long = samples.fixed_text("word " * 40)
     rows = [small.failure_matrix[0].model_copy(update={"target": f"n-{i}"}) for i in range(100)]
     result = make_result(
         dict(small)
@@ -251,7 +252,8 @@ def test_shown_and_hidden_rows_add_up_to_the_table() -> None:
 
 
 def test_part_of_a_joint_bottleneck_is_not_the_next_limit() -> None:
-    cpu, link = message("resource.cpu", node="a-1", core=""), message("resource.nic_tx", node="a-1")
+    cpu = message("resource.cpu", node="a-1", core="")
+    link = message("resource.nic_tx", node="a-1")
     limits = [ResourceLimit(resource="a-2/eth0.tx", kind="link", owner="a", factor=2.1)]
 
     for name, is_named in (

@@ -45,7 +45,8 @@ def format_default(scenario: Scenario, key: Key) -> Any:
 
 def collect_defaults(sample: str) -> dict[Key, Any]:
     """Return the defaults of a sample's omitted keys, except in rates and distributions."""
-    scenario, keys = load_sample(sample, {}), list(iter_keys(sample))
+    scenario = load_sample(sample, {})
+    keys = list(iter_keys(sample))
     forms = {key.path[:-1] for key in keys if issubclass(key.model, InputForm)}
     return {
         key: format_default(scenario, key)

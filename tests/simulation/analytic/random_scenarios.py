@@ -18,7 +18,8 @@ def generate_scenario(seed: int) -> Scenario:
     rate = rng.choice([1, 10, 10, 25])
     offloads = rng.choice(["", "", "", ", offloads: []", ", offloads: [tso, gro]"])
     nic = f"cores: {cores}, nic: {{rate: {rate}Gbit{offloads}}}"
-    front, back = rng.randint(1, 3), rng.randint(1, 3)
+    front = rng.randint(1, 3)
+    back = rng.randint(1, 3)
     services = "".join(
         f"  {name}: {{replicas: {rng.randint(1, 3)}, networks: [net], work: {{cpu: 0s}}, "
         f"placement: {{constraints: [node.role == {role}]}}, "

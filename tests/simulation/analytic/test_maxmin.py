@@ -18,7 +18,8 @@ def solve_rates_naively(capacities: list[float], flows: list[Flow]) -> list[floa
     rates = [0.0] * len(flows)
     growing = set(range(len(flows)))
     while growing:
-        level, full = INF, []
+        level = INF
+        full = []
         for s, capacity in enumerate(capacities):
             total = sum(flows[f][0].get(s, 0.0) for f in growing)
             if total > 0:
@@ -29,7 +30,8 @@ def solve_rates_naively(capacities: list[float], flows: list[Flow]) -> list[floa
                 )
                 at = max(0.0, capacity - fixed) / total
                 if at < level * (1 - 1e-13):
-                    level, full = at, [s]
+                    level = at
+                    full = [s]
                 elif at <= level * (1 + 1e-13):
                     full.append(s)
         capped = [f for f in growing if flows[f][1] <= level]
@@ -65,7 +67,8 @@ def simulate(
 
 def read_rates(simulation: fluid.FluidSimulation) -> np.ndarray:
     """Return the current rate of each transfer, or 0 if it is not under way."""
-    active, rates = simulation._active, np.zeros(len(simulation.ends_s))
+    active = simulation._active
+    rates = np.zeros(len(simulation.ends_s))
     slots = active.slot_heap[: active.solver_counters[fluid.COUNTER_ACTIVE_TRANSFERS]]
     rates[active.transfer_index[slots]] = simulation._net.flow_rate[slots]
     return rates
@@ -106,7 +109,10 @@ def simulate_naively(
     """Return the end times, solving all rates from scratch at every event."""
     flows = sorted(flows, key=lambda row: row[0])
     left = [size for _, size, _ in flows]
-    ends, now, active, next_flow = [float("nan")] * len(flows), 0.0, [], 0
+    ends = [float("nan")] * len(flows)
+    now = 0.0
+    active = []
+    next_flow = 0
     while active or next_flow < len(flows):
         rates = (
             dict(
@@ -198,7 +204,8 @@ def test_end_times_match_simgrid() -> None:
 
 def solve_two_hop_rates(capacities: np.ndarray, paths: np.ndarray) -> np.ndarray:
     """Vectorized progressive filling, for uncapped flows over two resources."""
-    rates, growing = np.zeros(len(paths)), np.ones(len(paths), bool)
+    rates = np.zeros(len(paths))
+    growing = np.ones(len(paths), bool)
     while growing.any():
         fixed = np.zeros(len(capacities))
         for k in (0, 1):

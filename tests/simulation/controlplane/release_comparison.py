@@ -99,7 +99,8 @@ def simulate_backend_removal_s(engine: str, count: int) -> tuple[list[float], li
     """
     scenario = release_scenario_yaml(engine, "operations: [{at: 1s, scale: {web: 9}}]\n", "12s")
     scenario = scenario.replace("dnsrr}", "dnsrr, image: {shutdown_time: 2s}}")
-    before_exit_s, after_kill_s = [], []
+    before_exit_s = []
+    after_kill_s = []
     for run in range(count):
         cluster = swarm_from_yaml(scenario, replication=run)
         commands = record_commands(cluster, 12)
@@ -134,7 +135,8 @@ def simulate_median_at_trial_load_s(case: str, event: str, engine: str) -> float
 
     For a disconnected node, the time is counted from when the node is marked down.
     """
-    times_s, scenario = [], release_scenario_yaml(engine, event, "90s")
+    times_s = []
+    scenario = release_scenario_yaml(engine, event, "90s")
     typical_load = np.median(
         [
             row["load"]
@@ -244,7 +246,8 @@ class ReleaseComparison:
 
     def is_within_tolerance(self, engine: str) -> bool:
         """Return whether the simulated median is in the measured range or 10% of its median."""
-        measured, simulated = self.measured(engine), self.simulated(engine)
+        measured = self.measured(engine)
+        simulated = self.simulated(engine)
         return (
             min(measured) <= simulated <= max(measured)
             or abs(simulated / np.median(measured) - 1) <= 0.1

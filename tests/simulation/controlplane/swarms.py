@@ -116,7 +116,8 @@ def build_swarms(
 def _build_cached_swarms(
     scenario: str, count: int, lab: LabMachine, *, gossip: bool
 ) -> list[SwarmCluster]:
-    model, table = build_model(loads(scenario)), lab.build_swarm_table()
+    model = build_model(loads(scenario))
+    table = lab.build_swarm_table()
     with (
         patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table),
         patch(

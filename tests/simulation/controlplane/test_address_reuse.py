@@ -142,7 +142,9 @@ def simulate_reuse(
     Each node learns of the new task and of the removal at its time in `added_s` and `removed_s`.
     """
     cluster = swarm_from_yaml(text)
-    commands, views, store = record_commands(cluster), cluster.views, cluster.store
+    commands = record_commands(cluster)
+    views = cluster.views
+    store = cluster.store
     views.select_ready_nodes = lambda task, nodes: nodes
     (old,) = store.services["web"].tasks
     new = store.add_task(store.services[service], 1)

@@ -37,7 +37,8 @@ def services_yaml(prefix_length: int = 28, web_replicas: int = 3) -> str:
 
 def assert_addresses_are_unique(cluster: SwarmCluster) -> None:
     """Assert that no address is assigned twice and that the allocator's counts are consistent."""
-    allocator, model = cluster.allocator, cluster.model
+    allocator = cluster.allocator
+    model = cluster.model
     for name, plan in model.networks.items():
         if not plan.subnet:
             continue

@@ -96,7 +96,8 @@ def test_killing_only_task_fails_requests_until_replacement_runs(
     assert min(failed_at_s) >= 4.5
     assert 10 < max(failed_at_s) < 13
     (row,) = compute_failover_metrics([result])
-    budget, outage = row.error_budget_min, row.outage_s
+    budget = row.error_budget_min
+    outage = row.outage_s
     # All requests fail, so the error budget used equals the outage, to within 0.8 s of bucketing.
     assert 60 * budget.value == pytest.approx(outage.value, abs=0.9)
     assert budget.value > 5 / 60
@@ -138,7 +139,8 @@ def test_killed_daemon_loses_its_backends_without_failing_requests(tmp_path: Pat
     """The containers keep responding until gossip removes them from load balancing."""
     result = simulate_with_load(web_scenario_yaml("{at: 2s, kill_daemon: w-2}"), tmp_path)
     assert failed_request_times_s(result.workloads["users"].log) == []
-    removed_s, down_s = result.failovers[0]["gossip_removed_s"], result.failovers[0]["node_down_s"]
+    removed_s = result.failovers[0]["gossip_removed_s"]
+    down_s = result.failovers[0]["node_down_s"]
     assert removed_s is not None
     assert down_s is not None
     assert 4 < float(removed_s) < 10 < float(down_s) < 17
@@ -160,7 +162,8 @@ def test_new_replicas_receive_equal_share_of_requests(tmp_path: Path) -> None:
     replaced_s = result.failovers[0]["replaced_s"]
     assert replaced_s is not None
     assert failed_request_times_s(result.workloads["users"].log) == []
-    before, after = 50 * (1 + 5 + float(replaced_s)), 50 * (40 - float(replaced_s))
+    before = 50 * (1 + 5 + float(replaced_s))
+    after = 50 * (40 - float(replaced_s))
     served_by_old_tasks = sum(result.resources[f"web.{k}/workers"].served for k in (1, 2))
     assert served_by_old_tasks == pytest.approx(before + after / 4, rel=0.02)
 
@@ -362,7 +365,8 @@ def test_container_is_reachable_only_while_connected_to_network(tmp_path: Path) 
         ("disconnected", "box", "shop"),
     ]
     requests = result.workloads["users"].log
-    start_s, outcomes = requests.start_ps / PS_PER_S, requests.outcome
+    start_s = requests.start_ps / PS_PER_S
+    outcomes = requests.outcome
     # The local node resolves the name at once, and the others after a few 200 ms gossip ticks.
     assert set(outcomes[start_s < 5].tolist()) == {REQUEST_OUTCOMES.index("dns")}
     assert not outcomes[(start_s > 7) & (start_s < 11.6)].any()

@@ -185,7 +185,8 @@ def test_rolling_update_replaces_one_slot_at_a_time(order: str) -> None:
         alive = sum(
             c.is_alive for containers in cluster.agents.containers for c in containers.values()
         )
-        minimum, peak = min(minimum, alive), max(peak, alive)
+        minimum = min(minimum, alive)
+        peak = max(peak, alive)
     assert (minimum, peak) == ((3, 4) if order == "stop-first" else (4, 5))
     assert {t.spec.image.name for t in cluster.store.services["web"].tasks if t.is_runnable} == {
         "two"

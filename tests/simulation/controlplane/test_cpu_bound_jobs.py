@@ -29,7 +29,8 @@ def simulate_finish_times_s(
 
     A CPU time of None means that the job never finishes. `nodes` maps a node to its core count.
     """
-    env, finished_s = PicosecondEnvironment(), [float("inf")] * len(jobs)
+    env = PicosecondEnvironment()
+    finished_s = [float("inf")] * len(jobs)
     machine = CpuBoundThreadScheduler(env, cores, nodes)
 
     def run_job(k: int, start_s: float, node: int, spec: ServiceSpec, cpu_s: float | None):  # type: ignore[no-untyped-def]

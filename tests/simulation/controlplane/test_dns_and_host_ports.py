@@ -136,7 +136,8 @@ def test_vip_name_resolves_until_last_backend_is_removed(tmp_path: Path) -> None
     workloads = simulate_at_rate(
         DNS_YAML + "operations: [{at: 2s, scale: {vip: 0}}, {at: 12s, scale: {vip: 3}}]\n", tmp_path
     ).workloads
-    vip_log, tasks_log = workloads["named"].log, workloads["tasks"].log
+    vip_log = workloads["named"].log
+    tasks_log = workloads["tasks"].log
     assert outcomes_between(vip_log) == {"completed", "no_backend", "dns"}
     assert outcomes_between(tasks_log) == {"completed", "dns"}
     refused_s = failure_times_s(vip_log, "no_backend")
@@ -257,7 +258,8 @@ def test_host_port_health_checks_produce_add_and_remove_commands(tmp_path: Path)
     cluster = build_swarm(build_model(load_scenario_text(text, tmp_path)), 3, 0)
     kinds = (CommandKind.HOST_PORT_ADD, CommandKind.HOST_PORT_REMOVE)
     commands = [command for command in record_commands(cluster, 50) if command.kind in kinds]
-    successor, rtt_ps = cluster.channel.runtime_tasks[0].name, PS_PER_S // 1000
+    successor = cluster.channel.runtime_tasks[0].name
+    rtt_ps = PS_PER_S // 1000
     # Refused checks (11, 13, 15 s) fail after a round trip, and unanswered checks (41, 43, 45 s)
     # after the timeout.
     assert [(c.kind, c.subject, c.at_ps) for c in commands] == [

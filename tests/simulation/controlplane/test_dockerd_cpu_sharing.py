@@ -13,7 +13,8 @@ from netsim.simulation.environment import PicosecondEnvironment
 
 def simulate_finish_times_s(cores: float, jobs: list[tuple[int, float, float]]) -> list[float]:
     """Return the finish times of (node, CPU seconds, maximum cores) jobs that start together."""
-    env, finished_s = PicosecondEnvironment(), [0.0] * len(jobs)
+    env = PicosecondEnvironment()
+    finished_s = [0.0] * len(jobs)
     machine = DockerdCpu(env, cores)
 
     def run_job(k: int, node: int, cpu_s: float, max_cores: float):  # type: ignore[no-untyped-def]
@@ -30,7 +31,8 @@ def simulate_finish_times_s(cores: float, jobs: list[tuple[int, float, float]]) 
 def test_cpu_shares_are_max_min_fair(seed: int) -> None:
     """No capacity is idle while demand is unmet, and unmet demands get equal weighted shares."""
     rng = np.random.default_rng(seed)
-    weight, demand = rng.uniform(0.1, 3, 8), rng.uniform(0.1, 3, 8)
+    weight = rng.uniform(0.1, 3, 8)
+    demand = rng.uniform(0.1, 3, 8)
     capacity = rng.uniform(0.5, 15)
     share = np.minimum(
         weight * compute_fair_share(capacity, zip(weight, demand, strict=True)), demand

@@ -115,7 +115,8 @@ def test_gossip_loop_sleeps_while_node_is_dead_and_readmits_it_on_return() -> No
     cluster = swarm_from_yaml(
         scenario_yaml("faults: [{at: 3s, crash: worker-2, for: 600s}]", workers=5)
     )
-    membership, dead = cluster.membership, cluster.underlay.index["worker-2"]
+    membership = cluster.membership
+    dead = cluster.underlay.index["worker-2"]
     cluster.env.run_until_ps(5 * PS_PER_S)
     assert membership.is_running
     cluster.env.run_until_ps(120 * PS_PER_S)
@@ -145,7 +146,8 @@ def test_longer_heartbeat_period_detects_later_with_fewer_false_alarms() -> None
     errors, which fails by chance once in 5,000 seeds.
     """
     faults = "faults: [{at: 3s, link_down: worker-1, for: 12s}, {at: 30s, crash: worker-2}]"
-    alarms, detection_s = [], []
+    alarms = []
+    detection_s = []
     for period in (1, 5, 8):
         scenario = scenario_yaml(
             f"swarm: {{dispatcher_heartbeat: {period}s}}\n{faults}", duration="70s"
@@ -178,7 +180,8 @@ def test_tasks_of_lost_rack_are_replaced_in_1000_node_swarm() -> None:
     ).replace("count: 995, cores: 2", f"count: 995, cores: 8, labels: {{rack: [{labels}]}}")
     (result,) = simulate_runs(scenario, 1)
     (row,) = result.failovers
-    removed_s, replaced = row["gossip_removed_s"], row["replaced_s"]
+    removed_s = row["gossip_removed_s"]
+    replaced = row["replaced_s"]
     # The minimum suspicion timeout for 1,000 members is 12 s.
     assert isinstance(removed_s, float)
     assert 12 < removed_s < 30

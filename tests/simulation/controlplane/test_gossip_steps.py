@@ -41,7 +41,8 @@ def build_idle_cluster(members: int, *tracked_members: int) -> SwarmCluster:
 
 
 def test_probe_round_visits_every_other_member_once_in_random_order() -> None:
-    gossip, first_targets = build_idle_cluster(10).members.state, Counter[tuple[int, ...]]()
+    gossip = build_idle_cluster(10).members.state
+    first_targets = Counter[tuple[int, ...]]()
     for _ in range(2000):
         gossip.nodes[4].probe.members_left_in_probe_round = 0
         targets = [int(interpreted(probes.pick_probe_target)(gossip, 4)) for _ in range(9)]
@@ -53,7 +54,8 @@ def test_probe_round_visits_every_other_member_once_in_random_order() -> None:
 
 def test_random_members_are_distinct_and_uniform_when_few_are_eligible() -> None:
     cluster = build_idle_cluster(40, *range(5, 40))
-    gossip, chosen = cluster.members.state, Counter[int]()
+    gossip = cluster.members.state
+    chosen = Counter[int]()
     gossip.beliefs["state"][1:, 0] = MEMBER_DEAD
     for _ in range(400):
         assert (
@@ -88,8 +90,10 @@ def test_broadcast_queue_sends_least_transmitted_first_until_limit() -> None:
 
 def test_memberlist_counts_transmits_per_datagram_and_networkdb_per_tick() -> None:
     """Compare `gossip` in memberlist's state.go with `gossip` in networkdb/cluster.go."""
-    cluster, senders = build_idle_cluster(50, 7), np.array([0])
-    gossip, database = cluster.members.state, cluster.networkdb
+    cluster = build_idle_cluster(50, 7)
+    senders = np.array([0])
+    gossip = cluster.members.state
+    database = cluster.networkdb
     broadcasts.set_transmits_left(gossip.queues, 0, gossip.belief_row_by_member[7], 8)
     interpreted(memberlist.gossip_to_peers)(gossip, 0, 0)
     assert gossip.queues.remaining_transmit_counts[0, gossip.belief_row_by_member[7]] == 5
@@ -103,7 +107,8 @@ def test_suspicion_shrinks_only_with_new_accusers_and_ends_with_newer_incarnatio
     cluster = build_idle_cluster(10, 7)
     gossip = cluster.members.state
     handle_message = interpreted(suspicion.handle_member_state_message)
-    slot, deadlines_s = int(gossip.belief_row_by_member[7]), []
+    slot = int(gossip.belief_row_by_member[7])
+    deadlines_s = []
     for accuser in (0, 0, 2, 0, 2, 3, 4):
         handle_message(gossip, 1, slot, MEMBER_SUSPECT, 0, accuser, 0)
         deadlines_s.append(round(int(gossip.beliefs[slot, 1].dead_at_ps) / PS_PER_S, 1))
@@ -119,7 +124,8 @@ def test_suspicion_shrinks_only_with_new_accusers_and_ends_with_newer_incarnatio
 @pytest.mark.parametrize("members", [10, 100, 1000])
 def test_median_propagation_takes_log4_of_cluster_size_ticks(members: int) -> None:
     """Each informed member gossips to three others per tick, so their number quadruples."""
-    cluster, ticks = build_idle_cluster(members), []
+    cluster = build_idle_cluster(members)
+    ticks = []
     database = cluster.networkdb
     for entry in range(1, 31):
         database.write_entry(entry, 0)

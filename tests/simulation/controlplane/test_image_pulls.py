@@ -65,7 +65,8 @@ def test_pull_slows_down_only_while_link_is_degraded() -> None:
     cluster = swarm_from_yaml(
         scenario_yaml("faults: [{at: 1s, link: worker-1, rate: 100Mbit, for: 5s}]\n")
     )
-    pulls, finished_s = ImagePulls(cluster.context), []
+    pulls = ImagePulls(cluster.context)
+    finished_s = []
     cluster.agents.pulls = pulls
 
     def run_pull():  # type: ignore[no-untyped-def]

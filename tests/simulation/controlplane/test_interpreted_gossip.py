@@ -35,7 +35,9 @@ def simulate_gossip_state() -> tuple[object, ...]:
 
 
 def test_interpreted_gossip_matches_compiled_gossip(monkeypatch: pytest.MonkeyPatch) -> None:
-    compiled, interpreter, patched = simulate_gossip_state(), Interpreter(), set()
+    compiled = simulate_gossip_state()
+    interpreter = Interpreter()
+    patched = set()
     for name, module in list(sys.modules.items()):
         if name.startswith("netsim.simulation.controlplane."):
             for key, value in list(vars(module).items()):

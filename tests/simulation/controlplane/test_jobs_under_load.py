@@ -46,7 +46,9 @@ def test_requests_are_slower_only_while_job_runs(tmp_path: Path) -> None:
     # 4 ms of work at 40 req/s takes 4.38 ms alone (M/D/1). Processor sharing with one permanent job
     # gives 2 * 4 / (1 - 0.16) ms, which is 5.14 ms more. The mean of 160 requests is accurate to
     # about 10% of that.
-    before, during, after = mean_latency_s(0, 4), mean_latency_s(5, 9), mean_latency_s(12, 16)
+    before = mean_latency_s(0, 4)
+    during = mean_latency_s(5, 9)
+    after = mean_latency_s(12, 16)
     assert 0.005 < before < 0.0065
     assert abs(after - before) < 0.0005
     assert during - before == pytest.approx(0.00514, rel=0.2)

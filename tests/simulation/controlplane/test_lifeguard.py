@@ -29,8 +29,11 @@ def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **cons
     table = replace(load_swarm_constants(), **constants)  # type: ignore[arg-type]
     with patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table):
         cluster = swarm_from_yaml(scenario_yaml("", workers=37, duration="90s"))
-    members, underlay, stalled = cluster.members, cluster.underlay, np.arange(3, 3 + stalled_count)
-    false_death_count, probes = 0, members.nodes["probe"]
+    members = cluster.members
+    underlay = cluster.underlay
+    stalled = np.arange(3, 3 + stalled_count)
+    false_death_count = 0
+    probes = members.nodes["probe"]
 
     def on_member_dead(observers: np.ndarray, node: int) -> None:
         nonlocal false_death_count
@@ -39,7 +42,8 @@ def count_false_deaths(stalled_count: int, stall_s: float, runs_s: float, **cons
     def stall_repeatedly() -> Generator[simpy.Event, object, None]:
         yield cluster.env.timeout_ps(20 * PS_PER_S)
         while True:
-            begin, end = cluster.env.now_ps, cluster.env.now_ps + round(stall_s * PS_PER_S)
+            begin = cluster.env.now_ps
+            end = cluster.env.now_ps + round(stall_s * PS_PER_S)
             while cluster.env.now_ps < end:
                 underlay.link_delay_ps[:, stalled] = end - cluster.env.now_ps
                 underlay.recompute_delay_and_loss_flags()

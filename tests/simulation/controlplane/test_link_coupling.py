@@ -45,7 +45,8 @@ def build_congested_cluster(
     cluster = build_swarm(build_model(loads(scenario)), 1, replication)
     delay_ps = np.zeros_like(cluster.underlay.queue_delay_ps)
     drop_rate = np.zeros(len(delay_ps))
-    delay_ps[groups], drop_rate[groups] = wait_ms * PS_PER_MS, loss_tenths / 10
+    delay_ps[groups] = wait_ms * PS_PER_MS
+    drop_rate[groups] = loss_tenths / 10
     cluster.on_congestion(delay_ps, drop_rate)
     return cluster
 
@@ -246,7 +247,8 @@ def test_recording_light_link_load_does_not_change_results(
     assert recorded.failovers == unrecorded.failovers
     assert recorded.resources == unrecorded.resources
     assert recorded.warnings == unrecorded.warnings
-    a, b = recorded.workloads["users"].log, unrecorded.workloads["users"].log
+    a = recorded.workloads["users"].log
+    b = unrecorded.workloads["users"].log
     assert np.array_equal(a.outcome, b.outcome)
     assert np.array_equal(a.finish_ps, b.finish_ps)
 

@@ -63,7 +63,8 @@ def test_costs_are_within_factor_1_5_at_size_not_used_for_fitting() -> None:
 
 def test_scaling_waits_for_the_leader_and_occupies_its_cpu() -> None:
     small, large = (swarms.swarm_from_yaml(scale_yaml(100, 500, f"cores: {n}")) for n in (1, 4))
-    commands, leader = swarms.record_commands(small), small.underlay.names[small.raft.leader]
+    commands = swarms.record_commands(small)
+    leader = small.underlay.names[small.raft.leader]
     small_s, large_s = (swarms.run_until_milestone(x, "replaced_s", 0) for x in (small, large))
     work = (x.value for x in commands if (x.kind, x.subject) == (CommandKind.DOCKERD_WORK, leader))
     cpu_s = sum(work) / PS_PER_S

@@ -79,7 +79,8 @@ def arrival_times_s(commands: list[DataPlaneCommand], kind: CommandKind) -> dict
 @pytest.mark.slow
 def test_dns_removal_after_link_failure_matches_measurement() -> None:
     event = "faults: [{at: 1s, link_down: worker-3, for: 30s}]\n"
-    first, last = [], []
+    first = []
+    last = []
     for commands in simulate_commands(event, "20s", RUN_COUNT):
         times = [
             x - 1
@@ -99,7 +100,8 @@ def test_dns_removal_after_link_failure_matches_measurement() -> None:
 @pytest.mark.slow
 def test_dns_record_of_stopping_task_is_removed_2_s_before_exit() -> None:
     event = "operations: [{at: 1s, scale: {rr: 7, vip: 3}}]\n"
-    spread_s, lead_s = [], []
+    spread_s = []
+    lead_s = []
     for commands in simulate_commands(event, "8s", RUN_COUNT):
         exit_s = {
             command.subject: command.at_ps / PS_PER_S
@@ -127,7 +129,8 @@ def test_dns_record_of_stopping_task_is_removed_2_s_before_exit() -> None:
 def test_dns_removal_after_task_kill_matches_measurement() -> None:
     """The local delay is a fitted fraction of dockerd's exit handling; the rest is gossip."""
     event = "faults: [{at: 1s, kill_task: rr.8}]\n"
-    local_s, spread_s = [], []
+    local_s = []
+    spread_s = []
     for commands in simulate_commands(event, "4s", RUN_COUNT):
         (received_s,) = arrival_times_s(commands, CommandKind.BACKEND_REMOVE).values()
         local_s.append(received_s[0] - 1)

@@ -75,7 +75,8 @@ def simulate_removal_times_s(nodes: int) -> np.ndarray:
     )
     for run in range(RUNS_PER_SCENARIO):
         cluster = swarm_from_yaml(scenario, replication=run)
-        dead, times_ps = cluster.underlay.index["worker-1"], []
+        dead = cluster.underlay.index["worker-1"]
+        times_ps = []
 
         def on_member_dead(
             observers: np.ndarray,

@@ -68,7 +68,8 @@ def test_messages_queued_during_link_failure_arrive_after_repair() -> None:
     cluster = swarm_from_yaml(
         scenario_yaml("faults: [{at: 1s, link_down: manager-3, for: 60s}]\n", duration="120s")
     )
-    transport, isolated = cluster.raft.transport, cluster.underlay.index["manager-3"]
+    transport = cluster.raft.transport
+    isolated = cluster.underlay.index["manager-3"]
     received: list[tuple[str, float]] = []
     cluster.env.run_until_ps(30 * PS_PER_S)
     transport.send(

@@ -21,7 +21,8 @@ def replay(sequence: dict[str, Any]) -> list[list[object]]:
     body = f"services: {json.dumps({'app': sequence['service'] | {'networks': []}})}\n"
     body += f"operations: {json.dumps(operations)}"
     swarm = disable_gossip(swarm_from_yaml(scenario_yaml(body, 1, 1, "1h", "0s")))
-    service, observed = swarm.store.services["app"], []
+    service = swarm.store.services["app"]
+    observed = []
     ends_s = [*(step[0] for step in steps[1:]), steps[-1][0] + 10]
     for (_, command, *_), end_s in zip(steps, ends_s, strict=True):
         if "exit" in command and service.running_tasks:

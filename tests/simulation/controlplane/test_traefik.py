@@ -130,7 +130,8 @@ def test_empty_backend_list_fails_requests_immediately(tmp_path: Path) -> None:
         .workloads["users"]
         .log
     )
-    at_s, latency_s = log.start_ps / PS_PER_S, (log.finish_ps - log.start_ps) / PS_PER_S
+    at_s = log.start_ps / PS_PER_S
+    latency_s = (log.finish_ps - log.start_ps) / PS_PER_S
     no_backend_s = at_s[(log.outcome == REQUEST_OUTCOMES.index("no_backend")) & (latency_s < 0.1)]
     assert no_backend_s.min() - 5 <= 25
     assert 7 <= no_backend_s.max() - 45 <= 22

@@ -96,7 +96,8 @@ def test_skew_and_master_down_intervals_follow_rfcs() -> None:
 
 
 def test_schema_defaults_match_keepalived_table() -> None:
-    table, spec = extract_data_table_values(load_data_table("keepalived.yaml")), VrrpSpec()
+    table = extract_data_table_values(load_data_table("keepalived.yaml"))
+    spec = VrrpSpec()
     script = TrackScript(script="dockerd")
     assert table["priority"] == DEFAULT_VRRP_PRIORITY == spec.priority("unlisted-node")
     assert table["advert_int_ps"] == spec.advert_int
@@ -259,7 +260,8 @@ def test_partition_creates_two_masters_until_it_heals() -> None:
     )
     cluster = swarm_from_yaml(vrrp_scenario_yaml("", faults))
     assert cluster.vrrp is not None
-    states, commands = {}, record_commands(cluster)
+    states = {}
+    commands = record_commands(cluster)
     for at in (4, 12, 18):
         cluster.env.run_until_ps(at * PS_PER_S)
         states[at] = [router.state for router in cluster.vrrp.instances]
@@ -373,7 +375,8 @@ def test_takeover_times_out_new_connections_and_resets_open_ones(tmp_path: Path)
     result = simulate_faults_under_load("{at: 5s, link_down: m-1, for: 12s}", tmp_path)
     takeover_s = float(result.failovers[0]["takeover_s"] or 0)
     assert 2.6 < takeover_s < 3.7
-    fault_s, moved_s = 5.0, 5 + takeover_s
+    fault_s = 5.0
+    moved_s = 5 + takeover_s
     assert set(outcomes_between(result, "anew", 0, fault_s - 0.2)) == {"completed"}
     # With a 1.5 s timeout and a SYN retransmission at 1 s, only the last 0.98 s can succeed.
     assert set(outcomes_between(result, "anew", fault_s + 0.01, moved_s - 1.05)) == {"timeout"}

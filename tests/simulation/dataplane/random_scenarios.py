@@ -204,7 +204,8 @@ def generate_infrastructure(rng: ScenarioRandom) -> str:
             "hypervisors: {h: {cores: 3, nodes: [m-2, m-1]}}\n",
             "hypervisors: {h: {cores: 4, nodes: [m-2, m-1], nic: {rate: 100Mbit}}}\n",
         )
-    buffer, uplink = rng.pick("4KiB", "40KiB", "12MiB"), rng.pick("20Mbit", "1Gbit", "40Gbit")
+    buffer = rng.pick("4KiB", "40KiB", "12MiB")
+    uplink = rng.pick("20Mbit", "1Gbit", "40Gbit")
     fabric = f"latency: {rng.pick('0s', '1us', '50us')}, buffer: {buffer}"
     leaf_spine = f", leaf_spine: {{spines: {rng.randint(1, 3)}, "
     leaf_spine += f"uplink: {uplink}, buffer: {buffer}}}"
@@ -302,7 +303,8 @@ def generate_command_step(rng: ScenarioRandom) -> Step:
     elif kind == "PARTITION":
         step["groups"] = rng.pick([], [["m-1"], ["m-2", "m-3"]], [["m-2"], ["m-1"]])
     elif kind == "ADDRESS_REUSED":
-        step["value"], step["network"] = rng.randint(0, 2), rng.pick("net", "ingress")
+        step["value"] = rng.randint(0, 2)
+        step["network"] = rng.pick("net", "ingress")
         step["groups"] = [] if step["value"] else [[f"{subject[:-1]}{rng.randint(1, 2)}"]]
     elif kind == "BOND_CABLE_STATE":
         step["link"] = {"up": rng.random() < 0.5}
@@ -332,7 +334,8 @@ def generate_step(rng: ScenarioRandom) -> Step:
 def generate_case(seed: int) -> tuple[str, list[Step]]:
     """Return a scenario's YAML and its steps. A quarter of all cases have no steps."""
     rng = ScenarioRandom(seed)
-    text, steps = generate_scenario(rng), []
+    text = generate_scenario(rng)
+    steps = []
     for _ in range(rng.pick(0, 3, 5, 8)):
         at = rng.pick("0s", "1ms", "50ms", "77777777777ps", "180ms", f"{rng.randint(10, 290)}ms")
         steps.append({"at": at, **generate_step(rng)})

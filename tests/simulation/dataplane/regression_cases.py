@@ -97,7 +97,8 @@ def apply_step(plane: DataPlane, step: Step) -> None:
     """Apply a step, unless its subject does not exist or the command is invalid now."""
     model = plane.topology.model
     if "begin" in step:
-        old, new = model.tasks.get(step["begin"]), f"{step['begin']}x"
+        old = model.tasks.get(step["begin"])
+        new = f"{step['begin']}x"
         if old is not None and new not in model.tasks:
             # The task sends its share of the load but does not listen.
             create_task_like(plane, old.name, new, list(model.nodes)[-1])
@@ -157,7 +158,8 @@ def build_command(step: Step, model: Model) -> DataPlaneCommand:
 
 def can_apply(command: DataPlaneCommand, plane: DataPlane) -> bool:
     """Return whether the command's subject exists and is in a state that allows the command."""
-    topology, subject = plane.topology, command.subject
+    topology = plane.topology
+    subject = command.subject
     known = (
         topology.model.nodes,
         topology.model.services,

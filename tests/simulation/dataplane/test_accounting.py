@@ -46,7 +46,8 @@ def test_accounts_balance(tmp_path: Path, node: str, software: dict[str, str]) -
         assert list(each.started) == list(each.completed + each.failed + each.in_progress), place
         assert all(each.waiting <= each.in_progress), place
     # The request statistics and the table of open requests are kept apart from the accounts.
-    users, account = record.workloads["users"], record.accounts[Place("workload", "users")]
+    users = record.workloads["users"]
+    account = record.accounts[Place("workload", "users")]
     ended = users.request_totals_by_end_slice[:, :2].sum(axis=0).tolist()
     assert account.started[-1] == users.outcome_counts_by_start_slice.sum()
     assert [account.completed[-1], account.failed[-1]] == ended

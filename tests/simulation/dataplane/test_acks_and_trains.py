@@ -77,7 +77,8 @@ def test_fault_on_the_route_delays_data_and_acks(link: str) -> None:
 
 def test_ack_costs_the_same_as_skb_and_implied() -> None:
     near = {"fabric.wan.latency": "50us"}  # The skbs are full, so there are no trains.
-    implied, explicit = run(**near), run(TINY_DELAY, **near)
+    implied = run(**near)
+    explicit = run(TINY_DELAY, **near)
 
     assert explicit.events > 1.3 * implied.events
     # Their timing differs, so other data skbs find their core busy and need no interrupt.
@@ -88,7 +89,8 @@ def test_ack_costs_the_same_as_skb_and_implied() -> None:
 def test_trains_agree_with_single_skbs(rate: str) -> None:
     """The tolerances are the errors that docs/model.md states."""
     nic = {"nodes.b.nic.rate": rate}
-    trains, single = run(**nic), run(**nic, **{"fabric.buffer": "500KiB"})
+    trains = run(**nic)
+    single = run(**nic, **{"fabric.buffer": "500KiB"})
 
     assert trains.events < single.events / 3
     assert sum(list_softirq_ps(trains)) == pytest.approx(sum(list_softirq_ps(single)), rel=0.12)

@@ -32,8 +32,11 @@ def iter_arrival_times_ps(
     the k-th gap, measured in expected arrivals.
     """
     rate = PiecewiseLinearRate.from_points(points, start_ps)
-    times_s, rates = rate.times_s, rate.rates_per_s
-    segment, at_s, index = int(rate.to_floats()[RATE_PROFILE_SEGMENT_INDEX_OFFSET]), 0.0, 0
+    times_s = rate.times_s
+    rates = rate.rates_per_s
+    segment = int(rate.to_floats()[RATE_PROFILE_SEGMENT_INDEX_OFFSET])
+    at_s = 0.0
+    index = 0
     while True:
         segment, at_s, has_arrival = invert_rate_integral(
             times_s, rates, segment, at_s, sample_gap(index)

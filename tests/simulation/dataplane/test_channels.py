@@ -32,11 +32,9 @@ services:
 load:
   calls: {{from: client, {load}}}
 """
-EXIT, SILENCE, STOP = (
-    CommandKind.TASK_EXITED,
-    CommandKind.SANDBOX_REMOVED,
-    CommandKind.TASK_STOPPING,
-)
+EXIT = CommandKind.TASK_EXITED
+SILENCE = CommandKind.SANDBOX_REMOVED
+STOP = CommandKind.TASK_STOPPING
 
 
 def simulate(

@@ -44,7 +44,8 @@ def simulate(
 ) -> tuple[np.ndarray, set[str], dict[str, Limit]]:
     """Return the requests' outcomes, the causes of failures, and the limits by ID."""
     scenario = loads(text, overrides=overrides)
-    record, limits = simulate_with_log(scenario), check_limits(build_model(scenario))
+    record = simulate_with_log(scenario)
+    limits = check_limits(build_model(scenario))
     causes = {each.cause.code for each in record.failures}
     return record.workloads["users"].requests.outcome, causes, {x.id: x for x in limits}
 
@@ -162,7 +163,8 @@ def test_list_of_external_services_gets_equal_shares() -> None:
 def test_gateway_is_traced_or_its_absence_is_noted(text: str, count: int) -> None:
     scenario = loads(text, overrides={"nodes.node.machine": "aws/m8i.large"})
 
-    findings, trace = netsim.check(scenario).findings, netsim.trace(scenario, "app", "api")
+    findings = netsim.check(scenario).findings
+    trace = netsim.trace(scenario, "app", "api")
 
     assert [each.code for each in findings].count("assumed-public-addresses") == count
     assert [each.stage for each in trace.request].count("nat.gateway") == 1 - count

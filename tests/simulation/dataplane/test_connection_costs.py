@@ -69,7 +69,8 @@ def test_new_connection_adds_handshake_and_fin_packets(tmp_path: Path) -> None:
 def test_new_connection_costs_cpu_time_at_both_ends(tmp_path: Path) -> None:
     """The extra CPU time covers one socket and five packets that are sent or received."""
     socket_s = load_profile("stock").cost("tcp.socket").fixed_ps / 1e12
-    new, pooled = run_scenario(tmp_path, "new"), run_scenario(tmp_path, "{pool: 1}")
+    new = run_scenario(tmp_path, "new")
+    pooled = run_scenario(tmp_path, "{pool: 1}")
     for node in ("n-1", "n-2"):
         extra_s = (sum_cpu_time_s(new, node) - sum_cpu_time_s(pooled, node)) / REQUEST_COUNT
         assert socket_s + 5e-6 < extra_s < socket_s + 25e-6

@@ -43,7 +43,8 @@ REQUESTS = "rate: {constant: 10/s}, request_size: 300B, response_size: 5000B, co
 TO_VIP = f"from: client, to: web, {REQUESTS}"
 COUNT = 20  # The requests in the measured period. The connection opens during the warm-up.
 # The client sends two packets: its request, and the ACK for the four segments of the response.
-REQUEST_IP_BYTES, RESPONSE_IP_BYTES = 300 + 2 * 52, 5000 + 4 * 52
+REQUEST_IP_BYTES = 300 + 2 * 52
+RESPONSE_IP_BYTES = 5000 + 4 * 52
 
 
 def build(

@@ -36,7 +36,8 @@ class SingleCoreHarness:
         self.plane = DataPlane(
             Topology(scenario, build_model(scenario), 1, 0), interpreter=interpreter
         )
-        self.cpu, self.eevdf = interpreter(threads), interpreter(eevdf)
+        self.cpu = interpreter(threads)
+        self.eevdf = interpreter(eevdf)
         self.threads: dict[str, int] = {}
         self.jobs: list[tuple[float, str, list[float]]] = []
         self.unstarted_jobs: list[int] = []
@@ -87,8 +88,10 @@ class SingleCoreHarness:
 
     def get_remaining_ms(self, name: str) -> float:
         """Return the CPU time that the thread's current piece of work still needs."""
-        memory, thread_id = self.plane.memory, self.threads[name]
-        core, remaining_ps = memory.run.cores[0], memory.run.threads[thread_id].remaining_ps
+        memory = self.plane.memory
+        thread_id = self.threads[name]
+        core = memory.run.cores[0]
+        remaining_ps = memory.run.threads[thread_id].remaining_ps
         return (
             remaining_ps
             - (core.running_thread_id == thread_id)
@@ -152,7 +155,8 @@ def test_cpu_bound_threads_stay_within_two_slices_of_each_other(
 
     Short jobs arrive at random meanwhile, and the core must never be idle.
     """
-    rng, core = random.Random(seed), SingleCoreHarness()
+    rng = random.Random(seed)
+    core = SingleCoreHarness()
     for k in range(4):
         core.add_job(f"p{k}", 0, 10_000.0)
     at_ms = 1.0

@@ -42,7 +42,8 @@ def test_advancing_in_steps_does_not_change_results(tmp_path: Path) -> None:
     for at_ps in range(-SECOND_PS // 10, 3 * SECOND_PS // 10, 7 * 10**9 + 13):
         assert stepped.advance(at_ps) == at_ps == stepped.now_ps
     record = run_to_completion(stepped)
-    expected_log, stepped_log = uninterrupted.workloads["users"].log, record.workloads["users"].log
+    expected_log = uninterrupted.workloads["users"].log
+    stepped_log = record.workloads["users"].log
     assert np.array_equal(expected_log.finish_ps, stepped_log.finish_ps)
     assert expected_log.split == stepped_log.split
     assert {name: asdict(resource) for name, resource in uninterrupted.resources.items()} == {
@@ -52,7 +53,8 @@ def test_advancing_in_steps_does_not_change_results(tmp_path: Path) -> None:
 
 def test_progress_callback_stops_run_that_advances_in_small_steps(tmp_path: Path) -> None:
     """A step of 1 ms has too few events to complete a batch, so `advance` must check by itself."""
-    scenario, reported_ps = load_scenario_text(SCENARIO, tmp_path), list[int]()
+    scenario = load_scenario_text(SCENARIO, tmp_path)
+    reported_ps = list[int]()
 
     def progress(now_ps: int) -> bool:
         reported_ps.append(now_ps)

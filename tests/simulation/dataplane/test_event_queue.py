@@ -42,11 +42,9 @@ def _replay_steps(memory: Any, actions: Any, times_ps: Any, orders: Any, popped:
             run.now_ps = event.time_ps
             if i % 5 == 0:
                 move_heap_events_to_wheel(run, run.now_ps + (1 << i % 40))
-            popped[i, 0], popped[i, 1], popped[i, 2] = (
-                event.time_ps,
-                event.tiebreak_order,
-                event.subject_id,
-            )
+            popped[i, 0] = event.time_ps
+            popped[i, 1] = event.tiebreak_order
+            popped[i, 2] = event.subject_id
 
 
 replay_steps = entry_point(_replay_steps)

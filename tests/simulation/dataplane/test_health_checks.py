@@ -95,7 +95,8 @@ def test_no_check_runs_while_dockerd_is_down() -> None:
 
 def test_pausing_the_run_and_creating_the_swarm_early_change_nothing() -> None:
     service = f"{BLOCKED}, healthcheck: {{{CHECK}}}"
-    expected, run = create_run(service).run(), create_run(service)
+    expected = create_run(service).run()
+    run = create_run(service)
     _ = run.swarm
     for step in range(1, 80):
         run.env.run(0.7 * step)

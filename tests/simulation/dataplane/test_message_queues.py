@@ -101,7 +101,8 @@ def test_full_queue_applies_overflow_policy(overflow: str, tmp_path: Path) -> No
     """The publisher sends 300 messages per second, and the four workers process 200."""
     text = OVERLOADED.replace("{at: broker}", f"{{at: broker, size: 100, overflow: {overflow}}}")
     record = simulate_with_log(load_scenario_text(text, tmp_path))
-    queue, users = record.queues["orders"], record.workloads["users"]
+    queue = record.queues["orders"]
+    users = record.workloads["users"]
     assert queue.depth_max == 100
     assert queue.depth_mean == pytest.approx(100, abs=3)
     assert queue.done == pytest.approx(200 * 20, rel=0.06)

@@ -156,7 +156,8 @@ LAST_NETWORK_REMOVED = LAST_NETWORK_REMOVED.replace(
 
 def test_published_port_refuses_connections_while_container_has_no_network() -> None:
     workloads = run_scenario(LAST_NETWORK_REMOVED).workloads
-    new, pooled = workloads["port_new"].log, workloads["port_kept"].log
+    new = workloads["port_new"].log
+    pooled = workloads["port_kept"].log
     start_s = new.start_ps / SECOND_PS
     assert {
         REQUEST_OUTCOMES[outcome] for outcome in new.outcome[(start_s > 1) & (start_s < 2)]

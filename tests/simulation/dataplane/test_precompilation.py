@@ -183,7 +183,8 @@ def test_first_runs_with_empty_cache_compile_once_each(
     tmp_path: Path, *, is_writable: bool
 ) -> None:
     """Two processes share a writable cache. One suffices for the case without a cache."""
-    scenario, folder = tmp_path / "smallest.yaml", tmp_path / "cache"
+    scenario = tmp_path / "smallest.yaml"
+    folder = tmp_path / "cache"
     scenario.write_text(MINIMAL_SCENARIO.replace("10ms", "1s"))
     if not is_writable:
         folder.write_text("")

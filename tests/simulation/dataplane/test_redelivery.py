@@ -72,7 +72,8 @@ def test_every_job_is_done_or_lost_once_the_timeout_has_passed(ack: str, lost: i
 
     record = run(BURST | {"queues.jobs": queue})
 
-    counts, (interruption,) = record.queues["jobs"], record.job_interruptions
+    counts = record.queues["jobs"]
+    (interruption,) = record.job_interruptions
     assert (counts.lost, counts.done) == (lost, counts.published - lost)
     assert interruption.redelivered == 7 - lost
     # The last job was delivered when one of 2 s had finished, so less than 2 s before the fault.

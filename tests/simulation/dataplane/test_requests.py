@@ -46,7 +46,8 @@ load:
 
 
 def are_runs_identical(first: RunRecord, second: RunRecord, workload: str = "users") -> bool:
-    first_log, second_log = first.workloads[workload].log, second.workloads[workload].log
+    first_log = first.workloads[workload].log
+    second_log = second.workloads[workload].log
     return (
         np.array_equal(first_log.finish_ps, second_log.finish_ps)
         and first_log.split == second_log.split

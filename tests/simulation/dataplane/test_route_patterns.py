@@ -60,7 +60,8 @@ def build_expected_rows(
     memory: DataPlaneMemory, connection_routes: ConnectionRoutes
 ) -> list[tuple[int, ...]]:
     """Return the route and hop rows of routes that were built stage by stage."""
-    route_tables, rows = memory.builder.route_tables, []
+    route_tables = memory.builder.route_tables
+    rows = []
     for name in RouteIdsByPacketKind.PLACES:
         route = getattr(connection_routes, name.removesuffix("_route_id"))
         rows += [
@@ -72,7 +73,8 @@ def build_expected_rows(
 
 def read_route_rows(memory: DataPlaneMemory, connection_routes_id: int) -> list[tuple[int, ...]]:
     """Return the route and hop rows of a route set in the data plane's memory."""
-    run, rows = memory.run, []
+    run = memory.run
+    rows = []
     for name in RouteIdsByPacketKind.PLACES:
         route_offset = (
             run.routes.first
@@ -113,7 +115,8 @@ def test_routes_that_an_earlier_run_built_for_other_nodes_give_the_same_rows() -
     model = build_model(scenario)
 
     def build_all_routes(step: int) -> dict[tuple[int, int, int], list[tuple[int, ...]]]:
-        memory, rows = DataPlaneMemory(Topology(scenario, model, 1, 0)), {}
+        memory = DataPlaneMemory(Topology(scenario, model, 1, 0))
+        rows = {}
         for reach_id, (client, network) in enumerate(memory.builder.client_and_network_by_reach):
             reach = client.get_reachability(network)
             ends = product(range(max(1, len(reach.entry_nodes))), range(len(reach.candidates)))
@@ -140,11 +143,13 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
         else loads(MIXED_NODES, "mixed")
     )
     memory = DataPlaneMemory(Topology(scenario, build_model(scenario), 1, 0))
-    builder, nodes = memory.builder, memory.topology.flow_tables.node_ids
+    builder = memory.builder
+    nodes = memory.topology.flow_tables.node_ids
     namespaces: dict[tuple[str, ...], set[int]] = {}
     reaches = (x.get_reachability(network) for x, network in builder.client_and_network_by_reach)
     count = sum(max(1, len(x.entry_nodes)) * len(x.candidates) for x in reaches)
-    share, rng = MAX_COMPARED_ROUTES / max(1, count), Random(1)
+    share = MAX_COMPARED_ROUTES / max(1, count)
+    rng = Random(1)
     for reach_id, (client, network) in enumerate(builder.client_and_network_by_reach):
         reachability = client.get_reachability(network)
         for entry_index in range(max(1, len(reachability.entry_nodes))):

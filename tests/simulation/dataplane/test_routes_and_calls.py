@@ -53,7 +53,8 @@ def is_near_poisson_mean(count: float, mean: float) -> bool:
 
 def test_requests_follow_route_shares_and_do_not_wait_for_async_calls(tmp_path: Path) -> None:
     record = simulate_with_log(load_scenario_text(CLUSTER + SHOP, tmp_path))
-    users, searches = record.workloads["users"], record.workloads["found"]
+    users = record.workloads["users"]
+    searches = record.workloads["found"]
     requests_by_route = {
         route: len(route_record.log.start_ps) for route, route_record in users.routes.items()
     }

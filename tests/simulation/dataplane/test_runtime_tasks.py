@@ -65,7 +65,8 @@ def format_scenario(replicas: int, **settings: str) -> str:
 
 def create_task(plane: DataPlane, service: str, slot: int, node: str, suffix: str = "") -> str:
     """Create a task with an unused address, and return its name."""
-    model, name = plane.topology.model, f"{service}.{slot}{suffix}"
+    model = plane.topology.model
+    name = f"{service}.{slot}{suffix}"
     addresses = dict.fromkeys(model.networks, f"10.9.0.{len(model.tasks)}")
     task = TaskAddedDuringRun(
         service, name, slot, node, model.scenario.services[service], addresses
@@ -218,7 +219,8 @@ def test_growth_under_load_passes_the_checked_build(
     topology = Topology(scenario, build_model(scenario), 1, 0, keep_requests=True)
     plane = DataPlane(topology, interpreter=BoundsCheckingRunner())
     plane.advance(SECOND_PS)
-    cells, servers_offset = plane.memory.cells, plane.memory.run.servers.first
+    cells = plane.memory.cells
+    servers_offset = plane.memory.run.servers.first
     for slot in range(2, 42):
         start_tasks(plane, "web", [slot])
         start_tasks(plane, "proxy", [slot])

@@ -88,7 +88,8 @@ class Socket:
 
     def advance(self, until_s: float) -> list[tuple[str, float]]:
         """Simulate up to a time, and return the name and the time of each new report."""
-        self.reports, self.arguments = [], []
+        self.reports = []
+        self.arguments = []
         self.memory.advance(round(until_s * PS_PER_S), lambda _: False)
         return self.reports
 
@@ -130,7 +131,8 @@ def test_unanswered_handshake_backs_off_and_fails_after_127_s(socket: Socket) ->
 
 
 def test_connect_deadline_ends_the_retries(socket: Socket) -> None:
-    socket.uplink.is_down, socket.conn.options.connect_deadline_ps = 1, 2 * PS_PER_S
+    socket.uplink.is_down = 1
+    socket.conn.options.connect_deadline_ps = 2 * PS_PER_S
     socket.connect()
     assert socket.advance(200) == [("syn_resent", at(1)), ("failed", at(2))]
 
@@ -190,7 +192,8 @@ def test_lossy_link_delivers_each_message_once_and_in_order(established: Socket)
 
 
 def test_user_timeout_counts_from_the_first_retransmission(established: Socket) -> None:
-    established.uplink.is_down, established.conn.options.user_timeout_ps = 1, 3 * PS_PER_S
+    established.uplink.is_down = 1
+    established.conn.options.user_timeout_ps = 3 * PS_PER_S
     established.write(100)
     # A tail loss probe goes first, and restarts the timer.
     assert established.advance(100) == [("failed", at(1 + 2 * (0.2 + RTT_S) + 3))]

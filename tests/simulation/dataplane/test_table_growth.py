@@ -26,7 +26,8 @@ def run_overloaded() -> tuple[RunSummary, bool]:
     run = SimulationRun(build_model(loads(OVERLOADED)), 1, 0, keep_requests=True)
     assert run.data_plane is not None
     tables = run.data_plane.memory
-    cells, first_request_cell = tables.cells, tables.run.requests.first
+    cells = tables.cells
+    first_request_cell = tables.run.requests.first
     summary = summarize_run(run.run())
     assert tables.run.requests.first != first_request_cell
     return summary, tables.cells is cells

@@ -40,7 +40,8 @@ def run(values: dict[str, str] | None = None, **options: Any) -> tuple[dict[str,
 
 @pytest.mark.slow
 def test_whole_answer_is_repeated_without_simulating() -> None:
-    first, second = run(advice="quick"), run(advice="quick")
+    first = run(advice="quick")
+    second = run(advice="quick")
 
     assert (first, second) == ((first[0], 0), (first[0], 1))
 
@@ -83,7 +84,8 @@ def test_edited_file_is_simulated_again(
 def test_key_has_code_libraries_and_plugins(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    point, compute = EntryPoint("mine", "my_plugin", ""), fingerprint.hash_environment.__wrapped__
+    point = EntryPoint("mine", "my_plugin", "")
+    compute = fingerprint.hash_environment.__wrapped__
     (tmp_path / "my_plugin.py").write_text("CELLS = 1")
     monkeypatch.syspath_prepend(tmp_path)
     hashes = {compute(), compute()}

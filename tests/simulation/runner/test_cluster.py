@@ -41,7 +41,8 @@ class Processes:
         with socket.socket() as free:
             free.bind(("127.0.0.1", 0))
             self.port = free.getsockname()[1]
-        self.address, self.folder = f"tcp://127.0.0.1:{self.port}", folder
+        self.address = f"tcp://127.0.0.1:{self.port}"
+        self.folder = folder
         self.started: list[subprocess.Popen[bytes]] = []
         self.scheduler = self.start_scheduler()
 
@@ -96,7 +97,8 @@ def test_every_experiment_runs_on_the_workers_with_the_local_result(
             del each["manifest"]["wall_s"]
         return documents
 
-    local, (victim, _) = answer(netsim.Execution()), dask.add_workers(2)
+    local = answer(netsim.Execution())
+    (victim, _) = dask.add_workers(2)
     monkeypatch.delattr("netsim.simulation.runner.run.get_simulator")
     progress = netsim.ProgressCallbacks(on_progress=lambda done: victim.kill() if done else None)
     assert answer(netsim.Execution(dask_address=dask.address), progress=progress) == local

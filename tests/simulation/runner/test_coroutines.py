@@ -81,7 +81,8 @@ def count_until_flag_is_set(counter: Int64Array, flag: Int64Array, limit: int) -
 
 
 def test_python_runs_while_compiled_function_has_released_the_gil() -> None:
-    counter, flag = np.zeros(3, np.int64), np.zeros(1, np.int64)
+    counter = np.zeros(3, np.int64)
+    flag = np.zeros(1, np.int64)
     with ThreadPoolExecutor(1) as pool:
         call = pool.submit(lambda: count_until_flag_is_set(counter, flag, 10**10))
         while not counter[0]:

@@ -247,7 +247,8 @@ def test_setup_work_grows_linearly_with_swarm_size() -> None:
 
 
 def test_progress_accounts_for_setup_time_of_large_swarm() -> None:
-    fractions, forecasts_s = list[float](), list[float]()
+    fractions = list[float]()
+    forecasts_s = list[float]()
     progress = netsim.ProgressCallbacks(
         on_progress=fractions.append, on_forecast=forecasts_s.append
     )

@@ -54,7 +54,8 @@ def test_result_does_not_depend_on_number_of_jobs(
 ) -> None:
     """With three replications on two workers, one simulates two of them."""
     monkeypatch.setattr("netsim.simulation.runner.executor.MAX_LOCAL_S", 0)
-    serial_progress, parallel_progress = list[float](), list[float]()
+    serial_progress = list[float]()
+    parallel_progress = list[float]()
     serial = simulate_to_json(1, engine, serial_progress.append)
     assert serial == simulate_to_json(2, engine, parallel_progress.append)
     for fractions in (serial_progress, parallel_progress):

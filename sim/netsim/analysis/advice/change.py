@@ -146,7 +146,8 @@ class ScenarioChange(NamedTuple):
 
     def expand_short_forms(self, scenario: Scenario) -> ScenarioChange:
         """Return the change with options that also work below a short form such as `retries: 2`."""
-        overrides, sections = dict[str, str](), dict[str, dict[str, Any]]()
+        overrides = dict[str, str]()
+        sections = dict[str, dict[str, Any]]()
         for name, text in self.cli_overrides.items():
             parent, _, key = name.rpartition(".")
             written = scenario.get_input_at(path := parse_key_path(parent))
@@ -301,7 +302,8 @@ def get_process_setting(scenario: Scenario, name: str) -> str | None:
 
 def change_workers(scenario: Scenario, name: str, new: int) -> ScenarioChange:
     """Return the change that gives each task of a service or container `new` workers."""
-    old, setting = scenario.endpoints[name].work.workers, get_process_setting(scenario, name)
+    old = scenario.endpoints[name].work.workers
+    setting = get_process_setting(scenario, name)
     step = message("change.workers", service=name, old=old, new=new, process_setting=setting)
     path = (*scenario.get_endpoint_path(name), "work", "workers")
     change = ScenarioChange.from_keys_and_value([path], new, step)
@@ -310,8 +312,10 @@ def change_workers(scenario: Scenario, name: str, new: int) -> ScenarioChange:
 
 def change_processes(scenario: Scenario, name: str, scale: float) -> ScenarioChange:
     """Return the change that multiplies a task's processes, and so its workers, by `scale`."""
-    path, work = scenario.get_endpoint_path(name), scenario.endpoints[name].work
-    workers, threads = work.workers, work.threads or 1
+    path = scenario.get_endpoint_path(name)
+    work = scenario.endpoints[name].work
+    workers = work.workers
+    threads = work.threads or 1
     new = min(MAX_WORKERS_PER_TASK, max(threads + 1, math.ceil(threads * scale)))
     values: dict[PathTuple, int] = {(*path, "work", "threads"): new}
     if workers < UNLIMITED_WORKERS:
@@ -396,7 +400,8 @@ def propose_larger_machine(scenario: Scenario, group: str, cores: int) -> Iterat
 
     Other families have other CPUs. Nothing is proposed if the group overrides what would change.
     """
-    spec, catalog = scenario.nodes[group], load_machine_catalog()
+    spec = scenario.nodes[group]
+    catalog = load_machine_catalog()
     if not (family := re.match(r"[^.]+\.|[^-]+-|\D+", spec.machine or "")):
         return
     sizes = {

@@ -129,7 +129,8 @@ class Diagnosis:
 
     def find_imbalance(self) -> Diagnosis | None:
         """Return the uneven balancing that may be behind this cause."""
-        trial, names = self.trial, self.services
+        trial = self.trial
+        names = self.services
         if not trial or self.code not in (*QUEUEING_CAUSES, "link", "burst_credit", "connections"):
             return None
         if self.code == "client_pool":
@@ -155,7 +156,8 @@ def _list_heavy_servers(trial: Trial) -> list[str]:
 
 def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
     """Return what kept the swarm from recovering if that has remedies, or else the first cause."""
-    lasting, first = event.outcome_cause, event.cause
+    lasting = event.outcome_cause
+    first = event.cause
     if lasting and first and (lasting.code, first.code) == ("backlog", "stale_backends"):
         return first  # Requests to an unused address pile up until they time out.
     return lasting if lasting and list_remedies(lasting.code) else first

@@ -48,7 +48,8 @@ class Patcher:
 
     def __init__(self, scenario: Scenario, overrides: Overrides | None = None) -> None:
         assert scenario.source is not None
-        self._original, self._source = scenario, scenario.source
+        self._original = scenario
+        self._source = scenario.source
         self._overrides = overrides or scenario.overrides
         self._stack: Stack | None = None
         if scenario.get_input_at(("stack",)):  # Plain scenarios do not pay for this import.
@@ -67,7 +68,8 @@ class Patcher:
     def edit(self, changes: Sequence[ScenarioChange]) -> EditedFiles:
         """Write each change into the texts, or else list it as manual. No file is written."""
         if (key := _build_key(changes)) not in self._edited:
-            earlier, change = self.edit(changes[:-1]), changes[-1]
+            earlier = self.edit(changes[:-1])
+            change = changes[-1]
             edited = earlier._replace(manual=(*earlier.manual, change))
             with suppress(YamlEditError, ScenarioError):
                 edited = edited if change.is_manual else self._add_edit(earlier, change)
@@ -131,7 +133,8 @@ class Patcher:
         if path[2:] == ("proxy_options",):
             editor.set_label(str(path[1]), change.label, "true")
             return
-        value, old = change.values_by_key_path.get(path), _get_value(self._original, path)
+        value = change.values_by_key_path.get(path)
+        old = _get_value(self._original, path)
         is_number = isinstance(value, int) and isinstance(old, int) and old
         editor.set_scenario_key(path, text, value, value / old if is_number else 1.0)
 
@@ -139,7 +142,8 @@ class Patcher:
         self, texts: dict[str, str], path: PathTuple, text: str, *, only_existing: bool
     ) -> None:
         if file := self._scenario_file:
-            old, new = parse_spans(texts[file]).find(path), None if text == "null" else text
+            old = parse_spans(texts[file]).find(path)
+            new = None if text == "null" else text
             is_same = old and new and old.to_data() == parse_spans(new).to_data()
             if not is_same and (old or (new and not only_existing)):
                 texts[file] = set_value(texts[file], path, new)
@@ -158,7 +162,8 @@ class Patcher:
         """Import the edited stack, but keep the load and nodes that were assumed before."""
         text = self._import_stack()
         for key in ("nodes", "load"):
-            old, new = self._generated.find((key,)), parse_spans(text).find((key,))
+            old = self._generated.find((key,))
+            new = parse_spans(text).find((key,))
             if old and new and old.to_data() != new.to_data():
                 text = set_value(text, (key,), old.format_flow())
         return text
@@ -182,7 +187,8 @@ def describe_edits(scenario: Scenario, change: ScenarioChange) -> dict[str, Any]
     if scenario.source and os.path.isfile(scenario.source):
         if not all(part.is_manual for part in parts):
             patcher = Patcher(scenario)
-            diff, manual = patcher.build_patch(parts).format_excerpt(), patcher.edit(parts).manual
+            diff = patcher.build_patch(parts).format_excerpt()
+            manual = patcher.edit(parts).manual
     else:
         manual = tuple(part for part in parts if part.is_manual)
     return {"diff": diff, "manual_steps": tuple(part.title for part in manual)}

@@ -26,7 +26,8 @@ def add_placement_range(capacity: Capacity, model: Model) -> Capacity:
     saturates a node. Only CPU time moves with the tasks, so there is no range if a link is the
     bottleneck.
     """
-    factor, rps = capacity.factor.value, capacity.rps.value
+    factor = capacity.factor.value
+    rps = capacity.rps.value
     code = capacity.cause and capacity.cause.code
     if not (factor and rps) or code in (CauseCode.LINK, CauseCode.BURST_CREDIT):
         return capacity
@@ -50,7 +51,8 @@ def list_placement_warnings(summary: Summary) -> list[Message]:
     capacity = summary.capacity
     if not (capacity and capacity.placement_range_rps) or summary.is_load_assumed:
         return []
-    share, low_rps = capacity.overloaded_placement_share or 0, capacity.placement_range_rps.low
+    share = capacity.overloaded_placement_share or 0
+    low_rps = capacity.placement_range_rps.low
     if share < LIKELY_SHARE or (capacity.factor.value or 0) < 1:
         return []
     return [message("run_warning.placement_overloaded", share=share, low_rps=low_rps)]

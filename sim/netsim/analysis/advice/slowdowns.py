@@ -53,7 +53,8 @@ def _explain_busy_nodes(trial: TrialMeasurements) -> Iterator[Slowdown]:
 
 def _explain_hot_tasks(trial: TrialMeasurements) -> Iterator[Slowdown]:
     """Yield the service of the busiest resource, if most of its tasks are far less busy."""
-    busiest, resources = trial.metrics.bottleneck, trial.metrics.resources
+    busiest = trial.metrics.bottleneck
+    resources = trial.metrics.resources
     name, _, kind = (busiest.resource or "").partition("/")
     is_full = (busiest.utilization.value or 0) >= BUSY_UTILIZATION
     if (task := trial.model.tasks.get(name)) and is_full and not trial.scenario.has_planned_events:
@@ -126,7 +127,8 @@ def _explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Slowdown]
 def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Slowdown]:
     connections = trial.records[0].connections
     callers = group_by_key((each.callee, place) for place, each in connections.items())
-    endpoints, scenario = trial.records[0].endpoints, trial.scenario
+    endpoints = trial.records[0].endpoints
+    scenario = trial.scenario
     is_autoscaled = any(spec.autoscale for spec in scenario.services.values())
     has_events = is_autoscaled or scenario.faults or any(x.scale for x in scenario.operations)
     cpu_ps = {name: each.sum_over_tasks("cpu_ps") for name, each in endpoints.items()}

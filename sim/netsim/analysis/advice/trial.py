@@ -38,7 +38,8 @@ class Trial(TrialMeasurements):
     @cached_property
     def demands(self) -> dict[tuple[str, str], float]:
         """The highest expected utilization of each kind of resource of each service or group."""
-        model, demands = self.model, dict[tuple[str, str], float]()
+        model = self.model
+        demands = dict[tuple[str, str], float]()
         owners = {name: task.endpoint for name, task in model.tasks.items()}
         for name, node in model.nodes.items():
             owners |= dict.fromkeys((name, *node.switch_port_names_per_link), node.group)

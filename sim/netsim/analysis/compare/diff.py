@@ -185,7 +185,8 @@ def _pair_failover_times_across_results(
     """
     for index, (first, second) in enumerate(zip(a.failovers, b.failovers, strict=False)):
         for field in _FAILOVER_TIME_FIELDS:
-            time_a, time_b = getattr(first, field), getattr(second, field)
+            time_a = getattr(first, field)
+            time_b = getattr(second, field)
             if first.fault == second.fault and time_a is not None and time_b is not None:
                 metric = f"failover.{field.removesuffix('_s')}" + (f"[{index}]" if index else "")
                 yield _MetricSamplePair(metric, "s", time_a.samples, time_b.samples)
@@ -267,9 +268,11 @@ def _is_too_large_for_noise(pair: _MetricSamplePair) -> bool:
     if pair.clear_difference is None or not (low and high):
         return False
     if min(len(low), len(high)) < _MIN_RUNS_TO_COMPARE_MEANS:
-        smaller, larger = max(low), min(high)
+        smaller = max(low)
+        larger = min(high)
     else:
-        smaller, larger = fmean(low), fmean(high)
+        smaller = fmean(low)
+        larger = fmean(high)
     is_large = larger > max(
         LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE * smaller, smaller + pair.clear_difference
     )
@@ -281,7 +284,8 @@ def _are_intervals_far_apart(pair: _MetricSamplePair) -> bool:
 
     A paired test of three runs has only two degrees of freedom, so it can miss such a change.
     """
-    a, b = estimate_mean(pair.samples_a), estimate_mean(pair.samples_b)
+    a = estimate_mean(pair.samples_a)
+    b = estimate_mean(pair.samples_b)
     low, high = sorted((a, b), key=lambda estimate: estimate.value or 0.0)
     if pair.clear_difference is None or low.high is None or high.low is None:
         return False
@@ -309,7 +313,8 @@ def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> Ch
             if metric.is_adverse
             else "better"
         )
-    low, high = metric.relative.low, metric.relative.high
+    low = metric.relative.low
+    high = metric.relative.high
     is_negligible = (
         low is not None and high is not None and max(-low, high) <= MAX_NEGLIGIBLE_RELATIVE_CHANGE
     )

@@ -39,7 +39,8 @@ def compare(
     """Compare two results or scenarios. `netsim.compare` documents the arguments."""
     changes = Overrides.coerce(overrides)
     names = _get_input_name(a), " ".join([_get_input_name(b), *changes.describe()])
-    first, second = _load_comparison_input(a, Overrides()), _load_comparison_input(b, changes)
+    first = _load_comparison_input(a, Overrides())
+    second = _load_comparison_input(b, changes)
     if isinstance(second, ResultData) and changes != Overrides():
         raise EngineError(
             f"--set and --add need a scenario, but {_get_input_name(b)} is a saved result"

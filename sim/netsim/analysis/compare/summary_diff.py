@@ -46,7 +46,8 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
     both summaries have it.
     """
     if a.capacity and b.capacity:
-        before, after = _get_capacity_bounds(a.capacity.rps), _get_capacity_bounds(b.capacity.rps)
+        before = _get_capacity_bounds(a.capacity.rps)
+        after = _get_capacity_bounds(b.capacity.rps)
         # Lower is worse, so the sides are swapped.
         verdict = _judge_metric_change(
             after, before, MIN_CAPACITY_CHANGE_FACTOR, CONCLUSIVE_CAPACITY_CHANGE_FACTOR
@@ -117,7 +118,8 @@ def _pair_failure_cases(
 
     All node failures are one case, as are all zone failures, because a change can move tasks.
     """
-    rows_a, rows_b = _group_rows_by_case(a), _group_rows_by_case(b)
+    rows_a = _group_rows_by_case(a)
+    rows_b = _group_rows_by_case(b)
     return ((case, rows_a[case], rows_b[case]) for case in rows_a if case in rows_b)
 
 
@@ -174,7 +176,8 @@ def _build_metric_change(
     *,
     higher_is_worse: bool = True,
 ) -> MetricChange:
-    old, new = before.value or 0.0, after.value or 0.0
+    old = before.value or 0.0
+    new = after.value or 0.0
     return MetricChange(
         metric=metric,
         quantity=metric,

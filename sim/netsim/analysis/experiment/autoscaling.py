@@ -33,7 +33,8 @@ def count_settled_replicas(scenario: Scenario) -> dict[str, int]:
         model = build_model(scenario, audit=True)
     except ScenarioError:  # The caller reports that when it builds the model.
         return {}
-    demand, chosen = compute_demand(model), {}
+    demand = compute_demand(model)
+    chosen = {}
     utilization = {each.name: each.utilization for each in demand.resources}
     rps_by_handler = compute_rps_by_handler(scenario, demand.rps_by_workload)
     for name, rule in rules.items():

@@ -135,7 +135,8 @@ class Case:
         otherwise any change that empties the original node would look like a fix. Services that
         are still pinned decide first, and then `service`.
         """
-        old, specs = self.description, model.scenario.services
+        old = self.description
+        specs = model.scenario.services
         sole = specs.keys() & set(self.services_only_on_this_node)
         pinned = {n for n in sole if {*specs[n].placement.constraints} - {"node.role == worker"}}
 
@@ -220,7 +221,8 @@ def list_node_failures(
     Raises:
         EngineError: There are more than `MAX_NODE_SETS` sets of several nodes.
     """
-    used, managers = set(list_used_endpoints(model.scenario)), set(list_managers(model))
+    used = set(list_used_endpoints(model.scenario))
+    managers = set(list_managers(model))
     busy_ps = ResourceTable.from_records(baseline.resources).sum_cpu_busy_ps()
     tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for task in model.tasks.values():
@@ -267,7 +269,8 @@ def list_node_failures(
 
 def list_zone_failures(model: Model) -> list[Case]:
     """List the loss of each zone. One with a manager comes with and without the Raft leader."""
-    used, managers = list_used_endpoints(model.scenario), set(list_managers(model))
+    used = list_used_endpoints(model.scenario)
+    managers = set(list_managers(model))
     hosts = {name: {x.node.name for x in model.tasks_of(name)} for name in model.scenario.endpoints}
     cases = []
     for zone, nodes in group_nodes_by_zone(model).items():

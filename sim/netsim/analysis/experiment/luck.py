@@ -22,7 +22,8 @@ from netsim.scenario.time_scales import estimate_handling_ps
 MISS_PROBABILITY = 0.05
 #: The share of a timer's phases in which a failure must occur to be found. A probe has to hit the
 #: short time in which a new task is listed but does not listen.
-TIMER_PHASE_SHARE, EARLY_PROBE_SHARE = 1 / 3, 0.1
+TIMER_PHASE_SHARE = 1 / 3
+EARLY_PROBE_SHARE = 0.1
 #: Likewise the share of runs in which a request reaches a task that starts or is killed.
 EXPOSED_REQUEST_SHARE = 2 / 3
 #: Likewise the share of runs in which a consumer is killed during a job.
@@ -53,7 +54,8 @@ def count_lossless_runs(model: Model, case: Case) -> int:
     Docker takes a task out of its VIP before stopping it. A caller that bypasses the VIP finds out
     at its next poll, lookup or health check, which may be too late in only a few of the updates.
     """
-    scenario, runs = model.scenario, count_runs_to_rule_out_luck(model, case)
+    scenario = model.scenario
+    runs = count_runs_to_rule_out_luck(model, case)
     spec = scenario.services.get(case.subject)
     bypasses_vip = spec and (
         spec.endpoint_mode == "dnsrr"
@@ -68,7 +70,8 @@ def may_differ_in_other_runs(evidence: Evidence) -> bool:
 
     A collapse may be rare. Callers that each keep to one task may, by chance, choose the same.
     """
-    scenario, tasks = evidence.scenario, evidence.metrics.model.services if evidence.metrics else {}
+    scenario = evidence.scenario
+    tasks = evidence.metrics.model.services if evidence.metrics else {}
     return any(find_feedback_period_ps(scenario, each) for each in evidence.records) or any(
         (call.dns.cache or call.dns.once or call.connection.is_channel)
         and len(tasks.get(resolve_target_to_endpoint(scenario, call.to), ())) > 1
@@ -78,7 +81,8 @@ def may_differ_in_other_runs(evidence: Evidence) -> bool:
 
 def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
     """Yield a chance of failure for each request, job, poll or probe that can be ill-timed."""
-    spec, notice_ps = scenario.services[service], load_swarm_constants().binding_drain_ps
+    spec = scenario.services[service]
+    notice_ps = load_swarm_constants().binding_drain_ps
     is_listed_early = estimate_startup_ps(spec) > 0 and not spec.readiness_check
     limit_ps = max(spec.image.shutdown_time or 0, spec.image.drain_timeout)
     needed_ps = estimate_handling_ps(scenario, service, TAIL_STANDARD_DEVIATIONS)
@@ -96,7 +100,8 @@ def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
 def _iter_connection_chances(model: Model, case: Case) -> Iterator[float]:
     """Yield, for each caller that sticks to a few tasks, the chance that a crash hits one."""
     for flow in list_flows(model):
-        policy, is_workload = flow.client.connection, flow.key_path[0] == "load"
+        policy = flow.client.connection
+        is_workload = flow.key_path[0] == "load"
         is_spread = policy.balance == "round_robin" and not flow.reachability.balancer
         if (policy.is_channel and not is_spread) or (is_workload and policy.pool):
             count = policy.size if is_workload else policy.size * len(flow.stops[0])

@@ -123,7 +123,8 @@ def merge_drains(record: RunRecord) -> RunRecord:
     """Return a record whose only event spans all its drains, and has their worst outcome."""
     indexes = [index for index, each in enumerate(record.failovers) if each["kind"] == "drain"]
     record = record.with_events(indexes)
-    first, last = record.failovers[0], record.failovers[-1]
+    first = record.failovers[0]
+    last = record.failovers[-1]
     times_s = [get_milestone_s(each, "recovered_s") for each in record.failovers]
     total_s = last["at_s"] + (times_s[-1] or 0) - first["at_s"]
     event = {

@@ -71,11 +71,13 @@ def can_ramp(scenario: Scenario) -> bool:
 
 def iter_steps(metrics: RunMetrics, factors: Sequence[float]) -> Iterator[Step]:
     """Yield the steps of a run that gives each of these loads the same time."""
-    record, resources = metrics.records[0], metrics.resources
+    record = metrics.records[0]
+    resources = metrics.resources
     step_ps = record.duration_ps // len(factors)
     names = resources.list_by_kind(*BOTTLENECK_RESOURCE_KINDS)
     for index, factor in enumerate(factors):
-        first, until_ps = max(0, index + 1 - UTILIZATION_STEPS), (index + 1) * step_ps
+        first = max(0, index + 1 - UTILIZATION_STEPS)
+        until_ps = (index + 1) * step_ps
         workloads = {
             name: _measure(each, until_ps - step_ps, until_ps)
             for name, each in record.workloads.items()
@@ -97,10 +99,12 @@ def find_crossing(steps: Sequence[Step]) -> float | None:
 
 
 def _measure(record: WorkloadRecord, since_ps: int, until_ps: int) -> StepFigures:
-    first, end = -(-since_ps // record.slice_ps), until_ps // record.slice_ps
+    first = -(-since_ps // record.slice_ps)
+    end = until_ps // record.slice_ps
     time_s = max(1, end - first) * record.slice_ps / PS_PER_S
     sent = int(record.outcome_counts_by_start_slice[first:end].sum())
-    counts, latency_s = record.histogram[first:end].sum(axis=0), {}
+    counts = record.histogram[first:end].sum(axis=0)
+    latency_s = {}
     if completed := int(counts.sum()):
         latency_s = {
             name: get_bucket_midpoint(find_quantile_bucket(counts, quantile)) / PS_PER_S

@@ -27,7 +27,8 @@ from netsim.scenario.thresholds import Threshold, has_wildcards, parse_threshold
 from netsim.scenario.time_scales import count_requests_for_sizes, estimate_handling_ps
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
-MIN_DURATION_PS, MAX_DURATION_PS = PS_PER_S // 4, 86_400 * PS_PER_S
+MIN_DURATION_PS = PS_PER_S // 4
+MAX_DURATION_PS = 86_400 * PS_PER_S
 #: A run must outlast many requests, or it starts and ends with the same few.
 MIN_DURATION_TO_LATENCY_RATIO = 20
 WARMUP_FRACTION = 0.25
@@ -84,7 +85,8 @@ def estimate_relaxation_ps(metrics: RunMetrics, utilization: float | None = None
     That of an M/M/1 queue is about its p99 divided by its idle fraction (Morse, Operations Research
     3, 1955). Work that can outlast its request does not show in the latency, and is estimated.
     """
-    scenario, workloads = metrics.model.scenario, metrics.workloads.values()
+    scenario = metrics.model.scenario
+    workloads = metrics.workloads.values()
     calls = (call for _, _, call in iter_endpoint_calls(scenario))
     is_hidden = scenario.queues or any(call.optional or not call.wait for call in calls)
     is_hidden = is_hidden or any(each.sent != each.completed for each in workloads)
@@ -225,7 +227,8 @@ class RunLength:
 
     def choose(self, scenario: Scenario, factor: float) -> RunPeriod:
         """Return the period for a scenario that has `factor` times the requests of the pilot."""
-        events_per_ps, thresholds = self.events_per_ps * factor, parse_thresholds(scenario)
+        events_per_ps = self.events_per_ps * factor
+        thresholds = parse_thresholds(scenario)
         longest_ps = max(scenario.warmup_ps + scenario.duration, MAX_EVENTS / events_per_ps)
         if not has_constant_load(scenario) or self.min_duration_ps > longest_ps:
             return RunPeriod(scenario.warmup_ps, scenario.duration)
@@ -260,7 +263,8 @@ def _is_highest_utilization(threshold: Threshold) -> bool:
 
 def fit_period(model: Model, events: float, min_duration_ps: float) -> RunPeriod:
     """Return a scenario's own period, or a shorter one with about this many events."""
-    scenario, total = model.scenario, estimate_workload_size(model)["event"]
+    scenario = model.scenario
+    total = estimate_workload_size(model)["event"]
     if total <= events or not has_constant_load(scenario):
         return RunPeriod(scenario.warmup_ps, scenario.duration)
     span_ps = (scenario.duration + scenario.warmup_ps) * events / total
@@ -297,7 +301,8 @@ def estimate_window_settling_ps(scenario: Scenario) -> float:
     A steady start opens a window to twice its message. Each idle RTO halves it (RFC 2861), so it
     takes a few uses to find its level if it is neither kept nor reset between two requests.
     """
-    tcp, times_ps = load_tcp_constants(), [0.0]
+    tcp = load_tcp_constants()
+    times_ps = [0.0]
     for load in scenario.load.values():
         idle_ps = estimate_pool_cycle_s(load, load.rate.peak_per_s if load.rate else 0) * PS_PER_S
         packets = 2 * max(load.request_and_response_bytes) / SEGMENT_BYTES

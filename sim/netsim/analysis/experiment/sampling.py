@@ -101,7 +101,8 @@ class Sampler:
 
     def find_scale(self, case: Case, record: RunRecord) -> Scale:
         """Return how to scale up the finished run of a case."""
-        sample, segments = self.sample, [Segment(width=self._width)]
+        sample = self.sample
+        segments = [Segment(width=self._width)]
         drained_ps = {node: self._at_ps + ps for ps, verb, node in case.steps if verb == "drain"}
         for nodes, repeats in (each for each in sample.waves if each.nodes[0] in drained_ps):
             segments.append(Segment(drained_ps[nodes[0]], repeats, len(nodes)))
@@ -111,7 +112,8 @@ class Sampler:
             lag = sample.lag_batches
             repeats = (sample.tasks / sample.batch_size - lag / 2) / (len(times_ps) - 1 - lag)
             segments.append(Segment(times_ps[lag], repeats, self._width))
-        load, connections = 1 / sample.load_fraction, sample.pool_ratio
+        load = 1 / sample.load_fraction
+        connections = sample.pool_ratio
         if dead := record.readings.get(_DEAD_COUNTS):  # Those that are left will fail too.
             connections = min(load, (max(dead) + 1) / (max(dead) - dead[-1] + 1))
         return Scale(load, segments, is_cut_off, self.full_until_ps, connections)

@@ -164,7 +164,8 @@ class StoppingRule(NamedTuple):
 
     def _is_clear(self, evidence: Evidence) -> bool:
         """Return whether going on up to `runs` is unlikely to change the status."""
-        status, done = evidence.status, evidence.runs
+        status = evidence.status
+        done = evidence.runs
         if evidence.case_runs:  # Only further runs can show a harm that is rare.
             return status == "fail"
         if self.early_precision and (done == 1 or not self.is_decided_early(evidence)):
@@ -201,7 +202,8 @@ def measure_precision(
     evidence: Evidence, *, only_busiest: bool = False
 ) -> tuple[str, float] | None:
     """Return the path and relative half-width of the least precise main metric, if there is one."""
-    workloads, loads = evidence.workloads, evidence.scenario.load
+    workloads = evidence.workloads
+    loads = evidence.scenario.load
     busiest = max(workloads, key=lambda name: workloads[name].sent, default="")
     return find_least_precise_metric(
         {
@@ -224,9 +226,11 @@ def read_stopping_rule(scenario: Scenario, runs: int | None, options: Stopping) 
     Raises:
         EngineError: The number of runs or the precision is out of range.
     """
-    precision, max_time_s = options.precision, options.max_time_s
+    precision = options.precision
+    max_time_s = options.max_time_s
     if runs is None:
-        runs, precision = scenario.runs, scenario.precision if precision is None else precision
+        runs = scenario.runs
+        precision = scenario.precision if precision is None else precision
     if not 1 <= runs <= HARD_MAX_RUNS:
         raise EngineError(f"the number of runs must be from 1 to {HARD_MAX_RUNS}, not {runs}")
     if precision is None:

@@ -53,7 +53,11 @@ def compute_availability(
 
 
 def _add_up(cases: Sequence[CaseSeries], spec: AvailabilitySpec, name: str) -> Availability:
-    uses, below, above, unknown, caveats = [], [], [], [], list[Message]()
+    uses = []
+    below = []
+    above = []
+    unknown = []
+    caveats = list[Message]()
     for series in (each for each in cases if each.case.description.kind in spec.rates):
         row, rate = series.row, spec.rates[series.row.kind]
         downtime = _measure_downtime(series, name, (rate.mttr or rate.period_ps) / PS_PER_S)
@@ -93,7 +97,9 @@ def _add_up(cases: Sequence[CaseSeries], spec: AvailabilitySpec, name: str) -> A
 
 def _measure_downtime(series: CaseSeries, name: str, repair_s: float) -> Downtime | Message:
     """Return what one event costs a workload, or why that is unknown."""
-    row, runs, place = series.row, series.figure_runs, Place("workload", name)
+    row = series.row
+    runs = series.figure_runs
+    place = Place("workload", name)
     reaching = series.screener.traffic.workloads.get(row.target, {name})
     is_unreached = row.target in series.screener.unreached or name not in reaching
     is_moot = row.kind in ("update", "external") and is_unreached and not row.failed.value
@@ -127,14 +133,16 @@ def _measure_downtime(series: CaseSeries, name: str, repair_s: float) -> Downtim
 
 
 def _needs_lost_service(series: CaseSeries, workload: str) -> bool:
-    model, down = series.screener.model, series.prediction.screening.services_down
+    model = series.screener.model
+    down = series.prediction.screening.services_down
     is_cut_off = set(series.case.nodes).issuperset(model.entry_nodes())
     return is_cut_off or not list_awaited_endpoints(model.scenario, workload).isdisjoint(down)
 
 
 def _find_doubt(series: CaseSeries, workload: str) -> Message | None:
     """Return why the runs of an event may not show what it does until the repair."""
-    row, resource = series.row, series.prediction.screening.busiest_resource or ""
+    row = series.row
+    resource = series.prediction.screening.busiest_resource or ""
     if row.kind == "external" and not estimate_settled_outage_s(
         series.screener.model.scenario, row.target
     ):
@@ -146,7 +154,8 @@ def _find_doubt(series: CaseSeries, workload: str) -> Message | None:
 
 def _find_lasting_share(series: CaseSeries, run: CaseRun, place: Place) -> float:
     """Return the share of a workload's requests that fail until the repair."""
-    row, harm = series.row, run.impact.harms[place]
+    row = series.row
+    harm = run.impact.harms[place]
     if row.kind == "external":
         at_ps, _ = get_fault_and_next_fault_times_ps(run.record, 0)
         # The last requests can wait in a queue until the outage is over.
@@ -179,6 +188,7 @@ def _estimate_restart_s(series: CaseSeries) -> float:
     """Return the time from the repair of a node until the services that were down serve again."""
     if not series.case.nodes:
         return 0.0
-    specs, down = series.screener.model.scenario.services, series.prediction.screening.services_down
+    specs = series.screener.model.scenario.services
+    down = series.prediction.screening.services_down
     start_s = max((estimate_start_s(specs[name]) for name in down if name in specs), default=0.0)
     return load_swarm_constants().boot_ps / PS_PER_S + start_s

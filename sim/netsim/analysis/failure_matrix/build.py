@@ -98,7 +98,8 @@ class FailureMatrix:
             x.case: x for x in cases if not only_thresholds or self._is_covered(x.case.description)
         }
         ranked = rank_cases({case: x.prediction for case, x in by_case.items()}, self._thresholds)
-        self.series, self._work_before = [by_case[case] for case in ranked], runner.work
+        self.series = [by_case[case] for case in ranked]
+        self._work_before = runner.work
         for each in self.series:
             each.work = estimate_full_work(each)
 
@@ -216,7 +217,8 @@ class FailureMatrix:
 
     def _merge(self, cases: Sequence[CaseSeries]) -> list[CaseSeries]:
         """Return one case for each class."""
-        by_case, model = {each.case: each for each in cases}, cases[0].screener.model
+        by_case = {each.case: each for each in cases}
+        model = cases[0].screener.model
         named = {each.name.partition(".")[2] for each in self._thresholds}
         return [
             replace(
@@ -233,7 +235,8 @@ class FailureMatrix:
         """Share the budget equally, except that cheap cases get a plain run and leave the rest."""
         if sum(each.work for each in self.series) <= self.budget:
             return [RunPlan(each, each.work) for each in self.series]
-        effort, plans = self.runner.effort, {}
+        effort = self.runner.effort
+        plans = {}
         # What a threshold adds to the budget is for plain runs, because no estimate can pass it.
         left = self.budget if effort.level == "full" else min(self.budget, effort.matrix_events)
         for done, each in enumerate(sorted(self.series, key=lambda each: each.work)):
@@ -304,7 +307,8 @@ class FailureMatrix:
         return any(self.runner.executor.map(self._add_run, batch))
 
     def _select(self, costs: Iterable[tuple[CaseSeries, float]], budget: float) -> list[CaseSeries]:
-        batch, left = [], budget - self.work
+        batch = []
+        left = budget - self.work
         for series, work in costs:
             if work <= left:
                 batch.append(series)
@@ -333,7 +337,8 @@ class FailureMatrix:
 
     def _judge_hot_spots(self) -> None:
         """Judge the hot spots of updates whose aftermath was too long, from a derived state."""
-        effort, costs = self.runner.effort, []
+        effort = self.runner.effort
+        costs = []
         for each in self.series:
             if each.leaves_hot_spot and not each.after and each.row.outcome != "not_recovered":
                 after = each.peak.after_update(each.case.subject).build()
@@ -351,7 +356,8 @@ class FailureMatrix:
 
     def _judge_aftermaths(self, cases: Sequence[CaseSeries], runs: int, budget: float) -> None:
         """Give the state after each case this many runs, as far as a budget in events allows."""
-        planned, costs = {}, []
+        planned = {}
+        costs = []
         for each in cases:
             # Only the state afterward shows whether a backlog shrinks or keeps growing.
             problems = {run.impact.problem.code for run in each.runs if run.impact.problem}

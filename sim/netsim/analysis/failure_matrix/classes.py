@@ -44,7 +44,8 @@ def group_similar_cases(
     is_small = sum(x.description.kind == "node" for x in predictions) <= MAX_UNMERGED_NODE_CASES
 
     def identify(case: Case) -> Hashable:
-        row, prediction = case.description, predictions[case]
+        row = case.description
+        prediction = predictions[case]
         is_named = any(each in named for each in case.members)
         if not case.nodes or is_named or (is_small and row.kind == "node"):
             return case

@@ -70,12 +70,16 @@ def estimate_full_work(series: CaseSeries) -> float:
 
 def plan_estimate(series: CaseSeries, work: float) -> RunPlan:
     """Return a sample with about this much work, or the smallest one that is of any use."""
-    model, case, prediction = series.screener.model, series.case, series.prediction
+    model = series.screener.model
+    case = series.case
+    prediction = series.prediction
     setup = estimate_setup_events(model)
     # The failures that a sample sees are the product of its tasks and its load.
     half = max(work - setup, setup) / 2
-    sample, tasks = Sample(recovery_s=prediction.duration_s), _count_tasks(model, case)
-    kept, requests = _list_workloads(series), series.screener.traffic.requests_by_workload
+    sample = Sample(recovery_s=prediction.duration_s)
+    tasks = _count_tasks(model, case)
+    kept = _list_workloads(series)
+    requests = series.screener.traffic.requests_by_workload
     share = sum(requests.get(name, 0.0) for name in kept) / (sum(requests.values()) or 1) or 1.0
     events_per_s = share * series.peak.pilot.events * PS_PER_S / series.peak.pilot.simulated_ps
     limits = half / _estimate_task_work(model), half / (AMPLE_LOAD_FRACTION * events_per_s or 1)
@@ -123,7 +127,9 @@ def _estimate_pool_ratio(series: CaseSeries, fraction: float) -> float:
 
     A pool grows to the peak of its calls in progress. Their number has a Poisson distribution.
     """
-    names, full, thin = {series.case.subject, *series.case.description.services}, 0.0, 0.0
+    names = {series.case.subject, *series.case.description.services}
+    full = 0.0
+    thin = 0.0
     for place, account in series.peak.pilot.accounts.items():
         if place.caller and place.name in names:
             tasks = len(series.screener.model.tasks_of(place.caller)) or 1
@@ -160,7 +166,8 @@ def _estimate_events(series: CaseSeries, recovery_s: float) -> float:
 
 def _list_workloads(series: CaseSeries) -> list[str]:
     """Return the workloads whose requests can meet the event."""
-    names, traffic = list_request_workloads(series.screener.model.scenario), series.screener.traffic
+    names = list_request_workloads(series.screener.model.scenario)
+    traffic = series.screener.traffic
     if series.case.description.kind not in ("update", "external"):
         return names
     return [x for x in names if x in traffic.workloads.get(series.case.subject, ())] or names
@@ -176,9 +183,13 @@ def _sample_update(
     series: CaseSeries, work: float, max_tasks: float, max_s: float
 ) -> tuple[Sample, int]:
     """Return the batches of an update to simulate, and their number of tasks."""
-    model, traffic, name = series.screener.model, series.screener.traffic, series.case.subject
-    spec, tasks = model.scenario.services[name], len(model.services[name])
-    size, batch_s = min(spec.update_config.parallelism or tasks, tasks), _estimate_batch_s(spec)
+    model = series.screener.model
+    traffic = series.screener.traffic
+    name = series.case.subject
+    spec = model.scenario.services[name]
+    tasks = len(model.services[name])
+    size = min(spec.update_config.parallelism or tasks, tasks)
+    batch_s = _estimate_batch_s(spec)
     lag = max(1, round((estimate_replacement_s(spec) + traffic.notice_s[name] / 2) / batch_s))
     count = lag + max(MIN_BATCHES, _count_batches_per_beat(batch_s, traffic.notice_s[name]))
     count = max(count, int(min(max_s / batch_s, max_tasks / size)))
@@ -227,7 +238,10 @@ def _estimate_batch_s(spec: ServiceSpec) -> float:
 
 def _sample_drain(series: CaseSeries, max_tasks: float, max_s: float) -> tuple[Sample, int]:
     """Return some waves for each kind of node, and their number of tasks."""
-    model, waves, time_s, total = series.screener.model, list[Wave](), 0.0, 0
+    model = series.screener.model
+    waves = list[Wave]()
+    time_s = 0.0
+    total = 0
     for own in _iter_similar_nodes(series):
         services = sum(own.values(), Counter[str]())
         step_s = max(estimate_replacement_s(model.scenario.services[name]) for name in services)
@@ -236,14 +250,17 @@ def _sample_drain(series: CaseSeries, max_tasks: float, max_s: float) -> tuple[S
         chosen = list(islice(_iter_waves(model, own, max_nodes // count), count))
         drained = sum(own[node].total() for each in chosen for node in each)
         waves += (Wave(each, services.total() / drained) for each in chosen)
-        time_s, total = time_s + len(chosen) * step_s, total + drained
+        time_s = time_s + len(chosen) * step_s
+        total = total + drained
     return Sample(recovery_s=time_s, waves=tuple(waves)), total
 
 
 def _iter_similar_nodes(series: CaseSeries) -> Iterator[dict[str, Counter[str]]]:
     """Yield the tasks of nodes with the same role, the same whole services and similar traffic."""
-    model, rps = series.screener.model, defaultdict[str, float](float)
-    tasks, sole = defaultdict[str, Counter[str]](Counter), defaultdict[str, Counter[str]](Counter)
+    model = series.screener.model
+    rps = defaultdict[str, float](float)
+    tasks = defaultdict[str, Counter[str]](Counter)
+    sole = defaultdict[str, Counter[str]](Counter)
     for name in series.case.description.services:
         for node, count in Counter(model.placement[name]).items():
             tasks[node][name], share = count, count / len(model.placement[name])
@@ -259,14 +276,16 @@ def _iter_waves(
     model: Model, tasks: Mapping[str, Counter[str]], max_nodes: int
 ) -> Iterator[tuple[str, ...]]:
     """Yield consecutive nodes that together have only a small share of each service."""
-    wave, lost = list[str](), Counter[str]()
+    wave = list[str]()
+    lost = Counter[str]()
     for node, own in tasks.items():
         is_small = all(
             lost[x] + own[x] <= max(1, MAX_BATCH_SHARE * len(model.services[x])) for x in own
         )
         if wave and not (is_small and len(wave) < max_nodes):
             yield tuple(wave)
-            wave, lost = [], Counter()
+            wave = []
+            lost = Counter()
         wave.append(node)
         lost += own
     yield tuple(wave)

@@ -54,13 +54,18 @@ class Traffic:
 
     def __init__(self, model: Model, rps_by_workload: Mapping[str, float]) -> None:
         """Add up the flows of a model at the given rate of each workload."""
-        self._model, constants = model, load_swarm_constants()
-        self.rps, self.requests_by_workload = defaultdict[str, float](float), dict[str, float]()
-        self.fragile, self.entry_nodes = set(_iter_stateful_services(model)), set[str]()
-        self.sticky, self.retried = self.fragile.copy(), set[str]()
+        self._model = model
+        constants = load_swarm_constants()
+        self.rps = defaultdict[str, float](float)
+        self.requests_by_workload = dict[str, float]()
+        self.fragile = set(_iter_stateful_services(model))
+        self.entry_nodes = set[str]()
+        self.sticky = self.fragile.copy()
+        self.retried = set[str]()
         self.notice_s = defaultdict[str, float](float)
         self.workloads = defaultdict[str, set[str]](set)
-        self.entry, self.has_fragile_entry = Exposure(), False
+        self.entry = Exposure()
+        self.has_fragile_entry = False
         self._crash: dict[str, Exposure] = defaultdict(Exposure)
         # memberlist's probe, and its shortest suspicion timeout.
         probes = 2 + constants.suspicion_multiplier * max(1, math.log10(len(model.nodes)))
@@ -116,7 +121,8 @@ class Traffic:
 
 def _estimate_until_detected(flow: Flow, rps: float, detection_s: float) -> Exposure:
     """Return the exposure if all requests of a flow go to a dead node until that is detected."""
-    client, detection_s = flow.client, min(detection_s, PERMANENT_OUTAGE_OBSERVATION_S)
+    client = flow.client
+    detection_s = min(detection_s, PERMANENT_OUTAGE_OBSERVATION_S)
     if client.connection.kind == "new":
         return Exposure(rps * detection_s, detection_s)
     # A pool replaces a dead connection after one timeout, but each idle one fails a request.

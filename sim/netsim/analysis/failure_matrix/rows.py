@@ -42,7 +42,8 @@ def build_failure_matrix_row(
     case: Case, runs: Sequence[CaseRun], known: Circumstances
 ) -> FailureImpact:
     """Summarize the plain runs of a case, or its estimate, as a row of the failure matrix."""
-    impacts, scale = [run.impact for run in runs], runs[0].scale
+    impacts = [run.impact for run in runs]
+    scale = runs[0].scale
     event = summarize_event([run.record for run in runs], 0, impacts, case.description.target)
     ending = classify(impacts, known)
     fields = {name: getattr(event, name) for name in ExplainedEvent.model_fields}
@@ -155,10 +156,13 @@ def _estimate(samples: Sequence[float], count: float, resolution: float) -> Samp
     unit = (sum(samples) / count if count and sum(samples) else resolution) / len(samples)
     low, high = (unit * bound for bound in compute_poisson_interval(count * any(samples)))
     if len(samples) >= MIN_RUNS_FOR_T_INTERVAL:
-        low, high = min(low, mean.low or 0.0), max(high, mean.high or 0.0)
+        low = min(low, mean.low or 0.0)
+        high = max(high, mean.high or 0.0)
     else:
-        value, factor = fmean(samples), SINGLE_RUN_ERROR_FACTOR ** (1 / math.sqrt(len(samples)))
-        low, high = min(low, value / factor, *samples), max(high, value * factor)
+        value = fmean(samples)
+        factor = SINGLE_RUN_ERROR_FACTOR ** (1 / math.sqrt(len(samples)))
+        low = min(low, value / factor, *samples)
+        high = max(high, value * factor)
     return replace(mean, low=low, high=high, reason=None)
 
 

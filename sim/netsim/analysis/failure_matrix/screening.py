@@ -87,7 +87,8 @@ class Screener:
         """Prepare to screen a swarm without faults or operations, under its peak demand."""
         self.model, self._scenario = model, model.scenario
         self.traffic = Traffic(model, demand.rps_by_workload)
-        self._scheduler, self._managers = Rescheduler(model), set(list_managers(model))
+        self._scheduler = Rescheduler(model)
+        self._managers = set(list_managers(model))
         self._required = find_required_endpoints(model.scenario)
         self.unreached = set(list_unreached_services(model.scenario))
         self.settling_s = estimate_settling_ps(model.scenario) / PS_PER_S
@@ -150,7 +151,8 @@ class Screener:
         """Return the swarm once a crash's tasks are replaced, or None if requests fail for good."""
         if self.predict(case, is_exact=False).is_ongoing:
             return None
-        moves, old = self._replace_tasks(case)[0], self.model.placement
+        moves = self._replace_tasks(case)[0]
+        old = self.model.placement
         added = {x.service: (*old[x.service], *x.targets) for x in moves}
         return self._place({**old, **added}, case.nodes)
 
@@ -178,7 +180,8 @@ class Screener:
         return max(peaks, default=PeakDemand())
 
     def _predict_crash(self, case: Case, *, is_exact: bool) -> Prediction:
-        model, nodes = self.model, set(case.nodes)
+        model = self.model
+        nodes = set(case.nodes)
         lost = Counter(name for name, task in model.containers.items() if task.node.name in nodes)
         for node in case.nodes:
             lost.update(self._scheduler.services_by_node[node])
@@ -243,7 +246,8 @@ class Screener:
         if text := explain_lost_quorum(self._managers, case.nodes):
             cause = Cause(code=CauseCode.NO_MAJORITY, where="swarm", message=text)
             return [move._replace(targets=()) for move in moves], cause
-        causes, free = [], self._free_addresses.copy()
+        causes = []
+        free = self._free_addresses.copy()
         for index, move in enumerate(moves):
             # The tasks of a node that is down keep their addresses.
             networks = [x for x in self.model.services[move.service][0].addresses if x in free]
@@ -266,14 +270,16 @@ class Screener:
         return moves, max(causes, key=lambda cause: cause.where in gone, default=None)
 
     def _predict_spine_loss(self, case: Case) -> Prediction:
-        spec, specs = self._scenario.fabric.leaf_spine, self._scenario.services
+        spec = self._scenario.fabric.leaf_spine
+        specs = self._scenario.services
         assert spec is not None
         rps = sum(compute_demand(self.model).rps_by_workload.values())
         ports = {
             x for each in iter_link_groups(self.model) if each.kind == "rack" for x in each.names
         }
         if spec.spines == 1 and any(self._before.get(name) for name in ports):
-            time_s, text = PERMANENT_OUTAGE_OBSERVATION_S, message("matrix.no_spine_left")
+            time_s = PERMANENT_OUTAGE_OBSERVATION_S
+            text = message("matrix.no_spine_left")
             screening = self._describe(Exposure(rps * time_s, time_s), PeakDemand(), (), ())
             cause = Cause(code=CauseCode.LINK_DOWN, where=case.subject, message=text)
             return Prediction(screening, time_s, "not_recovered", cause, is_ongoing=True)
@@ -289,8 +295,10 @@ class Screener:
         return _judge_load(Prediction(screening, gap_s), peak)
 
     def _predict_update(self, name: str) -> Prediction:
-        spec, tasks = self._scenario.services[name], len(self.model.services[name])
-        config, step_s = spec.update_config, estimate_replacement_s(spec)
+        spec = self._scenario.services[name]
+        tasks = len(self.model.services[name])
+        config = spec.update_config
+        step_s = estimate_replacement_s(spec)
         batch = min(config.parallelism or tasks, tasks)
         share = batch / tasks * (config.order == "stop-first")
         down = [name] * (share == 1 and name in self._required and not self._has_peers(name))
@@ -311,7 +319,8 @@ class Screener:
         return Prediction(screening, duration_s)
 
     def _predict_drain(self, case: Case) -> Prediction:
-        model, specs = self.model, self._scenario.services
+        model = self.model
+        specs = self._scenario.services
         placement = Rescheduler(model).drain_in_turn(case.drained)
         names = case.description.services
         steps_s = {name: estimate_replacement_s(specs[name]) for name in names}
@@ -351,7 +360,8 @@ class Screener:
 
     def measure_imbalance(self, placement: Placement) -> Imbalance:
         """Compare the nodes' tasks and expected CPU usage under a placement with those at first."""
-        first, specs = self.model.placement, self._scenario.services
+        first = self.model.placement
+        specs = self._scenario.services
         before, after = (
             Counter(
                 node for name, nodes in each.items() if not specs[name].is_global for node in nodes
@@ -421,7 +431,8 @@ class Screener:
 
     def _estimate_failover_s(self, name: str, case: Case) -> float:
         """Return the time from a crash until a service's replacement tasks get requests."""
-        constants, spec = load_swarm_constants(), self._scenario.services[name]
+        constants = load_swarm_constants()
+        spec = self._scenario.services[name]
         wait_ps = constants.grace_multiplier * self._scenario.swarm.dispatcher_heartbeat
         if case.has_leader:  # A new leader gives each node twice the time.
             wait_ps = 2 * wait_ps + constants.election_ticks * constants.raft_tick_ps

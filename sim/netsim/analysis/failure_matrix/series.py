@@ -120,7 +120,8 @@ class CaseSeries:
     @property
     def is_nearly_full(self) -> bool:
         """Whether the event may leave too little capacity, which no estimate can show."""
-        utilization, before = self.prediction.screening.utilization, self.screener.peak_before
+        utilization = self.prediction.screening.utilization
+        before = self.screener.peak_before
         if not self.case.loses_hardware:
             return utilization >= 1 and not self.runs
         # Screening assumes even balancing, and the runs without an event show how uneven it is.
@@ -135,7 +136,8 @@ class CaseSeries:
 
     def build_row(self, checks_after: Sequence[ThresholdResult]) -> FailureImpact:
         """Return the row, given these checks of the state after the event."""
-        runs, known = self.figure_runs, self._describe_circumstances(checks_after)
+        runs = self.figure_runs
+        known = self._describe_circumstances(checks_after)
         update: dict[str, object] = {
             "screening": self.prediction.screening,
             "imbalance": self.imbalance,
@@ -147,7 +149,8 @@ class CaseSeries:
         return build_failure_matrix_row(self.case, runs, known).model_copy(update=update)
 
     def _describe_circumstances(self, checks: Sequence[ThresholdResult]) -> Circumstances:
-        scenario, imbalance = self.screener.model.scenario, self.imbalance
+        scenario = self.screener.model.scenario
+        imbalance = self.imbalance
         return Circumstances(
             kind=self.case.description.kind,
             target=self.case.description.target,
@@ -170,7 +173,8 @@ class CaseSeries:
 
     def _is_outage(self) -> bool:
         """Return whether something that requests need is gone, however few of them showed it."""
-        runs, down = self.figure_runs, self.prediction.screening.services_down
+        runs = self.figure_runs
+        down = self.prediction.screening.services_down
         if set(self.case.nodes).issuperset(self.screener.model.nodes):
             return True  # Clients inside the swarm are gone too, so no request is left to fail.
         if not (self.prediction.is_ongoing and runs):
@@ -182,7 +186,8 @@ class CaseSeries:
         return bool(lost) and (is_failing or rps / runs[0].scale.load < MIN_TESTING_RPS)
 
     def _find_coverage(self) -> Literal["all", "some", "none"]:
-        row, screener = self.case.description, self.screener
+        row = self.case.description
+        screener = self.screener
         names = [row.target] if row.kind in ("update", "external") else row.services
         if row.kind == "update" and row.target in screener.unreached:
             return "none"
@@ -219,7 +224,8 @@ class CaseSeries:
     @property
     def leaves_hot_spot(self) -> bool:
         """Whether the case is an update that aligns round robins which had drifted apart."""
-        model, case = self.screener.model, self.case.description
+        model = self.screener.model
+        case = self.case.description
         if case.kind != "update" or model.scenario.start == "cold":
             return False
         # If a node's round robin goes around during the update, it ends at a random position.
@@ -233,7 +239,8 @@ class CaseSeries:
 
     def add(self, evidence: Evidence) -> None:
         """Take an estimate, further runs of the event, or those of the state that it leaves."""
-        model, event = self.screener.model, evidence.experiment.event
+        model = self.screener.model
+        event = evidence.experiment.event
         if not isinstance(event, Event):
             self.hot_spot = evidence
         elif event.after:
@@ -259,7 +266,8 @@ class CaseSeries:
 
     def _plan_run(self) -> TypicalRun:
         """Return a plain run of the case, with twice the time that it should take."""
-        case, model = self.case, self.screener.model
+        case = self.case
+        model = self.screener.model
         time_s = 2 * math.ceil(self.prediction.duration_s)
         if case.drained:
             specs = (model.scenario.services[name] for name in case.description.services)

@@ -86,7 +86,8 @@ class Fixer:
 
     def __post_init__(self) -> None:
         """Prepare the search."""
-        runner, original = self.runner, self.patcher.apply(())
+        runner = self.runner
+        original = self.patcher.apply(())
         self._search = ChangeSearch(self._load, runner.effort.max_tries)
         self._search.on_try = lambda change: self.on_step(
             message("fix.trying", change=change.title)
@@ -119,7 +120,8 @@ class Fixer:
         self._prune()
         for number in range(1, MAX_VERIFICATIONS + 1):
             self.on_step(message("fix.verifying"))
-            self.seed_offset, verified = number * SEED_STEP, self.changes
+            self.seed_offset = number * SEED_STEP
+            verified = self.changes
             for name in (each.name for each in self.aims):
                 earlier = self.changes
                 for aim in self._iter_refuted_aims(name):
@@ -210,7 +212,8 @@ class Fixer:
                 if aim.name.kind == "update" and aim.is_required:  # It may have passed by chance.
                     goal = self._make_strict(aim, goal.seed_offset)
                 before, after = (search.assess(goal, each) for each in (changes, extended))
-                step, changes = join_changes(added), extended
+                step = join_changes(added)
+                changes = extended
                 yield ManualStep(
                     **dict(self.describe_change(step, aim.name)),
                     add=dict(step.cli_additions),
@@ -248,7 +251,8 @@ class Fixer:
         if original.guesses:
             self.on_step(message("fix.alternatives"))
         for aim in (each for each in self.aims if each.is_required):
-            holds, is_expensive = aim.was_met, self._is_expensive(aim)
+            holds = aim.was_met
+            is_expensive = self._is_expensive(aim)
             for choice, goal in iter_alternatives(aim.goal, original) if aim.goal else ():
                 # A new health check settles the guess about the start, which makes updates long.
                 left = {each.paths for each in self.patcher.apply(self.changes).guesses}
@@ -285,7 +289,8 @@ class Fixer:
 
         if (goal := aim.goal) is None:
             return False
-        search, earlier = self._search, self.changes
+        search = self._search
+        earlier = self.changes
         search.admits = admits
         self.changes = search.improve(
             goal, earlier, self.runner.effort.max_steps, [self._thresholds]

@@ -97,7 +97,8 @@ def iter_event_goals(
 
 def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[Choice, Goal[Any]]]:
     """Yield other values for the guesses that can matter, and the goal with them."""
-    unreached, guesses = list_unreached_services(scenario), dict[int, Guess]()
+    unreached = list_unreached_services(scenario)
+    guesses = dict[int, Guess]()
     for index, guess in enumerate(scenario.guesses):
         is_replaced = goal.stopped is None or guess.subject in goal.stopped
         matters = dict.fromkeys(REPLACEMENT_KINDS, is_replaced)

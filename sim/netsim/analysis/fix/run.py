@@ -67,10 +67,14 @@ def fix(
     _validate(scenario, list_input_files(files), goals)
     patcher = Patcher(scenario, Overrides.coerce(overrides))
     precompile_engine(progress.on_compile, scenario)
-    first_seed, started_at_s = scenario.seed if seed is None else seed, time.perf_counter()
-    results, manual_steps, notes = list[GoalResult](), list[ManualStep](), list[Message | None]()
+    first_seed = scenario.seed if seed is None else seed
+    started_at_s = time.perf_counter()
+    results = list[GoalResult]()
+    manual_steps = list[ManualStep]()
+    notes = list[Message | None]()
     notes += list_newer_release_notes(map(scenario.release, scenario.nodes))
-    matrix, is_interrupted = Summary(), True
+    matrix = Summary()
+    is_interrupted = True
     with open_runner(execution, Effort(), first_seed, "fast") as runner, suppress(Interrupted):
         fixer = Fixer(patcher, goals, runner, on_step)
         fixer.find_patch()
@@ -91,7 +95,8 @@ def fix(
         tuple(map(fixer.describe_change, fixer.changes)),
         patcher.apply(fixer.changes),
     )
-    patch, rates = patcher.build_patch(fixer.changes), get_peak_rates(scenario)
+    patch = patcher.build_patch(fixer.changes)
+    rates = get_peak_rates(scenario)
     status = combine_statuses(each.after.status for each in results if each.is_required)
     counted = list_counted_workloads(scenario)
     old_price, new_price = (
@@ -161,9 +166,11 @@ def _warn_of_few_runs(goals: Sequence[GoalResult], usual_runs: int) -> Message |
 
 
 def _describe_goal(fixer: Fixer, aim: Aim) -> GoalResult:
-    before, after = fixer.describe_original(aim), fixer.verify(aim)
+    before = fixer.describe_original(aim)
+    after = fixer.verify(aim)
     patched = fixer.patcher.apply(fixer.changes)
-    alternatives, holds = list[Alternative](), after.status == "pass"
+    alternatives = list[Alternative]()
+    holds = after.status == "pass"
     for each in fixer.alternatives:
         if each.name == aim.name and (holds or len(each.alternative) == 1):
             figures = fixer.verify(each)

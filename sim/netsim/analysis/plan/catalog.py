@@ -35,7 +35,8 @@ class MachineType(NamedTuple):
 
         The group keeps the NIC settings that the type does not give, such as the MTU.
         """
-        old, nic = scenario.nodes[group], self.spec.nic
+        old = scenario.nodes[group]
+        nic = self.spec.nic
         nic_values = {key: getattr(nic, key) for key in ("burst", *nic.model_fields_set)}
         values = {key: getattr(self.spec, key) for key in MACHINE_KEYS}
         new = old.model_copy(update=values | {"nic": old.nic.model_copy(update=nic_values)})
@@ -93,14 +94,17 @@ def load_machine_types(
 
 def _read_catalog_file(file: str) -> dict[str, NodeGroup]:
     problems: list[Problem] = []
-    tree, keys = parse_yaml(read_text(file, COMMAND_LINE), file, problems), (*MACHINE_KEYS, "nic")
+    tree = parse_yaml(read_text(file, COMMAND_LINE), file, problems)
+    keys = (*MACHINE_KEYS, "nic")
     try:
         specs = TypeAdapter(dict[str, NodeGroup]).validate_python(tree.to_python())
     except ValidationError as error:
-        specs, problems = {}, problems + translate_schema_errors(tree, error)
+        specs = {}
+        problems = problems + translate_schema_errors(tree, error)
     for path, _ in tree.find_all("*", "*"):
         if path[1] not in keys:
-            text, help = f'unknown key "{path[1]}"', suggest_valid_names(path[1], keys, "keys")
+            text = f'unknown key "{path[1]}"'
+            help = suggest_valid_names(path[1], keys, "keys")
             problem = tree.create_problem(path, "UNKNOWN_KEY", text, help, of_key=True)
             problems = [each for each in problems if each.path != problem.path] + [problem]
     for name, spec in specs.items():

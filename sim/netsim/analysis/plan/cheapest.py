@@ -67,7 +67,8 @@ def compute_cpu_limited_load_factor(
     Returns:
         The bound as a multiple of the current load, and a message that names the limiting services.
     """
-    scenario, all_nodes = model.scenario, model.nodes.values()
+    scenario = model.scenario
+    all_nodes = model.nodes.values()
     cpus = {node.name: node.cores * scenario.nodes[node.group].cpu_baseline for node in all_nodes}
     hosts = {name: {t.node.name for t in model.services[name]} for name in demand if demand[name]}
     bounds = [(math.inf, message("analysis.not_simulated"))]
@@ -130,7 +131,8 @@ class CheapestMachineSearch:
             for each in types
         }
         for machine in sorted(types, key=lambda each: _get_cost_sort_key(each, lowest[each.name])):
-            low, passes = lowest[machine.name], partial(self._passes, machine)
+            low = lowest[machine.name]
+            passes = partial(self._passes, machine)
             top = min(high, _get_highest_simulated_count(low))
             top = self._get_max_node_count_below_best_cost(machine, top)
             # The most promising type probably passes near `low`. The others probably fail.
@@ -140,7 +142,8 @@ class CheapestMachineSearch:
                 _find_min_sufficient_count(passes, low, enough)
         # A type that was ruled out early, at a far larger count, gets a check next to the answer.
         for machine in types if self.best else ():
-            low, top = lowest[machine.name], self._get_max_node_count_below_best_cost(machine, high)
+            low = lowest[machine.name]
+            top = self._get_max_node_count_below_best_cost(machine, high)
             if low <= top <= _get_highest_simulated_count(low) and self._passes(machine, top):
                 _find_min_sufficient_count(partial(self._passes, machine), low, top)
         rows = (row for each in types for row in self._explain(each, lowest[each.name], high))
@@ -152,7 +155,8 @@ class CheapestMachineSearch:
         This is one node per task, plus two for each node that may be down, but at least the
         current count. A global service uses every node, so a generous fixed cap applies instead.
         """
-        current, services = self.scenario.nodes[self.group].count, self.scenario.services.values()
+        current = self.scenario.nodes[self.group].count
+        services = self.scenario.services.values()
         if any(service.is_global for service in services):
             return max(MAX_NODE_COUNT, MAX_COUNT_FACTOR * current)
         return max(current, sum(each.initial_task_count for each in services) + 2 * self.n_plus)
@@ -277,5 +281,7 @@ def _find_min_sufficient_count(is_enough: Callable[[int], bool], low: int, high:
     while not is_enough(probe):
         if probe == high:
             return high + 1
-        low, probe, step = probe + 1, min(probe + step, high), 2 * step
+        low = probe + 1
+        probe = min(probe + step, high)
+        step = 2 * step
     return low + bisect_left(range(low, probe), 1, key=is_enough)

@@ -60,7 +60,8 @@ class _Purchase(Shortfall):
 
     def _fill(self, change: ScenarioChange) -> ScenarioChange:
         """Add replicas for a change's new nodes, unless they exceed a limit such as a subnet."""
-        experiment, metrics = self.evidence[0].experiment, self.evidence[0].metrics
+        experiment = self.evidence[0].experiment
+        metrics = self.evidence[0].metrics
         filled = _fill_new_nodes(metrics.model, change) if metrics else change
         is_blocked = filled is not change and check_deployment(experiment.with_changes([filled]))
         return change if is_blocked else filled
@@ -71,7 +72,8 @@ class _Doubt(_Purchase):
 
     @classmethod
     def read(cls, evidence: Sequence[Evidence]) -> _Doubt:
-        check, trial = evidence[0].worst_check, get_trial(evidence[0])
+        check = evidence[0].worst_check
+        trial = get_trial(evidence[0])
         busiest = trial.busiest_resource if trial and check and check.kind == "capacity" else None
         return cls(evidence, [busiest] if busiest else ())
 
@@ -85,9 +87,11 @@ class _Doubt(_Purchase):
 
 def _fill_new_nodes(model: Model, change: ScenarioChange) -> ScenarioChange:
     """Scale each service that runs on all nodes of a growing group, so that the load stays even."""
-    scenario, values = model.scenario, change.values_by_key_path
+    scenario = model.scenario
+    values = change.values_by_key_path
     for name, tasks in model.services.items():
-        spec, nodes = scenario.services[name], {task.node.name: task.node.group for task in tasks}
+        spec = scenario.services[name]
+        nodes = {task.node.name: task.node.group for task in tasks}
         is_free = spec.mode == "replicated" and ("services", name, "replicas") not in values
         if is_free and len(nodes) > 1 and len({*nodes.values()}) == 1 and can_scale(scenario, name):
             group = tasks[0].node.group
@@ -144,7 +148,8 @@ class Forecaster:
         self, base: Experiment, found: MaxLoad, step: ForecastStep, months: int
     ) -> Iterator[ForecastStep]:
         """Yield the steps. Changes that do not gain a whole month become part of the next one."""
-        first, changes = step.end_month + 1, list[ScenarioChange]()
+        first = step.end_month + 1
+        changes = list[ScenarioChange]()
         for _ in range(self.planner.runner.effort.max_steps):
             capacity = step.capacity.factor.value or 0
             if first > months or not (
@@ -156,7 +161,8 @@ class Forecaster:
             step = self._describe(base, found, tuple(changes), first, months)
             if step.last_month is not None:
                 yield step
-                first, changes = step.last_month + 1, []
+                first = step.last_month + 1
+                changes = []
             elif (step.capacity.factor.value or 0) <= capacity:
                 return
 
@@ -165,13 +171,13 @@ class Forecaster:
         if check_deployment(base):
             raise EngineError("the scenario cannot be deployed; netsim check shows why")
         # Plain runs decide each step's last month, so only the first limit needs more precision.
-        rule, tolerance = effort.load.at_most(effort.change.runs), effort.tolerance
+        rule = effort.load.at_most(effort.change.runs)
+        tolerance = effort.tolerance
         if not base.changes:
-            rule, tolerance = effort.load, min(self.growth.per_month, tolerance)
-        rule, tolerance = (
-            rule.at_most(planner.options.max_runs),
-            max(tolerance, planner.options.tolerance),
-        )
+            rule = effort.load
+            tolerance = min(self.growth.per_month, tolerance)
+        rule = rule.at_most(planner.options.max_runs)
+        tolerance = max(tolerance, planner.options.tolerance)
         found = planner.search_loads(base, rule, tolerance) if planner.goal.has_events else None
         planner.evaluated_points.clear()
         return (
@@ -217,7 +223,8 @@ class Forecaster:
 
     def _run_month(self, base: Experiment, month: int) -> Evidence:
         """Return the worst evidence of a plain run with the load of a month."""
-        runner, grown = self.planner.runner, base.at_load(self.growth.compute_factor(month))
+        runner = self.planner.runner
+        grown = base.at_load(self.growth.compute_factor(month))
         rule = runner.choose_rule(grown, None, Stopping())
         # A step ends at an undecided month, whether or not more experiments would fail it.
         if (
@@ -251,7 +258,8 @@ class Forecaster:
             [self.growth.compute_factor(k) for k, x in runs.items() if x.status == status]
             for status in ("pass", "fail")
         )
-        low, high = max(passed, default=0.0), min(failed, default=math.inf)
+        low = max(passed, default=0.0)
+        high = min(failed, default=math.inf)
         if factor.low and low < factor.low < high:
             low = factor.low
         if factor.high and low < factor.high < high:
@@ -262,7 +270,8 @@ class Forecaster:
         return Estimate(factor.value if is_inside else math.sqrt(low * high), low, high)
 
     def _format_command(self, base: Experiment, values: dict[str, str]) -> str:
-        runner, thresholds = self.planner.runner, base.system.thresholds
+        runner = self.planner.runner
+        thresholds = base.system.thresholds
         if thresholds != base.scenario.thresholds:
             values = values | {"thresholds": json.dumps(thresholds)}
         command = describe_command(
@@ -284,9 +293,11 @@ class Forecaster:
             base.system, dict.fromkeys(base.system.load, self.growth.compute_factor(first))
         )
         if (factor.high or math.inf) < (found.factor.low or 0):
-            root, limit = None, explain_failure(find_worst(runs.values()))
+            root = None
+            limit = explain_failure(find_worst(runs.values()))
         else:
-            root, limit = find_root_cause(self.planner.runner, found), explain_limit(found)
+            root = find_root_cause(self.planner.runner, found)
+            limit = explain_limit(found)
         values = {key: text for each in base.changes for key, text in each.cli_overrides.items()}
         owner = root.bottleneck.owner_name if root else None
         is_merged = last is None and bool(changes)
@@ -335,7 +346,8 @@ class Forecaster:
         The demand model chooses the crash that leaves the least capacity. Thresholds can fail long
         before a resource is full, so the worst crash for the bottleneck's `owner` is also tested.
         """
-        runner, peaks = self.planner.runner, select_held_peaks(found.peaks)
+        runner = self.planner.runner
+        peaks = select_held_peaks(found.peaks)
         crashes = [
             (x, peak)
             for peak in peaks
@@ -370,7 +382,8 @@ class Forecaster:
     ) -> Runway | None:
         """Return the max load after a crash, or `worst` if that is lower."""
         runner, effort = self.planner.runner, self.planner.runner.effort
-        rule, known = effort.load.at_most(effort.change.runs), _get_load(worst)
+        rule = effort.load.at_most(effort.change.runs)
+        known = _get_load(worst)
         tolerance = effort.change_tolerance if peak.changes else effort.tolerance
 
         def after(run: CaseRun) -> list[Experiment]:

@@ -105,22 +105,26 @@ class CapacityPlanner:
 
     def find_max_load(self, base: Experiment, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
-        scenario, current = base.system, get_scalable_load(base.system, name)
+        scenario = base.system
+        current = get_scalable_load(base.system, name)
 
         def scale(factor: float | None) -> float | None:
             return factor and round(factor * current, 9)
 
         summary = PlanSummary(unit="/s" if scenario.load[name].rate else "users", current=current)
-        search, base = None, replace(base, workload=name)
+        search = None
+        base = replace(base, workload=name)
         with suppress(Interrupted):
             search = self.search_loads(base, self.rule, self.options.tolerance, scale)
         if search is None:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
             return summary.model_copy(update={"low": max(passed, default=None)})
-        low, high = scale(search.bracket.passing_bound), scale(search.bracket.failing_bound)
+        low = scale(search.bracket.passing_bound)
+        high = scale(search.bracket.failing_bound)
         bracket = search.bracket
         if search.factor.low == 0:
-            low, bracket = None, bracket._replace(end_reason="wide")
+            low = None
+            bracket = bracket._replace(end_reason="wide")
             self.notes.append(message("summary.rare_failure"))
         self._conclude(bracket._replace(passing_bound=low, failing_bound=high))
         if search.bracket.end_reason == "all_pass":
@@ -172,12 +176,14 @@ class CapacityPlanner:
 
     def find_min_nodes(self, base: Experiment, group: str) -> PlanSummary:
         """Find the smallest number of nodes in a node group that meets all thresholds."""
-        scenario, current = base.system, base.system.nodes[group].count
+        scenario = base.system
+        current = base.system.nodes[group].count
 
         def evaluate(at: float) -> SearchPointVerdict:
             return to_point_verdict(find_worst(self.evaluate_node_count(base, group, at)))
 
-        most, services = min(current * MAX_NODE_COUNT_FACTOR, 10_000), scenario.services.values()
+        most = min(current * MAX_NODE_COUNT_FACTOR, 10_000)
+        services = scenario.services.values()
         if (spares := self.goal.size) and not any(s.is_global for s in services):
             # Crashes in a large swarm take long to simulate, and further nodes would run no task.
             most = min(most, current + sum(s.initial_task_count for s in services) + 2 * spares)
@@ -185,7 +191,8 @@ class CapacityPlanner:
         edge = find_pass_fail_boundary(evaluate, space, [current])
         self._conclude(edge)
         # The search assumes that more nodes never hurt, but they can change the placement.
-        count, tried = edge.passing_bound, [point.at or 0 for point in self.evaluated_points]
+        count = edge.passing_bound
+        tried = [point.at or 0 for point in self.evaluated_points]
         more = space.clamp(2 * (count or 0))
         if count and more > max(tried) and evaluate(more).status == "fail":
             self.non_monotonic_pairs = [(count, more)]
@@ -276,7 +283,8 @@ class CapacityPlanner:
         """
         self.notes += (note for p in self.evaluated_points if p.at == answer for note in p.notes)
         for point in self.evaluated_points:
-            reason, threshold = point.reason, point.worst_threshold
+            reason = point.reason
+            threshold = point.worst_threshold
             if reason is None and threshold is not None:
                 reason = message("analysis.undecided_threshold", threshold=threshold.text)
             if point.status == "inconclusive" and reason is not None:
@@ -287,7 +295,8 @@ class CapacityPlanner:
         self, at: float | None, found: Sequence[Evidence], original_names: Mapping[str, str] = {}
     ) -> list[Evidence]:
         """Record the worst evidence at a load or node count, and return all of it."""
-        worst, system = find_worst(found[::-1]), found[0].experiment.system
+        worst = find_worst(found[::-1])
+        system = found[0].experiment.system
         names = {**original_names, **get_hostnames(system)}
         notes = [
             message(
@@ -300,8 +309,10 @@ class CapacityPlanner:
         ]
         if worst.leaning == "fail" and (damage := find_damage(worst)):
             notes += _list_next_steps(system, damage)
-        trial, resource = get_trial(worst), find_resource_behind_worst_check(worst)
-        reason, checks = explain_outcome(worst), list_measured_checks(worst)
+        trial = get_trial(worst)
+        resource = find_resource_behind_worst_check(worst)
+        reason = explain_outcome(worst)
+        checks = list_measured_checks(worst)
         is_saturated = worst.is_saturated and worst.status == "inconclusive"
         is_saturated |= [each.text for each in worst.missed] == [SATURATION_THRESHOLD]
         if trial and trial.busiest_resource and is_saturated:

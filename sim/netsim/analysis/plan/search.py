@@ -72,7 +72,8 @@ def plan(
     """Answer a capacity question. `netsim.plan` documents the arguments."""
     _validate_plan_goal(question, has_catalog=catalog is not None)
     group = question.min_nodes if question.cheapest is None else question.cheapest
-    engine, original = resolve_engine(search.engine), load(file, overrides)
+    engine = resolve_engine(search.engine)
+    original = load(file, overrides)
     question, original, notes = _apply_growth(question, original)
     notes += list_newer_release_notes(map(original.release, original.nodes))
     if (
@@ -112,8 +113,11 @@ def plan(
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
     seed = scenario.seed if search.seed is None else search.seed
-    started_at_s, candidates, change = time.perf_counter(), list[PlanCandidate](), None
-    summary, is_interrupted = PlanSummary(unit="/s" if question.max_load else "nodes"), True
+    started_at_s = time.perf_counter()
+    candidates = list[PlanCandidate]()
+    change = None
+    summary = PlanSummary(unit="/s" if question.max_load else "nodes")
+    is_interrupted = True
     forecaster = None
     with open_runner(execution, Effort(), seed, engine) as runner, suppress(Interrupted):
         planner = CapacityPlanner(
@@ -125,7 +129,8 @@ def plan(
                 planner, base, question.cheapest, types, question.margin
             )
         elif question.growth and group is None:
-            summary, forecaster = PlanSummary(unit="/s"), Forecaster(planner, question.growth)
+            summary = PlanSummary(unit="/s")
+            forecaster = Forecaster(planner, question.growth)
             forecaster.run(base, question.months)
         elif question.max_load is not None:
             summary = planner.find_max_load(base, question.max_load)
@@ -225,7 +230,8 @@ def _find_cheapest_machines(
     """Size the services, search for the cheapest machines, and update `planner` with the result."""
     runner, n_plus, effort = planner.runner, planner.goal.size, planner.runner.effort
     own = CapacityPlanner(runner, planner.goal, replace(planner.options, on_point=None))
-    base, verified = base.at_load(1 + margin), {}
+    base = base.at_load(1 + margin)
+    verified = {}
     peak = select_held_peaks(base.list_peaks())[0]
     demand = compute_cpu_demand(peak.loaded)
     if change := size_services(runner, base, group, types, demand):
@@ -237,10 +243,12 @@ def _find_cheapest_machines(
         verified[machine.name, count] = own.evaluate_node_count(variant, group, count)[0].experiment
         return own.evaluated_points[-1]
 
-    scenario, on_point = peak.on(base).loaded, planner.options.on_point
+    scenario = peak.on(base).loaded
+    on_point = planner.options.on_point
     search = CheapestMachineSearch(scenario, group, n_plus, demand, simulate, on_point, margin)
     try:
-        candidates, order = search.run(types), list(search.simulated.values())
+        candidates = search.run(types)
+        order = list(search.simulated.values())
         # The headroom is only an estimate, and crashes take long to simulate.
         rule = effort.probe if n_plus else effort.load
         for row, each in enumerate(candidates):
@@ -310,7 +318,9 @@ def _estimate_price(
     scenario: Scenario, plan: PlanData, types: Sequence[MachineType]
 ) -> PlanPrice | None:
     """Return the cost of the planned swarm, at its max load if that was the question."""
-    question, summary, factors = plan.question, plan.summary, dict[str, float]()
+    question = plan.question
+    summary = plan.summary
+    factors = dict[str, float]()
     if not summary.value or (types and not plan.counts_traffic):  # Then the candidates say it all.
         return None
     if group := question.min_nodes or question.cheapest:
@@ -321,10 +331,12 @@ def _estimate_price(
         planned = remove_nodes(planned, removed) if removed else add_nodes(planned, group, count)
     elif summary.unit == "/s" and summary.current:
         names = [question.max_load] if question.max_load in scenario.load else list(scenario.load)
-        planned, factors = scenario, dict.fromkeys(names, summary.value / summary.current)
+        planned = scenario
+        factors = dict.fromkeys(names, summary.value / summary.current)
     else:
         return None
-    price, current = estimate_price(planned, factors), estimate_price(scenario)
+    price = estimate_price(planned, factors)
+    current = estimate_price(scenario)
     # The max load is the peak of a profile, so its requests bear the traffic of that peak.
     for name in factors:
         if (rate := scenario.load[name].rate) and (

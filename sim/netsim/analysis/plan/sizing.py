@@ -38,7 +38,8 @@ def size_services(
     Returns:
         The changes, or None if none is needed or none helps.
     """
-    scenario, effort = base.system, runner.effort
+    scenario = base.system
+    effort = runner.effort
     machine = max(types, key=lambda each: (_count_cpus(each), each.spec.memory or math.inf))
     count = math.ceil(AMPLE_CPU_FACTOR * math.fsum(demand.values()) / _count_cpus(machine))
     ample = add_nodes(

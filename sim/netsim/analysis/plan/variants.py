@@ -104,10 +104,8 @@ def choose_nodes_to_remove(scenario: Scenario, group: str, count: int) -> list[s
         for key, operator, value in (rule.split(" ", 2) for rule in service.placement.constraints)
         if operator == "=="
     }
-    fixed, referenced = (
-        _map_pinned_nodes_to_loss_effects(scenario),
-        _list_nodes_named_in_scenario(scenario),
-    )
+    fixed = _map_pinned_nodes_to_loss_effects(scenario)
+    referenced = _list_nodes_named_in_scenario(scenario)
     seen: Counter[frozenset[tuple[str, str]]] = Counter()
     priorities = {}
     for index in range(spec.count):
@@ -181,7 +179,8 @@ def remove_nodes(scenario: Scenario, removed: Collection[str]) -> Scenario:
         scenario: The scenario with all nodes.
         removed: Names of nodes that no container or workload is tied to.
     """
-    groups, new_names = {}, _map_remaining_nodes_to_new_names(scenario, removed)
+    groups = {}
+    new_names = _map_remaining_nodes_to_new_names(scenario, removed)
     for group, spec in scenario.nodes.items():
         remaining = [i for i in range(spec.count) if f"{group}-{i + 1}" not in removed]
         if remaining:

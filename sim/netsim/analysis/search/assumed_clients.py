@@ -31,7 +31,8 @@ def search_with_renewed_connections(
 
     If the assumed round robin of the load balancer causes a hot spot, that is replaced too.
     """
-    metrics, system = found.evidence[1.0].metrics, found.limiting_peak.system
+    metrics = found.evidence[1.0].metrics
+    system = found.limiting_peak.system
     if not (metrics and found.factor.value):
         return None
     age_ps = get_proposed_max_age_ps()

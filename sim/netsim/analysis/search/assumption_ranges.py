@@ -72,7 +72,8 @@ def estimate_capacity_range(
         req/s, and the strongest input comes first.
     """
     peak = search.limiting_peak
-    scenario, refine = peak.system, partial(_simulate_to_refine_max_load, runner, peak)
+    scenario = peak.system
+    refine = partial(_simulate_to_refine_max_load, runner, peak)
     variable = [each for each in peak.scenario.assumptions if each.low != each.high]
     capacity = search.factor.value
     if not capacity or not (variable or _may_run_out_of_ports(scenario, capacity)):
@@ -121,7 +122,8 @@ def estimate_capacity_range(
 
     # The best case has the highest load and takes longest, so it starts first.
     highs, lows = runner.executor.map(estimate_end, (1, 0))
-    rps, effects = capacity * load_rps, {}
+    rps = capacity * load_rps
+    effects = {}
     for each, at_worst, at_best in zip(influential, lows[1:], highs[1:], strict=False):
         effect = min(rps, at_worst), max(rps, at_best)
         is_rising = _get_worst_and_best_values(each)[0] == each.low
@@ -256,7 +258,8 @@ def _simulate_to_refine_max_load(
     assert peak.length is not None
     max_factor = min(MAX_LOAD_FACTOR, peak.length.max_load_factor)
     peak = replace(peak, length=replace(peak.length, min_factor=0))
-    factor, failing = min(TESTED_FRACTION_OF_PREDICTED_LOAD * predicted, max_factor), math.inf
+    factor = min(TESTED_FRACTION_OF_PREDICTED_LOAD * predicted, max_factor)
+    failing = math.inf
     for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
         variant = peak.with_system(scenario)
         if not (evidence := runner.decide(variant.at_load(factor))).runs:

@@ -132,7 +132,8 @@ class _Search:
 
     def choose_point(self) -> float:
         """Return the next point to test, or 0 if the search is complete."""
-        (passing, failing), points = self.get_bracket(), self.list_bracket_points()
+        (passing, failing) = self.get_bracket()
+        points = self.list_bracket_points()
         if passing and failing and len(points) == 2 and self.space.is_close(passing, failing):
             return 0
         return self._approach(points[int(bool(passing and points[1:]))], passing, -1) or (
@@ -174,7 +175,8 @@ class _Search:
     def _interpolate(self, a: float, b: float) -> tuple[float, str] | None:
         """Return where the first check crosses its limit between two points, and its name."""
         a, b = sorted((a, b), reverse=self.sign < 0)
-        before, after = self.verdicts[a].margins, self.verdicts[b].margins
+        before = self.verdicts[a].margins
+        after = self.verdicts[b].margins
         # A check without a margin is met or not, so it crosses in the middle.
         checks = [(before.get(name, -margin), margin, name) for name, margin in after.items()]
         crossed = [(old / (old - new), name) for old, new, name in checks if old >= 0 > new]
@@ -182,7 +184,8 @@ class _Search:
         return (a * (b / a) ** first[0], first[1]) if first else None
 
     def summarize(self) -> SearchResult:
-        (passing, failing), points = self.get_bracket(), self.list_bracket_points()
+        (passing, failing) = self.get_bracket()
+        points = self.list_bracket_points()
         ending: SearchEndReason = "wide"
         if passing and failing and self.space.is_close(passing, failing, 2):
             ending = "found"

@@ -64,7 +64,8 @@ from netsim.scenario.schema.root import Scenario
 
 # The search covers loads up to this multiple of the current load, and down to this fraction of its
 # first guess. Queues are empty there, so what still fails does not depend on the load.
-MAX_LOAD_FACTOR, MIN_FRACTION_OF_GUESS = 1024.0, 1 / 32
+MAX_LOAD_FACTOR = 1024.0
+MIN_FRACTION_OF_GUESS = 1 / 32
 # Runs grow by at most this factor to have the same number of requests at a lower load.
 MAX_RUN_STRETCH = 4
 # Runs without a collapse show only that it is rare, not that a longer run has none. Its probability
@@ -139,16 +140,15 @@ class MaxLoad:
 
     def compute_rps(self, load_rps: float) -> Estimate:
         """Return the max load in req/s, given the current load in req/s."""
-        passed, bound_rps = self.highest_pass, math.inf
+        passed = self.highest_pass
+        bound_rps = math.inf
         if passed and passed.metrics and any(x.users for x in passed.scenario.load.values()):
             # Closed-loop users slow down under load, so the rate is not proportional to them.
             load_rps = (
                 compute_load_rps(passed.scenario, passed.records) / passed.experiment.load_factor
             )
-            demand, names = (
-                compute_demand(passed.metrics.model),
-                list_counted_workloads(passed.scenario),
-            )
+            demand = compute_demand(passed.metrics.model)
+            names = list_counted_workloads(passed.scenario)
             bound_rps = demand.max_load_factor * sum(demand.rps_by_workload[name] for name in names)
         return self.factor.map_increasing(lambda x: min(x * load_rps, bound_rps))
 
@@ -206,7 +206,9 @@ class LoadSearch:
 
         `start` is the first load. The value is 0 if even the load `floor` fails.
         """
-        rule, self._bound, self._exhausted = self.rule.at_most(1), math.inf, None
+        rule = self.rule.at_most(1)
+        self._bound = math.inf
+        self._exhausted = None
         self._test(rule, start)
         self._bound, self._exhausted = self._compute_bound(first := self._evidence[start])
         self._bound *= start  # It was a multiple of that load.
@@ -214,7 +216,8 @@ class LoadSearch:
         space = SearchSpace(floor, max(start, hardest), self.tolerance)
         further = max(predict_capacity(first) or 0, start * (1 + self.tolerance))
         bracket = self._place(self._bisect(space, [start, further], rule), start)
-        low, high = bracket.passing_bound, bracket.failing_bound
+        low = bracket.passing_bound
+        high = bracket.failing_bound
         factor = Estimate(None, low, None) if low else Estimate(0.0, None, high)
         if low and high:
             is_calculated = self._exhausted and high >= self._bound
@@ -237,7 +240,8 @@ class LoadSearch:
 
     def _is_large(self, peak: Experiment, factor: float) -> bool:
         """Return whether each run near this load takes about a second or more."""
-        length, system = peak.length, peak.system
+        length = peak.length
+        system = peak.system
         assert length is not None
         events = length.events_per_ps * system.runs * (system.warmup_ps + system.duration)
         usual = peak.at_load(min(factor, 1.0)).build()
@@ -248,7 +252,8 @@ class LoadSearch:
 
     def _climb(self, space: SearchSpace, guess: float, fractions: Sequence[float]) -> list[Step]:
         """Return the steps of a ramp through the expected max load, if one can show it."""
-        peak, is_calculated = self.peaks[0], self._exhausted and guess >= self._bound
+        peak = self.peaks[0]
+        is_calculated = self._exhausted and guess >= self._bound
         if (
             self.peaks[1:]
             or self.events
@@ -279,7 +284,9 @@ class LoadSearch:
         self, space: SearchSpace, guess: float, steps: Sequence[Step]
     ) -> tuple[SearchResult, float]:
         """Return the bracket from repeated runs, and the best guess before them."""
-        half, rule, crossing = math.sqrt(1 + space.tolerance), self.rule, find_crossing(steps)
+        half = math.sqrt(1 + space.tolerance)
+        rule = self.rule
+        crossing = find_crossing(steps)
         guess, is_between = (
             (space.clamp(crossing), True) if crossing else self._probe(space, guess, steps)
         )
@@ -299,10 +306,8 @@ class LoadSearch:
     ) -> tuple[SearchResult, float]:
         """Return a bracket of twice the width from fewer runs, and the best guess before them."""
         away = MAX_TOLERANCES_AWAY * self.tolerance
-        space, rule = (
-            space._replace(tolerance=2 * away / (1 - away)),
-            self.runner.effort.coarse_load,
-        )
+        space = space._replace(tolerance=2 * away / (1 - away))
+        rule = self.runner.effort.coarse_load
         rule = rule._replace(max_runs=min(rule.max_runs, self.rule.runs))
         if crossing := find_crossing(steps):
             unserved = (x.factor for x in steps if x.factor > crossing and not x.is_served)
@@ -331,7 +336,8 @@ class LoadSearch:
     ) -> SearchResult:
         """Return a bracket after one more load at each end that is far from its estimate."""
         for end, status, sign in (("passing_bound", "pass", -1), ("failing_bound", "fail", 1)):
-            bound, value = getattr(rough, end), self._place(rough, guess).crossing
+            bound = getattr(rough, end)
+            value = self._place(rough, guess).crossing
             if bound and value and abs(bound / value - 1) > MAX_TOLERANCES_AWAY * self.tolerance:
                 nearer = space.clamp(value * (1 + sign * self.tolerance))
                 # A load that is further out, and undecided, leaves little hope for this one.
@@ -360,7 +366,8 @@ class LoadSearch:
         if "capacity" in missed:
             # A utilization levels off at 100%.
             nearest = max(x for x in self._evidence if x <= crossing)
-            spare, full = self._evidence[nearest].capacity_margin or 0.0, self._project_saturation()
+            spare = self._evidence[nearest].capacity_margin or 0.0
+            full = self._project_saturation()
             full = nearest / (1 - spare) if full == math.inf and 0 < spare < 1 else full
             crossing = max(min(crossing, full), bracket.passing_bound or 0)
         if bracket.end_reason == "wide" and bracket.passing_bound and bracket.failing_bound:
@@ -385,10 +392,12 @@ class LoadSearch:
 
     def _compute_bound(self, current: Evidence) -> tuple[float, BottleneckCandidate | None]:
         """Return the load that must fail, and its resource if that takes minutes to run out."""
-        peak, trial = current.experiment, get_trial(current)
+        peak = current.experiment
+        trial = get_trial(current)
         if not (trial and peak.peak) or peak.may_queue_peak or peak.loaded.operations:
             return math.inf, None
-        model, candidates = trial.model, trial.bottleneck_candidates
+        model = trial.model
+        candidates = trial.bottleneck_candidates
         if any(spec.autoscale for spec in peak.system.services.values()):
             try:  # The bound is that of the most replicas, which also have other tables.
                 grown = peak.at_load(MAX_LOAD_FACTOR).loaded.services
@@ -480,7 +489,8 @@ class LoadSearch:
 
     def _lacks_requests(self, low: float, high: float) -> bool:
         """Return whether `low` may have passed only because its runs had few requests to fail."""
-        check, trial = self._evidence[high].worst_check, get_trial(self._evidence[high])
+        check = self._evidence[high].worst_check
+        trial = get_trial(self._evidence[high])
         if check and trial and check.kind == "health":
             # Without a queue, a slow request blocked the health check, as it can at any load.
             return trial.max_utilization < LIGHT_UTILIZATION
@@ -502,7 +512,8 @@ class LoadSearch:
         )
 
     def _estimate(self, bracket: SearchResult, guess: float, *, is_coarse: bool) -> Estimate:
-        low, high = bracket.passing_bound, bracket.failing_bound
+        low = bracket.passing_bound
+        high = bracket.failing_bound
         if high and self._evidence[high].leaning != "fail":  # It only saturates a resource.
             high = min(self._bound, high / SATURATED_UTILIZATION)
         if low and bracket.failing_bound and self._may_collapse(low, bracket.failing_bound):

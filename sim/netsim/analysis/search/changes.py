@@ -168,7 +168,8 @@ class ChangeSearch:
         With `looks_ahead`, a change that only trades one problem for another is judged together
         with a remedy for the new one.
         """
-        before, helpful = self.assess(goal, changes), list[set[str]]()
+        before = self.assess(goal, changes)
+        helpful = list[set[str]]()
         if before is None or self.stop():
             return
         for change in self._iter_tried(goal, changes, before, helpful, may_buy=looks_ahead):
@@ -208,7 +209,8 @@ class ChangeSearch:
         def compare(one: ScenarioChange, other: ScenarioChange) -> int:
             return -self._is_better(goal, add_change(changes, one), add_change(changes, other))
 
-        system, tries = self.apply(changes).system, Counter[int]()
+        system = self.apply(changes).system
+        tries = Counter[int]()
         adapted = (adapt_to_autoscalers(each, system) for each in before.propose_changes())
         proposed = {repr(x.cli_overrides): x for x in adapted if may_buy or x.cost != "hardware"}
         for (is_hardware, *_), equal in groupby(sorted(proposed.values(), key=rank), rank):
@@ -272,7 +274,8 @@ class ChangeSearch:
     def _helps(
         self, goal: Goal[Any], old: Changes, new: Changes, guards: Sequence[Goal[Any]]
     ) -> bool:
-        before, after = self.assess(goal, old), self.assess(goal, new)
+        before = self.assess(goal, old)
+        after = self.assess(goal, new)
         is_closer = after is not None and (after.is_met or after.improves_on(before))
         return is_closer and not any(self._is_better(each, old, new) for each in guards)
 

@@ -36,7 +36,8 @@ def find_higher_max_load(
     `peaks` are those of `before` with the change, and `known` is as for `LoadSearch.run`. A large
     swarm gets single runs, which start with the one that has tested the change.
     """
-    effort, needed = runner.effort, min_gain * before.sustained
+    effort = runner.effort
+    needed = min_gain * before.sustained
     tolerance = effort.coarse_change_tolerance if before.is_coarse else effort.change_tolerance
     rule = effort.load.at_most(effort.change.runs)
     search = LoadSearch(runner, peaks, rule, tolerance, may_be_coarse=True)

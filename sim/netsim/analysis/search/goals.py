@@ -161,7 +161,8 @@ def find_damage(evidence: Evidence) -> Cause | None:
 
 def explain_outcome(evidence: Evidence) -> Message | None:
     """Return why an experiment did not pass, unless the value of its worst check explains that."""
-    run, damage = _get_decisive_run(evidence), find_damage(evidence)
+    run = _get_decisive_run(evidence)
+    damage = find_damage(evidence)
     is_fatal = run and run.impact.problem and evidence.leaning == "fail"
     return damage.message if damage and is_fatal else evidence.reason
 

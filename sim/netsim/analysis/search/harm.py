@@ -143,10 +143,8 @@ class Harm(Assessment):
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         """Yield the remedies for the causes and, if nothing may be lost, those for any update."""
-        scenario, causes = (
-            self.evidence.scenario,
-            [(x.code.value, x.where) for x in self.list_causes()],
-        )
+        scenario = self.evidence.scenario
+        causes = [(x.code.value, x.where) for x in self.list_causes()]
         # Fewer failures than this can disappear by chance, whatever the change is.
         is_clear = self.harm * self.evidence.runs >= MIN_FAILURE_DROP_Z_SCORE**2
         if self._must_be_lossless:
@@ -224,7 +222,8 @@ def find_remedy(
         guide: A cheaper experiment with the same event, on which the changes are chosen.
         guards: What a change must not make worse.
     """
-    guide, effort = guide or known, runner.effort
+    guide = guide or known
+    effort = runner.effort
     # The age of a polled task list at the time of the event is random, so one run is too few.
     runs = min(effort.min_runs_to_average, guide.runs) if cause.code == "stale_backends" else 1
     before = Harm(runner, repeat(runner, guide, runs), event_index, cause)
@@ -376,7 +375,8 @@ def _has_less_harm(
     new: Performance, old: Performance, cause: Cause | None, runs: int | None = None
 ) -> bool:
     """Compare two impacts. With `runs`, a drop in failed requests must exceed Poisson noise."""
-    new_harm, old_harm = _measure_harm(new, cause), _measure_harm(old, cause)
+    new_harm = _measure_harm(new, cause)
+    old_harm = _measure_harm(old, cause)
     is_smaller = new_harm < MAX_HARM_LEFT_BY_STEP_FRACTION * old_harm
     if cause and cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE:
         return is_smaller and not new.outcome == "not_recovered" != old.outcome

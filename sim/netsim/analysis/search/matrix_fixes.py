@@ -45,7 +45,8 @@ def simulate_and_fix(matrix: FailureMatrix) -> Iterator[Recommendation | OpenPro
     """Simulate a matrix. Yield changes for its worst rows, or else why the worst has none."""
     matrix.start()
     attempts = _refine_while_fixing(matrix)
-    runner, rows = matrix.runner, matrix.list_rows()
+    runner = matrix.runner
+    rows = matrix.list_rows()
     explained = set[bool]()  # The outage of an external service must not hide the swarm's worst.
     for index, cause in _iter_wanted(matrix, rows):
         series = rows[index][1]
@@ -74,8 +75,11 @@ def _refine_while_fixing(matrix: FailureMatrix) -> dict[tuple[CaseSeries, Cause]
 
     The plain run that confirms that fix is usually the longest of the whole command.
     """
-    runner, rows, attempts = matrix.runner.fork(), matrix.list_rows(), {}
-    most, started = runner.effort.max_confirmation_events, runner.work
+    runner = matrix.runner.fork()
+    rows = matrix.list_rows()
+    attempts = {}
+    most = runner.effort.max_confirmation_events
+    started = runner.work
     wanted = ((rows[index][1], cause) for index, cause in _iter_wanted(matrix, rows))
     fixable = ((x, cause) for x, cause in wanted if x.row.kind != "external" and x.work <= most)
 
@@ -104,7 +108,8 @@ def _iter_wanted(matrix: FailureMatrix, rows: Rows) -> Iterator[tuple[int, Cause
 
 def _fix_row(runner: Runner, series: CaseSeries, cause: Cause) -> Recommendation | None:
     """Return a change for the thresholds that a row leaves missed, or else for its outage."""
-    effort, known = runner.effort, series.during or series.estimate
+    effort = runner.effort
+    known = series.during or series.estimate
     if cause.code == "threshold" and (after := series.after or series.hot_spot):
         goal = create_goal(runner, [after.experiment], effort.change.at_most(after.runs))
         for change, result in iter_cures(
@@ -134,7 +139,8 @@ def _choose_guide(runner: Runner, series: CaseSeries, known: Evidence) -> Eviden
     is_update = series.row.kind == "update"
     if series.estimate and not (series.during or is_update):
         return series.estimate
-    plan, harm = plan_estimate(series, runner.effort.cheap_events), series.row.failed.value or 0
+    plan = plan_estimate(series, runner.effort.cheap_events)
+    harm = series.row.failed.value or 0
     if (sample := plan.sample) and series.work > MIN_SAVING_FACTOR * plan.work:
         if is_update:  # A change can alter its batches.
             sample = Sample(sample.load_fraction, 0, sample.pool_ratio, sample.left_out)
@@ -151,14 +157,15 @@ def _iter_outages(matrix: FailureMatrix, rows: Rows) -> Iterator[tuple[int, Caus
     The worst update comes in addition, because updates happen far more often than crashes. Only
     that and the first row that can be helped may exceed the budget.
     """
-    tried, has_tried_update, started = set[tuple[bool, str, str]](), False, matrix.work
-    effort, failing = matrix.runner.effort, [matrix.misses_threshold(each) for _, each in rows]
+    tried = set[tuple[bool, str, str]]()
+    has_tried_update = False
+    started = matrix.work
+    effort = matrix.runner.effort
+    failing = [matrix.misses_threshold(each) for _, each in rows]
     for index in sorted(range(len(rows)), key=lambda x: not failing[x]):
         row, series = rows[index]
-        cause, is_first_update = (
-            choose_cause_to_fix(row),
-            row.kind == "update" and not has_tried_update,
-        )
+        cause = choose_cause_to_fix(row)
+        is_first_update = row.kind == "update" and not has_tried_update
         min_failed = MIN_OUTAGE_TO_SEEK_FIX_S * series.load_rps
         if is_first_update:
             min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)

@@ -89,7 +89,8 @@ class Advisor:
         budget = max(self.budget, effort.min_cure_events)
         for change, result in iter_cures(runner, written.experiment, goals, budget):
             notes = () if result.is_met else (message("change.not_enough"),)
-            change, after = change._replace(notes=change.notes + notes), result.evidence[0]
+            change = change._replace(notes=change.notes + notes)
+            after = result.evidence[0]
             event_index = None if limit else _find_worst_event(written)
             if event_index is not None and written.records[0].outcomes[event_index].state:
                 after = follow_recovery(runner, after, event_index)
@@ -104,7 +105,8 @@ class Advisor:
 
     def iter_headroom_fixes(self, limit: CapacityLimit) -> Iterator[Recommendation]:
         """Yield alternative ways to relieve the confirmed bottlenecks, the cheapest first."""
-        runner, written = self.runner, self.verdict[0]
+        runner = self.runner
+        written = self.verdict[0]
         if (
             not limit.suspects
             or limit.is_outdated
@@ -142,7 +144,8 @@ class Advisor:
         self, limit: CapacityLimit, load: float, rule: StoppingRule
     ) -> dict[Goal[Misses], Misses | None]:
         """Return the goal that all peaks pass at a load, starting with the bottlenecks."""
-        peaks, known = limit.found.peaks, limit.found.evidence.get(load)
+        peaks = limit.found.peaks
+        known = limit.found.evidence.get(load)
         goal = create_goal(self.runner, [each.at_load(load) for each in peaks], rule)
         start = Misses([known]) if known and known.runs and not peaks[1:] else goal.assess(peaks[0])
         return {goal: start and replace(start, suspects=limit.suspects)}
@@ -151,12 +154,14 @@ class Advisor:
         self, fix: Recommendation, limit: CapacityLimit, change: ScenarioChange
     ) -> Recommendation | None:
         """Return a recommendation with the max load before and after, if it clearly rises."""
-        before, effort = limit.found, self.runner.effort
+        before = limit.found
+        effort = self.runner.effort
         is_hopeless = not before.factor.value and fix.after.error_rate == 1
         if is_hopeless or limit.events > effort.max_advised_search_events:
             return None
         peaks = [each.with_changes([change]) for each in before.peaks]
-        known, load_rps = self._repeat_with(change), limit.summary.load_rps or 0
+        known = self._repeat_with(change)
+        load_rps = limit.summary.load_rps or 0
         after = find_higher_max_load(self.runner, before, peaks, MIN_CAPACITY_GAIN_FACTOR, known)
         if after is None:
             return None

@@ -130,7 +130,8 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
 
 def list_watched_candidates(evidence: Evidence) -> list[BottleneckCandidate]:
     """Return the CPUs or links whose node threshold is the worst check. Others can be busier."""
-    trial, check = get_trial(evidence), evidence.worst_check
+    trial = get_trial(evidence)
+    check = evidence.worst_check
     if not (trial and check and is_missed(check)):
         return []
     watched = {
@@ -213,10 +214,12 @@ def find_resource_behind_worst_check(outcome: Evidence) -> str | None:
     """
     if (trial := get_trial(outcome)) is None or (check := outcome.worst_check) is None:
         return trial.metrics.bottleneck.resource if trial else None
-    workload, resources = check.worst_match or check.text.partition(".")[0], trial.metrics.resources
+    workload = check.worst_match or check.text.partition(".")[0]
+    resources = trial.metrics.resources
     if workload not in trial.scenario.load:
         return trial.metrics.bottleneck.resource
-    awaited, tasks = list_awaited_endpoints(trial.scenario, workload), trial.model.tasks.values()
+    awaited = list_awaited_endpoints(trial.scenario, workload)
+    tasks = trial.model.tasks.values()
     unrelated = {name for task in tasks for name in (task.name, task.node.cpu_resource_name)} - {
         name for t in tasks if t.endpoint in awaited for name in (t.name, t.node.cpu_resource_name)
     }
@@ -283,7 +286,9 @@ def _find_joint_bottleneck(
 
 def find_cause_of_failure(runner: Runner, before: Evidence) -> RootCause | None:
     """Return the resource whose enlargement helps the users of a failing load most, if any does."""
-    trial, before, tested = get_trial(before), before.for_users, []
+    trial = get_trial(before)
+    before = before.for_users
+    tested = []
     for candidate in (
         rank_bottleneck_candidates(trial)[: runner.effort.max_suspects] if trial else ()
     ):

@@ -83,7 +83,8 @@ class Shortfall(Assessment):
     def propose_changes(self) -> Iterator[ScenarioChange]:
         """Yield the changes for the causes of errors, for the bottlenecks and for the delays."""
         for evidence in self.unmet or self.evidence:
-            case, trial = evidence.experiment.case, get_trial(evidence)
+            case = evidence.experiment.case
+            trial = get_trial(evidence)
             scenario = case.add_to(evidence.scenario, 0) if case else evidence.scenario
             causes = [*iter_event_causes(list_causes_to_fix(evidence)), *_iter_slow_steps(evidence)]
             for code, where in dict.fromkeys(causes):
@@ -118,7 +119,8 @@ class Shortfall(Assessment):
         limits = [c.limit for c in missed if c.kind == "utilization" and c.limit]
         # A threshold on utilization gets the same relative margin as 100% does otherwise.
         most = min((x for x in limits if x < TARGET_UTILIZATION), default=1.0)
-        known, seen = trial.bottleneck_candidates, set[tuple[str, str]]()
+        known = trial.bottleneck_candidates
+        seen = set[tuple[str, str]]()
         for suspect in self.suspects or _list_suspects(evidence, trial):
             limit = suspect.find_candidate_for_same_resource(known) or suspect
             seen.add((limit.cause_code, limit.owner_name))

@@ -73,16 +73,19 @@ from netsim.scenario.schema.root import Scenario
 
 #: The load curve gets a point near each of these fractions of the max load. Queues are short there,
 #: so this fraction of the usual requests is enough.
-CURVE_LOAD_FRACTIONS, CURVE_REQUEST_FRACTION = (0.5, 0.8, 0.25), 1 / 3
+CURVE_LOAD_FRACTIONS = (0.5, 0.8, 0.25)
+CURVE_REQUEST_FRACTION = 1 / 3
 #: A step of a ramp that is closer than this to another point would only add noise.
 MIN_CURVE_GAP = 0.12
 
 
 def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
     """Return what the evidence of `Runner.iter_verdict` shows, without simulating."""
-    written, trial = verdict[0], get_trial(verdict[0])
+    written = verdict[0]
+    trial = get_trial(verdict[0])
     assert trial is not None
-    scenario, records = written.experiment.system, written.records
+    scenario = written.experiment.system
+    records = written.records
     unhealthy = ((name, scenario.services[name]) for name in list_unhealthy_services(records))
     summary = Summary(
         is_load_assumed=scenario.is_load_assumed,
@@ -142,8 +145,10 @@ class Summarizer:
 
     def add_max_load(self) -> None:
         """Add the max load and its bottleneck, without any workloads that fail at every load."""
-        written, effort = self.verdict[0], self.runner.effort
-        base, summary = written.experiment, self.summary
+        written = self.verdict[0]
+        effort = self.runner.effort
+        base = written.experiment
+        summary = self.summary
         while summary.workload and not has_only_users_without_think_time(base.system):
             peaks = self.runner.list_peaks(base, written)
             if not all(each.length for each in peaks):
@@ -163,7 +168,8 @@ class Summarizer:
 
     def add_recommendations(self) -> None:
         """Add changes for the verdict, for harmful events and for more headroom, and the curve."""
-        effort, is_spent = self.runner.effort, self.runner.allow(self._budget)
+        effort = self.runner.effort
+        is_spent = self.runner.allow(self._budget)
         first = self._limits[0] if self._limits else None
         if (first and first.is_exceeded) or any(
             is_missed(x) for each in self.verdict for x in each.checks
@@ -184,11 +190,10 @@ class Summarizer:
 
         An interruption keeps its rows.
         """
-        runner, left_out = self.runner.fork(), self.summary.failing_workloads
-        base, fixes = (
-            replace(self.verdict[0].experiment, left_out=left_out),
-            list[Recommendation | OpenProblem](),
-        )
+        runner = self.runner.fork()
+        left_out = self.summary.failing_workloads
+        base = replace(self.verdict[0].experiment, left_out=left_out)
+        fixes = list[Recommendation | OpenProblem]()
         matrix = FailureMatrix(runner, base, self.verdict[0])
 
         def advise() -> None:
@@ -250,7 +255,8 @@ class Summarizer:
 
     @property
     def _budget(self) -> float:
-        effort, events = self.runner.effort, sum(x.events for x in self.verdict[0].records)
+        effort = self.runner.effort
+        events = sum(x.events for x in self.verdict[0].records)
         return min(
             max(effort.min_advice_events, effort.advice_ratio * events), effort.max_advice_events
         )
@@ -270,8 +276,10 @@ class Summarizer:
 
     def _explain(self, found: MaxLoad, summary: Summary) -> CapacityLimit:
         """Find the bottleneck of a max load, and how much it depends on assumed inputs."""
-        runner, current = self.runner, found.evidence[1.0]
-        scenario, load_rps = current.experiment.system, summary.load_rps or 0.0
+        runner = self.runner
+        current = found.evidence[1.0]
+        scenario = current.experiment.system
+        load_rps = summary.load_rps or 0.0
         if scenario.has_task_changes and current.runs and has_constant_load(scenario):
             load_rps = compute_load_rps(
                 current.scenario, current.records
@@ -281,7 +289,8 @@ class Summarizer:
             lambda: search_with_renewed_connections(runner, found, load_rps),
             lambda: find_root_cause(runner, found),
         ]
-        (renewed, limit), now = runner.executor.map(operator.call, searches), None
+        (renewed, limit) = runner.executor.map(operator.call, searches)
+        now = None
         # Users can suffer from something other than the resource that determines the max load.
         if current.for_users.leaning == "fail":
             now = limit if limit and limit.affects_users else find_cause_of_failure(runner, current)
@@ -291,7 +300,8 @@ class Summarizer:
             message("overload.after_minutes") if found.exhausted and found.sustained < 1 else None
         )
         if renewed:
-            rps, age_s = renewed.rps.value or renewed.rps.low, renewed.max_age_s
+            rps = renewed.rps.value or renewed.rps.low
+            age_s = renewed.max_age_s
             notes.insert(
                 0,
                 message(
@@ -323,7 +333,9 @@ class Summarizer:
         return CapacityLimit(found, summary.model_copy(update=update), suspects)
 
     def _find_remedies(self) -> dict[Cause, Recommendation | None]:
-        runner, written, workload = self.runner, self.verdict[0], self.summary.workload
+        runner = self.runner
+        written = self.verdict[0]
+        workload = self.summary.workload
         storm = find_retry_storm(runner, written, workload)
         remedies: dict[Cause, Recommendation | None] = dict([storm] if storm else [])
         for cause, index in find_harmful_faults_and_operations(written).items():
@@ -340,7 +352,8 @@ class Summarizer:
 
     def _fill_curve(self, found: MaxLoad, is_spent: Callable[[], bool]) -> None:
         """Add evidence in the gaps of the curve. Loads below all others get what budget is left."""
-        peak, lowest = found.limiting_peak, min(found.evidence)
+        peak = found.limiting_peak
+        lowest = min(found.evidence)
         if find_crossing(found.steps):
             return
         if not peak.length or (peak.length.is_expensive() and self.runner.effort.level != "full"):
@@ -356,7 +369,8 @@ class Summarizer:
 
 
 def _describe_load(scenario: Scenario, verdict: Sequence[Evidence]) -> dict[str, Any]:
-    workload, records = _choose_main_workload(scenario, verdict), verdict[0].records
+    workload = _choose_main_workload(scenario, verdict)
+    records = verdict[0].records
     return {
         "workload": workload,
         "load_rps": compute_load_rps(scenario, records) if workload else None,
@@ -382,7 +396,9 @@ def _list_workloads_that_hide_capacity(limit: CapacityLimit) -> list[str]:
 def _describe_capacity(
     runner: Runner, found: MaxLoad, limit: RootCause | None, load_rps: float
 ) -> Capacity:
-    trial, cause, utilization = get_trial(found.evidence[1.0]), None, None
+    trial = get_trial(found.evidence[1.0])
+    cause = None
+    utilization = None
     parts: Sequence[BottleneckCandidate] = ()
     if limit:
         now = limit.bottleneck.find_candidate_for_same_resource(

@@ -75,7 +75,9 @@ def iter_cures(
             changes. The later ones confirm them, and go on with whatever is left.
         budget: The events after which no further search starts.
     """
-    effort, found, is_spent = runner.effort, list[ScenarioChange](), runner.allow(budget)
+    effort = runner.effort
+    found = list[ScenarioChange]()
+    is_spent = runner.allow(budget)
 
     def admits(_: Changes, new: ScenarioChange) -> bool:
         is_known = any(each.split()[0].cli_overrides.keys() & new.cli_overrides for each in found)
@@ -88,7 +90,8 @@ def iter_cures(
     for goal, known in goals.items():
         if known:
             search.remember(goal, (), known)
-    first, last = next(iter(goals)), list(goals)[-1]
+    first = next(iter(goals))
+    last = list(goals)[-1]
     changes = _pursue(search, list(goals), 1 + effort.max_further_steps)
     after = search.assess(last, changes) if changes else None
     before = search.assess(last) if after and not after.is_met else None
@@ -96,7 +99,8 @@ def iter_cures(
         return
     found.append(join_changes(changes))
     yield Cure(found[0], after)
-    search.stop, start = is_spent, search.assess(first)
+    search.stop = is_spent
+    start = search.assess(first)
     # An alternative is worth showing only if it is one change that does it all.
     for changes in search.iter_steps(first) if start and not start.is_met else ():
         results = (search.assess(goal, changes) for goal in goals)

@@ -112,7 +112,8 @@ def parse_axis(value: object) -> SweepAxis:
             f'"from" and "to" must use the same unit, got {format_yaml_value(value["from"])} '
             f"and {format_yaml_value(value['to'])}"
         )
-    steps, is_logarithmic = value.get("steps", DEFAULT_RANGE_STEPS), value.get("log", False)
+    steps = value.get("steps", DEFAULT_RANGE_STEPS)
+    is_logarithmic = value.get("log", False)
     if type(steps) is not int or not 1 <= steps <= MAX_SWEEP_POINTS:
         raise AxisError(
             f'"steps" must be an integer from 1 to {MAX_SWEEP_POINTS}, got '

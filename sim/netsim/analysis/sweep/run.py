@@ -53,7 +53,9 @@ def sweep(
     progress: ProgressCallbacks | None,
 ) -> SweepData:
     """Simulate all points of a sweep file. `netsim.sweep` documents the arguments."""
-    spec, engine, base = read_sweep_file(file), resolve_engine(engine), Overrides.coerce(overrides)
+    spec = read_sweep_file(file)
+    engine = resolve_engine(engine)
+    base = Overrides.coerce(overrides)
     _check_override_paths(spec, base)
     if sensitivity is None:
         design = spec.list_parameter_combinations()
@@ -64,7 +66,8 @@ def sweep(
         design = drop_duplicate_points(get_axis_values_at(spec.axes, row) for row in positions)
 
     points = [SweepPoint(point=index, values=values) for index, values in enumerate(design)]
-    tasks, execution = {}, execution or Execution(jobs=1)
+    tasks = {}
+    execution = execution or Execution(jobs=1)
     in_worker = Execution(jobs=1, cache=cache and execution.cache)
     for index, point in enumerate(points):
         try:

@@ -92,7 +92,8 @@ def estimate_parameter_effects(
     """
     from SALib.analyze import morris, sobol
 
-    keys, problem = _SALIB_OUTPUT_KEYS_BY_METHOD[method], _build_salib_problem(paths)
+    keys = _SALIB_OUTPUT_KEYS_BY_METHOD[method]
+    problem = _build_salib_problem(paths)
     bootstrap = {"num_resamples": BOOTSTRAP_RESAMPLES, "seed": seed}
     # SALib warns about resamples without variance and about its own use of pandas.
     with warnings.catch_warnings(action="ignore"):

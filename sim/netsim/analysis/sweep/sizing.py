@@ -46,7 +46,8 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
         return []
     choice, *other_choices = choice_paths
     is_size = not (other_choices or choice == VARIANT_PARAMETER or is_version_path(choice))
-    costs, points_by_load = {}, defaultdict(list)
+    costs = {}
+    points_by_load = defaultdict(list)
     for point in sweep.simulated_points:
         cost = point.get_number(PRICE_METRIC)
         if cost is None and is_size:

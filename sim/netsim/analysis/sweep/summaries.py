@@ -195,7 +195,8 @@ def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:
 
     There is one for each combination of the other parameters, or none if these are too many.
     """
-    points, metrics = sweep.simulated_points, list_headline_metric_names(sweep)
+    points = sweep.simulated_points
+    metrics = list_headline_metric_names(sweep)
     values = {
         path: _sort_distinct(path, (point.values[path] for point in points))
         for path in sweep.changing_parameters
@@ -203,7 +204,8 @@ def build_heatmaps(sweep: SweepData) -> list[SweepHeatmap]:
     if len(values) < 2 or not metrics:
         return []
     x_path, y_path, *others = sorted(values, key=lambda path: -len(values[path]))
-    xs, ys = values[x_path], values[y_path]
+    xs = values[x_path]
+    ys = values[y_path]
     slices = group_by_key((tuple(p.values[path] for path in others), p) for p in points)
     # Sampled designs rarely repeat a value and would leave most cells empty.
     is_dense = MIN_HEATMAP_CELLS <= len(xs) * len(ys) <= 4 * len(points) / len(slices)

@@ -123,7 +123,8 @@ def list_adjustable_settings(scenario: Scenario) -> Iterator[Control]:
             load = Control("load_rps", "", "load", rps, rps * load.low, rps * load.high)
         yield load
     for name, group in scenario.nodes.items():
-        path, machines = f"nodes.{name}", tuple(load_machine_catalog())
+        path = f"nodes.{name}"
+        machines = tuple(load_machine_catalog())
         yield Control(
             "count",
             name,
@@ -136,7 +137,8 @@ def list_adjustable_settings(scenario: Scenario) -> Iterator[Control]:
         yield Control("machine", name, f"{path}.machine", group.machine, choices=machines)
         yield _build_rate_control("nic_gbps", name, f"{path}.nic.rate", group.nic.rate)
     if racks := scenario.fabric.leaf_spine:
-        path, high = "fabric.leaf_spine", max(MAX_SPINES, racks.spines)
+        path = "fabric.leaf_spine"
+        high = max(MAX_SPINES, racks.spines)
         yield Control("spines", "the racks", f"{path}.spines", racks.spines, 1, high)
         yield _build_rate_control("uplink_gbps", "the racks", f"{path}.uplink", racks.uplink)
     for name, service in scenario.services.items():
@@ -144,7 +146,8 @@ def list_adjustable_settings(scenario: Scenario) -> Iterator[Control]:
         yield from _list_adjustable_deployment_settings(name, service)
     for name, network in scenario.networks.items():
         if network.driver == "overlay":
-            path, value = f"networks.{name}.encrypted", str(is_encrypted(network)).lower()
+            path = f"networks.{name}.encrypted"
+            value = str(is_encrypted(network)).lower()
             yield Control("encrypted", name, path, value, choices=("false", "true"))
 
 
@@ -159,7 +162,8 @@ def _get_node_or_replica_slider_limit(count: int) -> int:
 
 
 def _list_adjustable_service_settings(name: str, service: ServiceSpec) -> Iterator[Control]:
-    path, work = f"services.{name}", service.work
+    path = f"services.{name}"
+    work = service.work
     if not service.is_global and service.autoscale is None:
         high = _get_node_or_replica_slider_limit(service.replicas)
         yield Control("replicas", name, f"{path}.replicas", service.replicas, 0, high)
@@ -181,10 +185,12 @@ def _list_adjustable_service_settings(name: str, service: ServiceSpec) -> Iterat
 def _list_adjustable_deployment_settings(name: str, service: ServiceSpec) -> Iterator[Control]:
     path = f"services.{name}"
     if not service.is_job:
-        order, orders = service.update_config.order, ("stop-first", "start-first")
+        order = service.update_config.order
+        orders = ("stop-first", "start-first")
         yield Control("order", name, f"{path}.update_config.order", order, choices=orders)
         check = service.healthcheck or Healthcheck.defaults()
-        interval_s, period_s = check.interval / PS_PER_S, check.start_period / PS_PER_S
+        interval_s = check.interval / PS_PER_S
+        period_s = check.start_period / PS_PER_S
         yield Control(
             "check_interval_s",
             name,
@@ -194,7 +200,8 @@ def _list_adjustable_deployment_settings(name: str, service: ServiceSpec) -> Ite
             max(MAX_CHECK_TIME_S, interval_s),
             "VALUEs",
         )
-        key, high_s = f"{path}.healthcheck.start_period", max(MAX_CHECK_TIME_S, period_s)
+        key = f"{path}.healthcheck.start_period"
+        high_s = max(MAX_CHECK_TIME_S, period_s)
         yield Control("start_period_s", name, key, period_s, 0, high_s, "VALUEs")
     if service.endpoint_mode == "vip":
         names = tuple(dict.fromkeys((*IPVS_SCHEDULERS, service.ipvs.scheduler)))
@@ -271,7 +278,8 @@ def _merge_healthcheck_changes(
     """
     keys = [key for key in ("interval", "start_period") if f"{path}.{key}" in texts]
     changes = {key: texts.pop(f"{path}.{key}") for key in keys}
-    was_enabled, interval = service.enabled_healthcheck is not None, changes.get("interval")
+    was_enabled = service.enabled_healthcheck is not None
+    interval = changes.get("interval")
     if interval == "null" or not (interval or was_enabled):
         return {f"{path}.disable": "true"} if was_enabled else {}
     if service.healthcheck is None:

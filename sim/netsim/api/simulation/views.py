@@ -65,7 +65,8 @@ class WorkloadView:
     """The live counters of a workload. They count the requests that start from time 0 on."""
 
     def __init__(self, data_plane: DataPlane, workload_id: int) -> None:
-        self._memory, self._id = data_plane.memory, workload_id
+        self._memory = data_plane.memory
+        self._id = workload_id
 
     @property
     def sent(self) -> int:

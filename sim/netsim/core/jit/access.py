@@ -121,7 +121,8 @@ class AccessEmitter(ValueEmitter):
             raise CompileError(f"{pointer.kind.name} is not a number")
         item = pointer.kind.item
         if item == "i1":  # NumPy stores a bool as a byte that is 0 or 1.
-            item, value = "i8", IrValue(BOOL, self.to_bool(value))
+            item = "i8"
+            value = IrValue(BOOL, self.to_bool(value))
         text = (self.cast(value, FLOAT) if item == "double" else self.to_int(value)).text
         if item in _NARROW_INT_TYPES:
             text = self.emit(f"trunc i64 {text} to {item}")
@@ -141,7 +142,8 @@ class AccessEmitter(ValueEmitter):
                 raise CompileError("a tuple index must be a constant within the tuple")
             return self.unpack_tuple(value)[number]
         if isinstance(node.slice, ast.Slice):
-            start, stop = node.slice.lower, node.slice.upper
+            start = node.slice.lower
+            stop = node.slice.upper
             if start is None or stop is None or node.slice.step is not None:
                 raise CompileError("a slice needs a start and a stop, and no step")
             first, last = (self.to_int(self.emit_expression(x)).text for x in (start, stop))

@@ -100,7 +100,8 @@ class BranchEmitter(ExpressionEmitter):
 
     def _emit_compare(self, node: ast.Compare) -> IrValue:
         if len(node.ops) == 1:
-            a, b = self.emit_expression(node.left), self.emit_expression(node.comparators[0])
+            a = self.emit_expression(node.left)
+            b = self.emit_expression(node.comparators[0])
             return IrValue(BOOL, self.emit_comparison(type(node.ops[0]), a, b))
         return self.emit_conditional(node, make_constant(number=True), make_constant(number=False))
 
@@ -108,7 +109,8 @@ class BranchEmitter(ExpressionEmitter):
         self, node: ast.expr, if_true: IrValue | ast.expr, if_false: IrValue | ast.expr
     ) -> IrValue:
         """Emit `if_true if node else if_false`, evaluating only the selected side."""
-        labels, end_label = (self.new_label(), self.new_label()), self.new_label()
+        labels = (self.new_label(), self.new_label())
+        end_label = self.new_label()
         self.branch_on_condition(node, *labels)
         incoming = []
         for label, item in zip(labels, (if_true, if_false), strict=True):
@@ -147,7 +149,8 @@ class BranchEmitter(ExpressionEmitter):
         kind = incoming[0][0].kind
         for value, _, _ in incoming[1:]:
             kind = jit_types.unify_types(kind, value.kind)
-        texts, lines = [], self.lines
+        texts = []
+        lines = self.lines
         for value, source_label, cast_slot in incoming:
             self.lines = cast_slot  # type: ignore[assignment]
             texts.append(f"[{self.to_operand(self.widen(value, kind))}, %{source_label}]")
@@ -158,10 +161,13 @@ class BranchEmitter(ExpressionEmitter):
         return self.emit_conditional(node.test, node.body, node.orelse)
 
     def _emit_boolop(self, node: ast.BoolOp) -> IrValue:
-        incoming, end_label = [], self.new_label()
+        incoming = []
+        end_label = self.new_label()
         for item in node.values[:-1]:
-            value, next_label = self.emit_expression(item), self.new_label()
-            condition, exit_label = self.to_bool(value), self.new_label()
+            value = self.emit_expression(item)
+            next_label = self.new_label()
+            condition = self.to_bool(value)
+            exit_label = self.new_label()
             self.branch(
                 condition,
                 *(

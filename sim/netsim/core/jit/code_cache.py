@@ -122,7 +122,8 @@ def load_cached_code(function: FunctionType, key: str, cache_dir: str | None) ->
         return None
     for directory in filter(None, (BUNDLED_CODE_DIR, cache_dir)):
         with suppress(OSError), open(_get_cache_path(function, key, directory), "rb") as file:
-            checksum, object_code = file.read(_CHECKSUM_BYTES), file.read()
+            checksum = file.read(_CHECKSUM_BYTES)
+            object_code = file.read()
             if hashlib.blake2b(object_code, digest_size=_CHECKSUM_BYTES).digest() == checksum:
                 return object_code
     return None

@@ -268,7 +268,8 @@ def precompile_uncached_functions(
         return
     start_s = time.perf_counter()
     modules = [job.generate_ir() for job in missing]
-    done_chars, total_chars = 0, sum(map(len, modules))
+    done_chars = 0
+    total_chars = sum(map(len, modules))
     busiest_chars = max(
         sum(len(modules[k]) for k in group)
         for group in llvm.partition_modules_across_cores(modules)

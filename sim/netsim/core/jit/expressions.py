@@ -162,7 +162,8 @@ class ExpressionEmitter(AccessEmitter):
         if op is ast.Div or FLOAT in (a.kind, b.kind):
             if op not in _LLVM_FLOAT_INSTRUCTION_BY_OPERATOR:
                 raise CompileError(f"{op.__name__} is not supported for floats")
-            x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
+            x = self.cast(a, FLOAT)
+            y = self.cast(b, FLOAT)
             return IrValue(
                 FLOAT,
                 self.emit(f"{_LLVM_FLOAT_INSTRUCTION_BY_OPERATOR[op]} double {x.text}, {y.text}"),
@@ -191,7 +192,8 @@ class ExpressionEmitter(AccessEmitter):
         )
 
     def _emit_unaryop(self, node: ast.UnaryOp) -> IrValue:
-        value, op = self.emit_expression(node.operand), type(node.op)
+        value = self.emit_expression(node.operand)
+        op = type(node.op)
         if value.known is not None:
             return _fold_constants(op, value.known)
         if op is ast.Not:
@@ -216,7 +218,8 @@ class ExpressionEmitter(AccessEmitter):
             raise CompileError(f"{op.__name__} is not supported")
         name = _LLVM_PREDICATE_BY_COMPARISON[op]
         if FLOAT in (a.kind, b.kind):
-            x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
+            x = self.cast(a, FLOAT)
+            y = self.cast(b, FLOAT)
             return self.emit(f"fcmp {'u' if name == 'ne' else 'o'}{name} double {x.text}, {y.text}")
         if a.kind == UINT and isinstance(b.known, int) and b.known >= 0:
             b = self.cast(b, UINT)

@@ -41,7 +41,8 @@ def _make_min_max_emitter(op: type) -> IntrinsicEmitter:
         best = args[0]
         for element in args[1:]:
             kind = jit_types.unify_types(best.kind, element.kind)
-            best, element = body.widen(best, kind), body.widen(element, kind)
+            best = body.widen(best, kind)
+            element = body.widen(element, kind)
             better = body.emit_comparison(op, element, best)
             text = f"select i1 {better}, {kind.llvm} {element.text}, {kind.llvm} {best.text}"
             best = IrValue(kind, body.emit(text))
@@ -50,10 +51,8 @@ def _make_min_max_emitter(op: type) -> IntrinsicEmitter:
     return emitter
 
 
-INTRINSIC_EMITTER_BY_FUNCTION[min], INTRINSIC_EMITTER_BY_FUNCTION[max] = (
-    _make_min_max_emitter(ast.Lt),
-    _make_min_max_emitter(ast.Gt),
-)
+INTRINSIC_EMITTER_BY_FUNCTION[min] = _make_min_max_emitter(ast.Lt)
+INTRINSIC_EMITTER_BY_FUNCTION[max] = _make_min_max_emitter(ast.Gt)
 
 
 def _register_math_function(function: Any, name: str) -> None:

@@ -28,7 +28,9 @@ class JumpTable:
 
     def _emit_switch(self, body: FunctionEmitter, args: list[IrValue]) -> IrValue:
         labels = {number: body.new_label() for number in self.functions}
-        default, end, zero = body.new_label(), body.new_label(), make_constant(0)
+        default = body.new_label()
+        end = body.new_label()
+        zero = make_constant(0)
         cases = " ".join(f"i64 {number}, label %{label}" for number, label in labels.items())
         body.terminate_block(
             f"switch i64 {args[0].text}, label %{default} [{cases}]", default, *labels.values()

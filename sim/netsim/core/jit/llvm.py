@@ -71,7 +71,8 @@ def compile_ir(ir: str) -> bytes:
     """
     machine = create_target_machine()
     module = llvm.parse_assembly(ir + WRITABLE_DATA_SECTION_LLVM_IR)
-    module.triple, module.data_layout = machine.triple, str(machine.target_data)
+    module.triple = machine.triple
+    module.data_layout = str(machine.target_data)
     module.verify()
     options = llvm.create_pipeline_tuning_options(speed_level=1)
     options.loop_vectorization = options.slp_vectorization = options.loop_unrolling = False

@@ -66,10 +66,8 @@ def make_builtin_function(address: int, args: Sequence[Any]) -> Callable[..., An
     # Leak the struct. Python reads it when it frees the function, possibly during shutdown.
     ctypes.pythonapi.Py_IncRef(ctypes.py_object(method))
     make = ctypes.pythonapi.PyCFunction_NewEx
-    make.restype, make.argtypes = (
-        ctypes.py_object,
-        (ctypes.c_void_p, ctypes.py_object, ctypes.c_void_p),
-    )
+    make.restype = ctypes.py_object
+    make.argtypes = (ctypes.c_void_p, ctypes.py_object, ctypes.c_void_p)
     function: Callable[..., Any] = make(
         ctypes.byref(method), (TYPE_MISMATCH_SENTINEL, None, *map(type, args)), None
     )

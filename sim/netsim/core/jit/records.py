@@ -94,7 +94,9 @@ class Row:
             if issubclass(owner, Row) and owner is not Row
             for name, annotation in owner.__annotations__.items()
         }
-        used_cells, cls.PLACES, cls.FIELDS = 0, {}, {}
+        used_cells = 0
+        cls.PLACES = {}
+        cls.FIELDS = {}
         for name, nested in field_types.items():
             cls.FIELDS[name] = used_cells, nested
             if nested is None:
@@ -241,7 +243,8 @@ class _TableFieldDescriptor:
     def __get__(self, root: Any, owner: type) -> Any:
         address = ctypes.addressof(root)
         view: Any = self.kind.VIEW.from_address(address + 8 * self.offset)
-        view.memory, view.row_views = address, {}
+        view.memory = address
+        view.row_views = {}
         vars(root)[self.name] = view
         return view
 
@@ -436,7 +439,8 @@ def _emit_init_row(body: ExpressionEmitter, args: list[IrValue], **fields: IrVal
     row_class = _get_row_class(args[0])
     if len(fields) < len(row_class.PLACES):
         body.declare("llvm.memset.p0.i64", "void", "ptr", "i8", "i64", "i1")
-        size, row = 8 * row_class.WIDTH, body.emit_pointer_for_load_or_store(args[0].text)
+        size = 8 * row_class.WIDTH
+        row = body.emit_pointer_for_load_or_store(args[0].text)
         body.lines.append(f"call void @llvm.memset.p0.i64(ptr {row}, i8 0, i64 {size}, i1 false)")
     for name, value in fields.items():
         body.store(body.emit_field_pointer(args[0], name)._replace(kind=_INT64_POINTER_TYPE), value)

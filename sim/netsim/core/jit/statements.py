@@ -370,7 +370,9 @@ class FunctionEmitter(BranchEmitter):
         )
 
     def _emit_if(self, node: ast.If) -> None:
-        if_true, if_false, end_label = self.new_label(), self.new_label(), self.new_label()
+        if_true = self.new_label()
+        if_false = self.new_label()
+        end_label = self.new_label()
         self.branch_on_condition(node.test, if_true, if_false)
         for label, inside in ((if_true, node.body), (if_false, node.orelse)):
             self.start_block(label)
@@ -379,7 +381,9 @@ class FunctionEmitter(BranchEmitter):
         self.start_block(end_label)
 
     def _emit_while(self, node: ast.While) -> None:
-        head, inside, end_label = self.new_label(), self.new_label(), self.new_label()
+        head = self.new_label()
+        inside = self.new_label()
+        end_label = self.new_label()
         self.start_block(head)
         self.branch_on_condition(node.test, inside, end_label)
         self.start_block(inside)

@@ -25,8 +25,11 @@ class JitType:
     llvm: str
 
 
-INT, UINT = JitType("int", "i64"), JitType("uint", "i64")
-FLOAT, BOOL, VOID = JitType("float", "double"), JitType("bool", "i1"), JitType("void", "void")
+INT = JitType("int", "i64")
+UINT = JitType("uint", "i64")
+FLOAT = JitType("float", "double")
+BOOL = JitType("bool", "i1")
+VOID = JitType("void", "void")
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -58,9 +58,11 @@ def compare_means(
     if paired:
         pairs = zip(baseline, candidate, strict=False)
         complete = [(x, y) for x, y in pairs if x is not None and y is not None]
-        a, b = [x for x, _ in complete], [y for _, y in complete]
+        a = [x for x, _ in complete]
+        b = [y for _, y in complete]
     else:
-        a, b = [x for x in baseline if x is not None], [y for y in candidate if y is not None]
+        a = [x for x in baseline if x is not None]
+        b = [y for y in candidate if y is not None]
     mean_a, mean_b = (fmean(side) if side else None for side in (a, b))
     if mean_a is None or mean_b is None:
         unknown = Estimate(reason=REASON_TOO_FEW_RUNS)
@@ -96,12 +98,11 @@ def _estimate_difference(
         mean, variance = compute_mean_and_variance(
             [y - factor * x for x, y in zip(a, b, strict=True)]
         )
-        variance, degrees = variance / len(a), len(a) - 1.0
+        variance = variance / len(a)
+        degrees = len(a) - 1.0
     else:
-        (mean_a, variance_a), (mean_b, variance_b) = (
-            compute_mean_and_variance(a),
-            compute_mean_and_variance(b),
-        )
+        (mean_a, variance_a) = compute_mean_and_variance(a)
+        (mean_b, variance_b) = compute_mean_and_variance(b)
         mean = mean_b - factor * mean_a
         parts = (factor**2 * variance_a / len(a), variance_b / len(b))
         variance = sum(parts)
@@ -124,7 +125,8 @@ def adjust_p_values_holm(p_values: Sequence[float]) -> list[float]:
     This is Holm's step-down method (Scandinavian Journal of Statistics 6, 1979).
     """
     order = sorted(range(len(p_values)), key=lambda k: p_values[k])
-    adjusted, running_max = [0.0] * len(p_values), 0.0
+    adjusted = [0.0] * len(p_values)
+    running_max = 0.0
     for rank, k in enumerate(order):
         running_max = max(running_max, min(1.0, (len(p_values) - rank) * p_values[k]))
         adjusted[k] = running_max

@@ -33,7 +33,8 @@ def find_mser_truncation(series: Sequence[float]) -> int:
 
     At most half of the series is discarded.
     """
-    best, cut = math.inf, 0
+    best = math.inf
+    cut = 0
     n = len(series)
     for first in range(n // 2 + 1):
         remainder = series[first:]
@@ -54,7 +55,8 @@ def detect_initial_transient(replications: Sequence[Sequence[float]]) -> int:
     Returns:
         The number of slices, or 0 if the series is stationary or too short to judge.
     """
-    count, n = len(replications), min(map(len, replications), default=0)
+    count = len(replications)
+    n = min(map(len, replications), default=0)
     if n < MIN_MSER_BATCHES:
         return 0
     series = [math.fsum(values) / count for values in zip(*replications, strict=True)]

@@ -88,7 +88,8 @@ def find_quantiles_bounding_quantile_ci(
         )
     from scipy.special import betaincinv
 
-    tail, hits = (1 + CONFIDENCE_LEVEL) / 2, effective_size * p
+    tail = (1 + CONFIDENCE_LEVEL) / 2
+    hits = effective_size * p
     low = betaincinv(hits, effective_size - hits + 1, 1 - tail)
     high = betaincinv(hits + 1, effective_size - hits, tail)
     return float(low), float(high)

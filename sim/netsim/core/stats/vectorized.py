@@ -51,7 +51,8 @@ class EstimateArray:
 
         For example, the bounds of a fraction must lie between 0 and 1.
         """
-        low, high = np.clip(self.low, minimum, maximum), np.clip(self.high, minimum, maximum)
+        low = np.clip(self.low, minimum, maximum)
+        high = np.clip(self.high, minimum, maximum)
         return EstimateArray(self.value, low, high, self.reason)
 
     def set_intervals(self, columns: Int64Array, half_widths: Float64Array) -> None:
@@ -61,7 +62,9 @@ class EstimateArray:
         self.reason[columns] = MISSING_ESTIMATE_REASONS.index(None)
 
     def __getitem__(self, index: int) -> Estimate:
-        value, low, high = self.value.item(index), self.low.item(index), self.high.item(index)
+        value = self.value.item(index)
+        low = self.low.item(index)
+        high = self.high.item(index)
         return Estimate(
             _nan_to_none(value),
             _nan_to_none(low),
@@ -141,7 +144,8 @@ def estimate_columns_by_batch_means(values: Float64Array, batches: Float64Array)
     if len(batches) < MIN_BATCHES_FOR_INTERVAL:
         return estimates
     estimates.reason[:] = MISSING_ESTIMATE_REASONS.index(REASON_AUTOCORRELATED)
-    columns, rows = np.arange(len(values)), batches
+    columns = np.arange(len(values))
+    rows = batches
     for is_merged in (False, True):
         if is_merged:
             rows = np.array(
@@ -156,7 +160,8 @@ def estimate_columns_by_batch_means(values: Float64Array, batches: Float64Array)
         estimates.set_intervals(
             columns[~dependent], _compute_ci_half_widths(squares[~dependent], len(rows))
         )
-        columns, rows = columns[dependent], rows[:, dependent]
+        columns = columns[dependent]
+        rows = rows[:, dependent]
     return estimates
 
 

@@ -127,8 +127,10 @@ def parse_nodes_response(response: Iterable[Mapping[str, Any]]) -> list[Recorded
     """Parse the response to `GET /nodes`, sorted by role and hostname."""
     nodes = []
     for item in response:
-        spec, about = item["Spec"], item["Description"]
-        engine, size = about["Engine"], about["Resources"]
+        spec = item["Spec"]
+        about = item["Description"]
+        engine = about["Engine"]
+        size = about["Resources"]
         nodes.append(
             RecordedNode(
                 item["ID"],
@@ -344,7 +346,8 @@ def _describe_program(spec: Mapping[str, Any], start: Process) -> dict[str, Any]
 def _build_deploy_section(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[str, Any]:
     mode, settings = next(iter(spec["Mode"].items()))
     modes = {"ReplicatedJob": "replicated-job", "GlobalJob": "global-job"}
-    placement, policy = task.get("Placement") or {}, task.get("RestartPolicy") or {}
+    placement = task.get("Placement") or {}
+    policy = task.get("RestartPolicy") or {}
     spread = [item["Spread"]["SpreadDescriptor"] for item in placement.get("Preferences") or ()]
     return {
         "mode": modes.get(mode, mode.lower()),
@@ -380,7 +383,9 @@ def _build_deploy_section(spec: Mapping[str, Any], task: Mapping[str, Any]) -> d
 
 
 def _convert_resources(values: Mapping[str, Any]) -> dict[str, Any]:
-    cpus, memory, pids = values.get("NanoCPUs"), values.get("MemoryBytes"), values.get("Pids")
+    cpus = values.get("NanoCPUs")
+    memory = values.get("MemoryBytes")
+    pids = values.get("Pids")
     return _drop_empty_settings(
         {
             "cpus": f"{cpus / 1e9:g}" if cpus else None,

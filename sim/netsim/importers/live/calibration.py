@@ -163,7 +163,8 @@ class Calibration:
         for name, service in self.measured.items():
             write_cpu_time(self.draft, name, service, cv)
         if self.routes:
-            services, cost = (self.entry_point, self.application), self.measured[self.application]
+            services = (self.entry_point, self.application)
+            cost = self.measured[self.application]
             write_routes(self.draft, self.routes, services, (cost, cv), (wait_s, wait_cv))
         elif wait_s:
             work: Any = self.draft.services[self.entry_point]["work"]
@@ -229,7 +230,8 @@ class Calibration:
         )
         model = self._build_response_time_model(len(measured_by_rps))
         fit = model.fit_latencies(dict(zip(keys, np.minimum(target_s, measured_s), strict=True)))
-        expected_s, error_by_fit = dict(zip(keys, measured_s, strict=True)), {}
+        expected_s = dict(zip(keys, measured_s, strict=True))
+        error_by_fit = {}
         for _ in range(LATENCY_FIT_SIMULATION_COUNT if can_correct else 0):
             self._write_cpu_time_and_io_wait(*fit)
             simulated = [each.latency_s if each else {} for each in map(simulate, measured_by_rps)]

@@ -58,7 +58,8 @@ def _are_calls_spread_at_light_load(recording: SwarmRecording, caller: str, call
         for container in recording.swarm.containers
         if container.service == callee and (usage := measure_container_usage(container))
     ]
-    rps, traffic = recording.compute_rps(), recording.traffic
+    rps = recording.compute_rps()
+    traffic = recording.traffic
     if len(received) < 2 or not (rps and traffic and traffic.latency_s):
         return False
     tasks = max(1, recording.swarm.running_tasks.get(caller, 1))

@@ -110,7 +110,8 @@ def split_into_load_levels(
         service: The service's name in Docker.
         available_cpus: The most CPUs that one of its tasks can use.
     """
-    traffic, period = recording.traffic, recording.find_period_with_requests()
+    traffic = recording.traffic
+    period = recording.find_period_with_requests()
     series = [
         np.array([(sample.time_s, sample.cpu_s) for sample in container.samples]).T
         for container in recording.swarm.containers
@@ -128,7 +129,8 @@ def split_into_load_levels(
         return
     stride = max(1, round(traffic.step_s / np.diff(longest).mean()))
     times = np.unique(np.clip([*longest[::stride], end], begin, end))
-    duration_s, requests = np.diff(times), np.diff(traffic.count_arrivals_before(times))
+    duration_s = np.diff(times)
+    requests = np.diff(traffic.count_arrivals_before(times))
     cpu_s = np.mean([np.diff(np.interp(times, *each)) for each in series], axis=0)
     labels = label_load_levels(duration_s, requests)
     # Requests that arrive at a saturated task are served later, or never.
@@ -164,7 +166,8 @@ def fit_cpu_cost(
         program: The service's software, whose runtime determines the expected wake-up cost.
     """
     rps, cpus = (np.array([getattr(each, key) for each in levels]) for key in ("rps", "cpus"))
-    rps, cpus = rps * calls_per_request, np.maximum(cpus, 1e-9)
+    rps = rps * calls_per_request
+    cpus = np.maximum(cpus, 1e-9)
     cold = np.array([each.compute_wakeup_cost_fraction(calls_per_request) for each in levels])
     lightest = int(np.where(rps > 0, rps, np.inf).argmin())
     light_cost_s = cpus[lightest] / rps[lightest]
@@ -191,7 +194,8 @@ def fit_cpu_cost(
         return np.asarray((rest * rps).sum(axis=-1, keepdims=True) / (rps**2).sum())
 
     # The axes are the idle usage, the wake-up cost and the level.
-    idle_grid, wakeup_grid = idle[:, None, None], wakeup[None, :, None]
+    idle_grid = idle[:, None, None]
+    wakeup_grid = wakeup[None, :, None]
     cpu_grid = solve(idle_grid, wakeup_grid)
     log_weight = _compute_log_likelihood(
         levels, idle_grid, (cpu_grid + wakeup_grid * cold) * calls_per_request
@@ -217,7 +221,8 @@ def fit_cpu_cost(
         2 * get_calibration_constant("run_to_run_log_sd"),
         get_calibration_constant("extrapolation_error") * (1 - utilization),
     )
-    low_s, high_s = np.clip(low_s, cpu_s / 10, cpu_s) / margin, max(high_s, cpu_s) * margin
+    low_s = np.clip(low_s, cpu_s / 10, cpu_s) / margin
+    high_s = max(high_s, cpu_s) * margin
     return CpuCost(cpu_s, low_s, high_s, wakeup_s, idle_cpus, utilization)
 
 

@@ -101,9 +101,12 @@ def measure_services(
         is_load_known: Whether the draft's load was given or measured. It is taken as the load
             during a recording that has no request counts.
     """
-    rates, total_rps = compute_request_rate_by_service(draft), draft.external_rps
+    rates = compute_request_rate_by_service(draft)
+    total_rps = draft.external_rps
     swarm = recordings[-1].swarm
-    usages, measured, background = measure_service_usage(swarm), {}, []
+    usages = measure_service_usage(swarm)
+    measured = {}
+    background = []
     for name, (full, program) in services.items():
         if (usage := usages.get(full)) is None:
             continue

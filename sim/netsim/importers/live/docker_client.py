@@ -170,7 +170,9 @@ def _read_swarm_state(engines: Sequence[DaemonConnection]) -> RecordedSwarm:
 
 
 def _read_swarm_state_from_manager(client: Any, swarm: RecordedSwarm) -> None:
-    nodes, networks, services = client.nodes(), client.networks(), client.services()
+    nodes = client.nodes()
+    networks = client.networks()
+    services = client.services()
     swarm.nodes = parse_nodes_response(nodes)
     known = parse_networks_response(networks)
     swarm.services = parse_services_response(services, known)

@@ -110,7 +110,8 @@ def import_swarm(
         SwarmReadError: Several recordings cannot be combined.
     """
     recordings = _sort_by_load(recordings)
-    swarm, traffic = recordings[-1].swarm, recordings[-1].traffic
+    swarm = recordings[-1].swarm
+    traffic = recordings[-1].traffic
     known = load or (find_recorded_load(recordings[-1])[0] if traffic else 0.0) or None
     files = [os.fspath(item) for item in env_files]
     stack = (

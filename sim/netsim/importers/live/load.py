@@ -74,7 +74,8 @@ def apply_recorded_load(
         load: The request rate that the user gave, in req/s. If None, each workload's rate gets a
             YAML comment that says where it was measured.
     """
-    traffic, (rate, when) = recording.traffic, find_recorded_load(recording)
+    traffic = recording.traffic
+    (rate, when) = find_recorded_load(recording)
     workloads = {name: each for name, each in draft.load.items() if each["from"] == "outside"}
     served_rps = recording.compute_peak_rps() or (
         rate * traffic.requests / (traffic.requests + traffic.dropped) if traffic and rate else load
@@ -170,7 +171,8 @@ def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float) -> None
     ]
     for name, old in assumed.items():
         cpu_s = max_cpu_s[name] * min(utilization[name], 0.5)
-        bounds, reason = None, old.reason
+        bounds = None
+        reason = old.reason
         if name == busiest:
             cpu_s = max_cpu_s[name]
             lowest, highest = CAPACITY_TO_TEST_RATE_RANGE

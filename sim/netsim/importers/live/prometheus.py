@@ -135,7 +135,8 @@ def read_request_counter(
     edges = np.arange(
         min(item[0, 0] for item in samples), max(item[-1, 0] for item in samples) + step / 2, step
     )
-    counts, errors = np.zeros(len(edges) - 1), 0.0
+    counts = np.zeros(len(edges) - 1)
+    errors = 0.0
     for about, (times, values) in zip(series, (item.T for item in samples), strict=True):
         # A counter that decreases was reset to 0.
         risen = np.concatenate(

@@ -48,7 +48,8 @@ class SwarmRecording:
 
         Returns None if the requests cover less than half of the CPU samples.
         """
-        period, traffic = self.swarm.get_sampling_period(), self.traffic
+        period = self.swarm.get_sampling_period()
+        traffic = self.traffic
         if period is None or traffic is None:
             return None
         begin = max(period[0], traffic.start_s)
@@ -70,7 +71,8 @@ class SwarmRecording:
         if self.traffic is None or (period := self.find_period_with_requests()) is None:
             return None
         times = np.linspace(*period, INTERVALS_TO_FIND_PEAK + 1)
-        duration_s, requests = np.diff(times), np.diff(self.traffic.count_arrivals_before(times))
+        duration_s = np.diff(times)
+        requests = np.diff(self.traffic.count_arrivals_before(times))
         labels = label_load_levels(duration_s, requests)
         peak = labels == labels.max()
         return (

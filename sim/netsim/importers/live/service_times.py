@@ -11,14 +11,16 @@ from netsim.core.arrays import Float64Array
 from netsim.importers.live.cost_fit import get_calibration_constant
 
 #: The number of random requests in a fit, and the quantiles that are compared.
-RANDOM_REQUESTS_PER_FIT, FITTED_QUANTILES = 4000, {"p50": 0.5, "p90": 0.9, "p99": 0.99}
+RANDOM_REQUESTS_PER_FIT = 4000
+FITTED_QUANTILES = {"p50": 0.5, "p90": 0.9, "p99": 0.99}
 #: The CFS bandwidth control period that Docker uses for CPU limits.
 CFS_PERIOD_S = 0.1
 #: Bounds of the coefficient of variation. A fit beyond them reflects some other effect.
 MIN_COEFFICIENT_OF_VARIATION, MAX_COEFFICIENT_OF_VARIATION = 0.05, 3.0
 #: A scenario must reproduce its only recording, so typical variation then just breaks ties. The p50
 #: counts less than the p90 and the p99, because the measured CPU time mostly determines it.
-ONE_RECORDING_LOG_SDS, TIE_BREAK_WEIGHT = (0.15, 0.1, 0.1), 0.05
+ONE_RECORDING_LOG_SDS = (0.15, 0.1, 0.1)
+TIE_BREAK_WEIGHT = 0.05
 
 
 class ServiceTimeFit(NamedTuple):
@@ -49,7 +51,8 @@ class ResponseTimeModel:
     def __init__(
         self, cpu_times_s: Sequence[float], limits: Sequence[float], recording_count: int = 1
     ) -> None:
-        rng, shape = np.random.default_rng(1), (len(cpu_times_s), RANDOM_REQUESTS_PER_FIT)
+        rng = np.random.default_rng(1)
+        shape = (len(cpu_times_s), RANDOM_REQUESTS_PER_FIT)
         self._cpu_normals, self._wait_normals = np.split(
             rng.standard_normal((shape[0] + 1, shape[1])), [-1]
         )
@@ -71,7 +74,8 @@ class ResponseTimeModel:
             actual_s: The response time percentiles that they lead to, in the order of `expected_s`.
             expected_s: The percentiles to be matched, by name.
         """
-        get, times_s = get_calibration_constant, np.array(list(expected_s.values()))
+        get = get_calibration_constant
+        times_s = np.array(list(expected_s.values()))
         log_sd = np.hypot(
             [get(f"{key}_log_sd") for key in expected_s], get("log_error_s") / times_s
         )
@@ -79,7 +83,8 @@ class ResponseTimeModel:
         prior += (np.log(fit.wait_cv) / get("wait_cv_log_sd")) ** 2
         errors = np.log(actual_s / times_s)
         if self._recording_count < 2:
-            log_sd, prior = np.array(ONE_RECORDING_LOG_SDS[: len(errors)]), TIE_BREAK_WEIGHT * prior
+            log_sd = np.array(ONE_RECORDING_LOG_SDS[: len(errors)])
+            prior = TIE_BREAK_WEIGHT * prior
         return float(((errors / log_sd) ** 2).sum() + prior)
 
     def add_simulation(self, fit: ServiceTimeFit, latency_s: Mapping[str, float]) -> None:
@@ -101,7 +106,8 @@ class ResponseTimeModel:
         """Fit the p50, the p90 and optionally the p99 of the response time, on a log scale."""
         from scipy.optimize import minimize
 
-        p50_s, typical_cv = latency_s["p50"], get_calibration_constant("cpu_time_cv_median")
+        p50_s = latency_s["p50"]
+        typical_cv = get_calibration_constant("cpu_time_cv_median")
         free_s = max(p50_s - sum(self._cpu_times_s), p50_s / 10)
         cvs = sorted(self._corrections_by_cv) or [typical_cv]
         corrections = [self._corrections_by_cv.get(cv, np.zeros(len(latency_s))) for cv in cvs]
@@ -155,7 +161,8 @@ def compute_elapsed_s_under_cpu_limit(work: Any, start_s: Any, cores: float) -> 
     """
     if cores >= 1:
         return work
-    budget, left = cores * CFS_PERIOD_S, CFS_PERIOD_S - start_s
+    budget = cores * CFS_PERIOD_S
+    left = CFS_PERIOD_S - start_s
     first = np.minimum(budget, left)
     periods, rest = np.divmod(work - first, budget)
     return np.where(work <= first, work, left + periods * CFS_PERIOD_S + rest)

@@ -58,7 +58,8 @@ def measure_container_usage(container: RecordedContainer) -> ContainerUsage | No
     """
     if len(container.samples) < 2:
         return None
-    a, b = container.samples[0], container.samples[-1]
+    a = container.samples[0]
+    b = container.samples[-1]
     seconds = b.time_s - a.time_s
     if seconds <= 0 or b.cpu_s < a.cpu_s:
         return None

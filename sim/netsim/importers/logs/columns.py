@@ -69,14 +69,19 @@ class _ParsedTimestampCache(dict[bytes, float]):
             year = int(text[7:11])
             clock = text[12:20]
         else:
-            year, month, day, clock = int(text[:4]), int(text[5:7]), int(text[8:10]), text[11:19]
+            year = int(text[:4])
+            month = int(text[5:7])
+            day = int(text[8:10])
+            clock = text[11:19]
         zone = text[20:].strip().replace(b":", b"")
         ahead = (
             0
             if len(zone) != 5
             else (int(zone[1:3]) * 60 + int(zone[3:])) * (-60 if zone[:1] == b"-" else 60)
         )
-        hour, minute, second = int(clock[:2]), int(clock[3:5]), int(clock[6:8])
+        hour = int(clock[:2])
+        minute = int(clock[3:5])
+        second = int(clock[6:8])
         seconds = self[text] = float(timegm((year, month, day, hour, minute, second)) - ahead)
         return seconds
 
@@ -111,7 +116,8 @@ class LogFieldParser:
 
     def __init__(self, log_format: LogFormat) -> None:
         self.log_format, self.program_info = log_format, log_format.program_info
-        self.seconds, self.routes = _ParsedTimestampCache(), RouteNumberByUrlPath()
+        self.seconds = _ParsedTimestampCache()
+        self.routes = RouteNumberByUrlPath()
         left = self.program_info.get("left") or {}
         self.aborted_statuses = tuple(left.get("status", ()))
         self.aborted_flags = re.compile(left["flags"].encode()) if "flags" in left else None
@@ -195,7 +201,8 @@ class LogFieldParser:
             return parse_numbers(fields["start"]) * 1e-3
         if "at" not in fields:
             return np.full(count, np.nan)
-        texts, unit = fields["at"], self.log_format.units["at"]
+        texts = fields["at"]
+        unit = self.log_format.units["at"]
         if unit == "s":
             times = parse_numbers(texts)
         elif unit == "clf":

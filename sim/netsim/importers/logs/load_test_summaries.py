@@ -56,7 +56,8 @@ def read_k6_summary(path: Path) -> Traffic:
     with open_log(path) as file:
         data = json.loads(file.read())
     known = _get_k6_metrics(data)
-    requested, times = known["http_reqs"], known["http_req_duration"]
+    requested = known["http_reqs"]
+    times = known["http_req_duration"]
     count = int(requested["count"])
     seconds = (
         count / requested["rate"]
@@ -109,8 +110,10 @@ def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, An
     if not (busy and most) or traffic.is_saturated:
         return
     if last > HUNG_USER_FACTOR * (busy + 1) and traffic.step_s > K6_GRACEFUL_STOP_S + 1:
-        traffic.requests, traffic.errors = traffic.requests + last, traffic.errors + last
-        traffic.step_s, traffic.counts = traffic.step_s - K6_GRACEFUL_STOP_S, [traffic.requests]
+        traffic.requests = traffic.requests + last
+        traffic.errors = traffic.errors + last
+        traffic.step_s = traffic.step_s - K6_GRACEFUL_STOP_S
+        traffic.counts = [traffic.requests]
         traffic.rate_doubt = (
             f"{last} users were still active at the end, so as many requests count as failed, "
             f"and a graceful stop of {K6_GRACEFUL_STOP_S} s is left out"
@@ -213,7 +216,9 @@ def read_locust_tables(path: Path) -> Traffic:
     values = values[resets[-1] + 1 :] if len(resets) else values
     total = next((item for item in stats if item["Name"] == "Aggregated"), None)
     if total is not None:
-        names, last, before = _LOCUST_LATENCY_KEYS | {"p90": ("90%",), "p99": ("99%",)}, total, ""
+        names = _LOCUST_LATENCY_KEYS | {"p90": ("90%",), "p99": ("99%",)}
+        last = total
+        before = ""
         seconds = int(total["Request Count"]) / float(total["Requests/s"])
     else:
         names = {name: both[1:] for name, both in _LOCUST_LATENCY_KEYS.items()}
@@ -260,7 +265,8 @@ def _summarize_locust_routes(
         names: The possible column names of each latency statistic.
         count: The total number of requests in the load test.
     """
-    routes, requested = RouteNumberByUrlPath(), [int(item["Request Count"]) for item in rows]
+    routes = RouteNumberByUrlPath()
+    requested = [int(item["Request Count"]) for item in rows]
     numbers = [routes[item["Name"].partition("?")[0].encode()] for item in rows]
     values = redact_rare_url_segments(
         list(routes.names), np.bincount(numbers, requested, len(routes.names))

@@ -32,7 +32,8 @@ from netsim.importers.logs.json_logs import extract_json_fields
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The size of a block, and of the sample from which the format is detected.
-READ_BLOCK_BYTES, FORMAT_DETECTION_SAMPLE_BYTES = 16 << 20, 256 << 10
+READ_BLOCK_BYTES = 16 << 20
+FORMAT_DETECTION_SAMPLE_BYTES = 256 << 10
 #: Larger files are read by several processes.
 PARALLEL_READ_THRESHOLD_BYTES = 200 << 20
 _ANSI_COLOR_PATTERN = re.compile(rb"\x1b\[[\d;]*m")
@@ -82,7 +83,9 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
     Raises:
         LogReadError: The file cannot be read, or no line matches the format.
     """
-    parts, lines, matched = [], 0, 0
+    parts = []
+    lines = 0
+    matched = 0
     names: dict[str, int] = {}
     try:
         with open_log(path) as file:
@@ -97,7 +100,8 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
             for part in _parse_blocks(
                 chain([first], blocks), forms, count_usable_cores() if large else 1
             ):
-                lines, matched = lines + part.line_count, matched + part.matched_line_count
+                lines = lines + part.line_count
+                matched = matched + part.matched_line_count
                 if part.columns is not None:
                     own = np.array(
                         [names.setdefault(name, len(names)) for name in part.routes], np.int64

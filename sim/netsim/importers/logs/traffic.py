@@ -20,7 +20,8 @@ SECONDS_PER_HOUR = 3600.0
 #: The maximum number of time steps. Longer logs get longer steps.
 MAX_REQUEST_COUNT_TIME_BUCKETS = 100_000
 #: The percentiles that describe sizes, and the relative difference in size that does not matter.
-SIZE_PERCENTILES, SIZE_TOLERANCE = (10, 25, 50, 75, 90, 95, 99, 99.9), 0.05
+SIZE_PERCENTILES = (10, 25, 50, 75, 90, 95, 99, 99.9)
+SIZE_TOLERANCE = 0.05
 #: Only this many routes are kept, those with the most requests.
 MAX_REPORTED_ROUTES = 20
 #: A path segment with fewer requests is replaced by `*`.
@@ -200,11 +201,10 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
     )
     known = _drop_nan((log.columns if is_long else columns).arrival_s)
     if len(known):
-        first, last = float(np.floor(known.min())), float(known.max())
-        traffic.start_s, traffic.step_s = (
-            first,
-            float(max(1, np.ceil((last - first + 1) / MAX_REQUEST_COUNT_TIME_BUCKETS))),
-        )
+        first = float(np.floor(known.min()))
+        last = float(known.max())
+        traffic.start_s = first
+        traffic.step_s = float(max(1, np.ceil((last - first + 1) / MAX_REQUEST_COUNT_TIME_BUCKETS)))
         counts = np.bincount(((known - first) // traffic.step_s).astype(np.int64))
         traffic.counts = counts.tolist()
         if len(known) > 1 and get_timestamp_resolution_s(log.log_format) < 1:
@@ -277,7 +277,8 @@ def _summarize_url_routes(
     values = redact_rare_url_segments(names, np.bincount(columns.route, minlength=len(names)))
     numbers = {name: k for k, name in enumerate(dict.fromkeys(values))}
     route = np.array([numbers[name] for name in values])[columns.route]
-    counts, kept = np.bincount(route, minlength=len(numbers)), list(numbers)
+    counts = np.bincount(route, minlength=len(numbers))
+    kept = list(numbers)
     routes = {}
     for k in np.argsort(-counts, kind="stable")[
         : min(MAX_REPORTED_ROUTES, np.count_nonzero(counts))

@@ -42,7 +42,8 @@ def _parse(source: ProxySource, file: SourceFile) -> list[Directive]:
     words: list[str] = []
     line = start = 1
     for match in _TOKEN_PATTERN.finditer(file.text + "\n"):
-        word, start = match["word"] or "", start if words else line
+        word = match["word"] or ""
+        start = start if words else line
         is_unbalanced = word.startswith(('"', "`")) or (word == "}" and len(blocks) == 1)
         if is_unbalanced or len(blocks) > MAX_BLOCK_DEPTH:
             source.report_syntax((file.path, line))

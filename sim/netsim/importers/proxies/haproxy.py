@@ -23,7 +23,8 @@ _ADDRESS_INDEX = {"address": 1, "server-template": 2}
 
 def read_haproxy(source: ProxySource) -> ProxyConfig:
     """Return an upstream for each `listen` section, and each `backend` that a frontend uses."""
-    config, sections = ProxyConfig(), list(_apply_defaults(_parse_sections(source)))
+    config = ProxyConfig()
+    sections = list(_apply_defaults(_parse_sections(source)))
     lines = [each for section in sections for each in section.block]
     conditions = {each.value: each.text for each in select(lines, "use_backend")}
     conditions |= {each.value: "" for each in select(lines, "default_backend")}
@@ -85,7 +86,8 @@ def _apply_defaults(sections: Sequence[Directive]) -> Iterator[Directive]:
 
 def _read_servers(source: ProxySource, section: Directive) -> tuple[list[Server], list[Directive]]:
     """Return a section's servers, and its directives followed by the options of the servers."""
-    servers, directives = [], [section.derive("backend"), *section.block]
+    servers = []
+    directives = [section.derive("backend"), *section.block]
     defaults: list[Directive] = []
     for each in section.block:
         if each.name == "default-server":

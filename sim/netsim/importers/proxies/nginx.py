@@ -56,7 +56,9 @@ class _Reader:
     """Parses files and collects their upstreams. Relative includes start at `folder`."""
 
     def __init__(self, source: ProxySource, folder: str) -> None:
-        self.source, self.folder, self.config = source, folder, ProxyConfig()
+        self.source = source
+        self.folder = folder
+        self.config = ProxyConfig()
         self.pools: dict[str, Directive] = {}
         self.zones: dict[str, Directive] = {}
         #: The values of each variable, by the input of its `map`.

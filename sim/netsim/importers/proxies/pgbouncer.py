@@ -15,7 +15,9 @@ _PARAMETER_PATTERN = re.compile(r"\b(\w++)\s*=\s*(?:'((?:[^']|'')*+)'|(\S+))")
 def read_pgbouncer(source: ProxySource) -> ProxyConfig:
     """Return an upstream for each database."""
     settings: dict[str, Directive] = {}
-    databases, others, section = [], [], ""
+    databases = []
+    others = []
+    section = ""
     for each in _iter_lines(source, source.find_main_files() or source.find_other_files()[:1], 0):
         if each.name.startswith("["):
             section = each.name
@@ -67,7 +69,8 @@ def _read_environment(
 ) -> tuple[dict[str, Directive], list[dict[str, Directive]]]:
     """Return the settings, and the parameters of each database."""
     patterns = source.table["environment"]
-    settings, databases = {}, []
+    settings = {}
+    databases = []
     for name, each in source.environment.items():
         if not each.value:
             continue

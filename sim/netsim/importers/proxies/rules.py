@@ -139,12 +139,14 @@ def _split_valid_settings(
     settings: Sequence[CallSetting],
 ) -> tuple[list[CallSetting], list[Directive]]:
     """Drop the settings that the schema rejects, and those that a later one has replaced."""
-    call, rejected = nest_settings(settings), set()
+    call = nest_settings(settings)
+    rejected = set()
     try:
         CallSpec.model_validate({"to": "backend", **call})
     except ValidationError as error:
         rejected = {key for each in error.errors() for key in each["loc"][:1] or call}
-    valid, invalid = [], []
+    valid = []
+    invalid = []
     for each in settings:
         top, _, below = each.key.partition(".")
         if top in rejected:

@@ -122,7 +122,8 @@ class _Reader:
         if urls := select(service, *(f"loadbalancer.{name}" for name in names)):
             servers = [Server.parse(each.value, each._replace(label=None)) for each in urls]
             return servers, [urls[0].derive("servers")]
-        servers, directives = [], []
+        servers = []
+        directives = []
         for owner in dict.fromkeys([each.label[0] for each in service if each.label] or owners):
             if self._is_exposed(labels := self.labels[owner]):
                 ports = select([*service, *labels], "loadbalancer.server.port", "port")
@@ -161,7 +162,8 @@ class _Reader:
     def _follow_chains(
         self, protocol: str, lists: Sequence[Directive]
     ) -> Iterator[tuple[str, list[Directive]]]:
-        pending, seen = _list_values(lists, "middlewares"), set()
+        pending = _list_values(lists, "middlewares")
+        seen = set()
         for name in pending:
             if name.value not in seen:
                 seen.add(name.value)

@@ -51,7 +51,8 @@ class Build(NamedTuple):
 
 def read_build_key(node: YamlNode, folder: str, evidence: str) -> Build:
     """Read the `build` key of a Compose file in `folder`."""
-    value, expand = node.to_python(), Variables().expand
+    value = node.to_python()
+    expand = Variables().expand
     settings = value if isinstance(value, dict) else {"context": value}
     context, file, target = (
         expand(str(settings.get(key) or "")) for key in ("context", "dockerfile", "target")

@@ -81,7 +81,8 @@ def read_instructions(repository: Repository, path: str) -> list[Instruction]:
     """Return the instructions of a Dockerfile, with continued lines joined."""
     if (file := repository.read(path)) is None:
         return []
-    tree, instructions = SyntaxTree(file.text, "Dockerfile", (file.path, 1), repository), []
+    tree = SyntaxTree(file.text, "Dockerfile", (file.path, 1), repository)
+    instructions = []
     for node in [n for n in tree.root.children if n.type != "comment"]:
         # After a syntax error, a node can span several instructions.
         pattern = r"(?m)^(?=[A-Z]{3,11} )" if node.has_error else r"(?!)"
@@ -116,7 +117,8 @@ def read_stages(
                 empty = BuiltImage(base, each.location, ContainerFiles(repository))
                 image = parent.derive() if parent else empty
                 stages |= dict.fromkeys(("", str(count), *map(str.lower, alias[1:2])), image)
-                start, count = each.location[1], count + 1
+                start = each.location[1]
+                count = count + 1
             case "ARG":
                 for word in image.variables.split(each.text):
                     name, _, default = word.partition("=")
@@ -198,7 +200,8 @@ def _copy(
     origin: ContainerFiles, path: str, files: ContainerFiles, written: str
 ) -> Iterator[Layer]:
     """Yield the layers that copying `path`, which can end in a pattern, to `written` adds."""
-    target, (folder, pattern) = files.resolve(written), posixpath.split(path)
+    target = files.resolve(written)
+    (folder, pattern) = posixpath.split(path)
     is_folder = target == files.workdir or re.search(r"(/|\.|/s?bin|\.d|^/etc/\w+)$", written)
     for layer in origin.layers:
         found = []

@@ -93,7 +93,8 @@ class Repository:
     def _read(self, path: str) -> SourceFile | None:
         if not self._has_files or not os.path.isfile(path):  # Opening a pipe would block.
             return None
-        name, limit = os.path.basename(path), min(MAX_FILE_BYTES, self._bytes_left)
+        name = os.path.basename(path)
+        limit = min(MAX_FILE_BYTES, self._bytes_left)
         try:
             raw = FileScope(self.root).read(path, limit + 1)
         except OutsideRepositoryError:
@@ -135,7 +136,8 @@ class Repository:
         while queue and folders < MAX_SEARCH_FOLDERS and entries < MAX_SEARCH_ENTRIES:
             path, depth = queue.popleft()
             found = _scan(path)
-            folders, entries = folders + 1, entries + len(found)
+            folders = folders + 1
+            entries = entries + len(found)
             if depth and any(each.name == ".git" and os.path.isdir(each) for each in found):
                 continue
             for entry in found:

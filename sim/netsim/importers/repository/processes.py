@@ -277,7 +277,8 @@ class _Follower:
         match = _match(r"(?:python[\d.]*(?: -[uOB]+)* )(?:-m (\S+)|(\S+\.py))", process)
         if not match or match_command(process.text) != "python":
             return
-        module, calls = (match[1] or "").replace(".", "/"), load_process_rules()["python_servers"]
+        module = (match[1] or "").replace(".", "/")
+        calls = load_process_rules()["python_servers"]
         for path in [match[2]] if match[2] else [f"{module}.py", f"{module}/__main__.py"]:
             if (file := self._read(process, path)) and (
                 call := find_server_call(file, calls, process.environment, self.files.repository)

@@ -93,7 +93,8 @@ class Shell:
             return None
         self._steps += 1 + (node.end_byte - node.start_byte) // 2000
         if self._steps > MAX_STEPS or context.depth > MAX_NESTING:
-            location, self._ended_by = context.tree.locate(node), "exit"
+            location = context.tree.locate(node)
+            self._ended_by = "exit"
             detail = message("repository.too_deep", name=os.path.basename(location[0]))
             self.repository.add_note(location, detail)
             return None
@@ -155,7 +156,8 @@ class Shell:
 
     def _visit_list(self, node: Node, context: _Context) -> bool | None:
         """Follow `A && B` or `A || B`."""
-        is_or, count = any(each.type == "||" for each in node.children), len(self._commands)
+        is_or = any(each.type == "||" for each in node.children)
+        count = len(self._commands)
         first = self._visit(node.children[0], context)
         if first is None and len(self._commands) > count:
             # A step such as a migration is taken to succeed. A probe such as `grep` may not.
@@ -210,7 +212,8 @@ class Shell:
         return result
 
     def _read_assignment(self, node: Node) -> tuple[str, str]:
-        name, text = _get_field(node, "name"), _get_field(node, "value")
+        name = _get_field(node, "name")
+        text = _get_field(node, "value")
         is_array = text.startswith("(")
         value = f" {self.variables.expand(text[1:-1])}" if is_array else self.variables.expand(text)
         is_appended = any(each.type == "+=" for each in node.children)

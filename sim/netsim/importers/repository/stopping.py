@@ -50,7 +50,8 @@ def find_stop_behavior(
             else None
         )
     if signal:
-        name, signals = name_signal(signal), program.facts.get("stop_signals", {})
+        name = name_signal(signal)
+        signals = program.facts.get("stop_signals", {})
         if name in signals.get("cuts", ()):
             return StopBehavior("cuts", "signal", name, signal.location)
         if name not in signals.get("usual", ["SIGTERM"]):

@@ -25,7 +25,8 @@ class SyntaxTree:
         from tree_sitter import Language, Parser
 
         grammar = tree_sitter_bash if language == "shell" else tree_sitter_containerfile
-        self._start, self._source = start, f"{text}\n".encode(errors="replace")
+        self._start = start
+        self._source = f"{text}\n".encode(errors="replace")
         node = self.root = Parser(Language(grammar.language())).parse(self._source).root_node
         if node.has_error:
             while child := next((each for each in node.children if each.has_error), None):

@@ -53,7 +53,8 @@ class Variables:
     def _iter_parts(self, text: str, depth: int) -> Iterator[str]:
         position, is_quoted = 0, False
         while match := _TOKEN_PATTERN.match(text, position):
-            token, position = match[0], match.end()
+            token = match[0]
+            position = match.end()
             if token == '"':
                 is_quoted = not is_quoted
                 yield _QUOTED
@@ -108,7 +109,8 @@ class Variables:
 
 def _find_closing_bracket(text: str, start: int) -> int:
     """Return the position after the bracket that closes the one at `start`."""
-    steps, depth = {"(": 1, ")": -1} if text[start] == "(" else {"{": 1, "}": -1}, 0
+    steps = {"(": 1, ")": -1} if text[start] == "(" else {"{": 1, "}": -1}
+    depth = 0
     for position in range(start, len(text)):
         if not (depth := depth + steps.get(text[position], 0)):
             return position + 1

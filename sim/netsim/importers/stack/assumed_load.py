@@ -52,9 +52,11 @@ def find_sustainable_rate(
         node_cpus: The CPUs of one node, which in the worst case runs all busy tasks.
         rate: The current total rate of the draft's workloads, in req/s.
     """
-    calls, rates = _count_calls_per_request(draft), compute_request_rate_by_service(draft)
+    calls = _count_calls_per_request(draft)
+    rates = compute_request_rate_by_service(draft)
     response_s: dict[str, float] = {}
-    utilizations, total_cpus = [], 0.0
+    utilizations = []
+    total_cpus = 0.0
     for name in TopologicalSorter(dict.fromkeys(rates, ()) | calls).static_order():
         if name in draft.external:
             response_s[name] = sum(map(parse_duration, draft.external[name].values())) / PS_PER_S
@@ -87,7 +89,8 @@ def _count_calls_per_request(draft: ScenarioDraft) -> dict[str, dict[str, float]
     }
     for name, settings in draft.services.items():
         routes: Any = settings.get("routes") or {}
-        default, own = calls.get(name, {}), dict[str, float]()
+        default = calls.get(name, {})
+        own = dict[str, float]()
         given = [parse_fraction(each["share"]) for each in routes.values() if "share" in each]
         rest = (1 - sum(given)) / max(1, len(routes) - len(given))
         for route in routes.values():

@@ -232,7 +232,8 @@ class HostResolver:
 
         The one that the author most likely meant is first: a service of the same stack.
         """
-        plain, stack = host.lower().rstrip(".").removeprefix("tasks."), self.stack
+        plain = host.lower().rstrip(".").removeprefix("tasks.")
+        stack = self.stack
         networks = stack.services[source].networks
         if found := [n for network in networks for n in self.owners.get((network, plain), ())]:
             return sorted(
@@ -241,7 +242,8 @@ class HostResolver:
             )
         if plain in self.names:
             # The short name of another stack's service means nothing without a common network.
-            origins, name = stack.origins, self.names[plain]
+            origins = stack.origins
+            name = self.names[plain]
             is_known = name.lower() == plain or origins.get(name) is origins.get(source)
             return [name] if is_known else []
         prefixed = (n for name, n in self.names.items() if plain.endswith(f"_{name}") and name[1:])
@@ -323,7 +325,8 @@ def _find_variables_only_written_to_config(service: StackService) -> set[str]:
 
     An address in such a variable does not show that the service itself calls that address.
     """
-    written, used = set[str](), set[str]()
+    written = set[str]()
+    used = set[str]()
     for line in re.split(r"[;\n]|&&", " ".join(str(node.value) for node in service.arguments)):
         names = written if _CONFIG_WRITING_COMMAND_PATTERN.search(line) else used
         names.update(_SHELL_VARIABLE_PATTERN.findall(line))
@@ -411,7 +414,8 @@ def _is_dependency_likely_called(
     A service can list another in `depends_on` merely to start after it. `dependencies` holds all
     services that `name` depends on.
     """
-    role, other = graph.roles[name], graph.roles[target]
+    role = graph.roles[name]
+    other = graph.roles[target]
     if (target, name) in graph.calls or role in (*DATA_STORE_ROLES, "exporter", "agent"):
         return False
     if is_one_shot(graph.stack.services[target]) and not is_named_like(

@@ -41,7 +41,8 @@ class ContainerFact(NamedTuple):
 
 def infer_stop_behavior(stack: Stack, service: StackService) -> StopBehavior | None:
     """Return how a service's container stops, or None if its program's preset says it."""
-    program, built = identify_service(service), service.built_image
+    program = identify_service(service)
+    built = service.built_image
     signal = service.stop_signal
     if built and not signal and "stop_signals" in program.facts:
         # Only the program's own image sets the signal that it needs.
@@ -69,7 +70,8 @@ def iter_container_guesses(stack: Stack, service: StackService, name: str) -> It
 
 def _guess_stop_below_parent(stack: Stack, service: StackService) -> str | None:
     """Return the guessed `shutdown_time`, if a parent process or a signal leaves it uncertain."""
-    stop, options = infer_stop_behavior(stack, service), read_service_options(stack, service).values
+    stop = infer_stop_behavior(stack, service)
+    options = read_service_options(stack, service).values
     if stop and stop.cause == "no_handler" and identify_service(service).is_stop_guessed(options):
         return "0s"
     return "drain" if stop and stop.outcome == "unknown" else None
@@ -85,7 +87,8 @@ def list_container_facts(stack: Stack, service: StackService) -> list[ContainerF
 
 
 def _iter_facts(stack: Stack, service: StackService) -> Iterator[tuple[str, int | str, Location]]:
-    process, folder = service.process, service.files.repository.folder
+    process = service.process
+    folder = service.files.repository.folder
     if service.build:
         yield (
             "dockerfile",

@@ -36,7 +36,8 @@ def is_named_like(kind: str, service: StackService) -> bool:
     """
     words = _load_conventions()["words"]
     image = re.split("[:@]", service.image.rpartition("/")[2])[0].lower()
-    name, template = service.name.lower(), "(?<![a-z])(?:{})(?![a-z])"
+    name = service.name.lower()
+    template = "(?<![a-z])(?:{})(?![a-z])"
     if match := re.search(template.format(words[kind]), name):
         is_prefix = re.search(template.format("api|app|backend|frontend|web"), name[match.end() :])
         return kind in ("web", "frontend") or not is_prefix

@@ -90,7 +90,8 @@ class ScenarioDraft:
 
     def remove_comments(self, path: str) -> None:
         """Remove the assumptions and measurement comments of all values below a dotted key path."""
-        keys, comments = tuple(path.split(".")), self.measurement_comment_by_path
+        keys = tuple(path.split("."))
+        comments = self.measurement_comment_by_path
         self.assumptions = [each for each in self.assumptions if each.path[: len(keys)] != keys]
         self.measurement_comment_by_path = {
             key: text for key, text in comments.items() if not key.startswith(f"{path}.")

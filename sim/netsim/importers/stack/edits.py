@@ -77,7 +77,8 @@ class StackEditor:
         Raises:
             YamlEditError: The files have the key, but it cannot be changed.
         """
-        name, key = str(path[1]), path[2:]
+        name = str(path[1])
+        key = path[2:]
         if path[0] == "networks":
             return self._set_network_key(name, str(key[0]), text)
         stack, root = self._locate_service(name)
@@ -192,7 +193,8 @@ class StackEditor:
             )
         else:
             quote = items[-1].source[0].strip(items[-1].value[:1]) if items else ""
-            index, text = len(items), f"{quote}{name}={value}{quote}"
+            index = len(items)
+            text = f"{quote}{name}={value}{quote}"
         self.texts[file] = set_value(self.texts[file], (*path, index), text)
 
     def _iter_list_items(self, stack: Stack, path: KeyPath) -> Iterator[tuple[str, KeyPath, Span]]:

@@ -30,7 +30,8 @@ def iter_template_variables(
     its image is taken to contain the project's `.env`.
     """
     stack = stack.origins.get(service.name, stack)
-    repository, environment = stack.repository, service.get_mapping_at_path("environment")
+    repository = stack.repository
+    environment = service.get_mapping_at_path("environment")
     shared = _read_template(repository, os.path.join(stack.folder, ".env"))
     shared = shared or _read_template(repository, os.path.join(repository.project, ".env"))
     # A template for the whole project lists the backend's data stores.

@@ -86,7 +86,8 @@ def build_scenario_draft(
     draft = ScenarioDraft(machines.groups, replica_sets=translator.translate_replica_sets())
     reason = "; ".join(["nodes are not in the stack file", *machines.sizing_reasons])
     for group, settings in machines.groups.items() if size is None else ():
-        count, cores = str(settings["count"]), str(settings["cores"])
+        count = str(settings["count"])
+        cores = str(settings["cores"])
         draft.record_assumption(f"nodes.{group}.count", count, reason)
         draft.record_assumption(
             f"nodes.{group}.cores",
@@ -336,7 +337,8 @@ def _fit_load_to_limits(
     """
     cores = int(str(next(iter(draft.nodes.values()))["cores"]))
     for service in stack.services.values():
-        name, tasks = translator.names[service.name], service.task_count or 1
+        name = translator.names[service.name]
+        tasks = service.task_count or 1
         options = read_service_options(stack, service).values
         settings = identify_service(service).compute_settings(options, cores)
         cpus = min(service.get_cpus("limits") or cores, settings.get("work.threads", cores))
@@ -384,7 +386,8 @@ def _add_workloads(
     reason = "" if load else "the load is not in the stack file"
     if outer:
         used = {port.published for each in stack.services.values() for port in each.ports}
-        first, free = outer[0], next(n for n in range(80, 65536) if n not in used)
+        first = outer[0]
+        free = next(n for n in range(80, 65536) if n not in used)
         _add_external_proxy_service(draft, stack, translator, outer, free)
         evidence = f"{first.service}: {first.evidence}"
         entry_points.insert(

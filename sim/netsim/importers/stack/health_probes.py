@@ -16,7 +16,8 @@ _OFFICIAL_IMAGE_PATTERN = re.compile(r"(?:docker\.io/)?(?:library/)?([\w-]+)(?::
 
 def find_health_probe(stack: Stack, service: StackService) -> list[str] | None:
     """Return the `healthcheck.test` for a service, or None if its commands or port are unknown."""
-    port, process = next(filter(None, _iter_ports(stack, service)), None), service.process
+    port = next(filter(None, _iter_ports(stack, service)), None)
+    process = service.process
     official = _OFFICIAL_IMAGE_PATTERN.fullmatch(service.base_image)
     image = f"{official[1]}:{official[2] or 'latest'}" if official else ""
     # A script or a launcher can have a PATH that a health check lacks.

@@ -110,7 +110,8 @@ def merge_stack_into_scenario(
         scope: The files that it may name.
         problems: Receives the errors if a stack file cannot be read.
     """
-    assumptions, guesses = parse_assumptions(written, tree), tuple(parse_guesses(written, tree))
+    assumptions = parse_assumptions(written, tree)
+    guesses = tuple(parse_guesses(written, tree))
     for _, image in tree.find_all("services", "*", "image"):
         if isinstance(image.value, str):  # `--set` can then confirm a guess about the image.
             image.value = {"name": image.to_entry(image.value)}
@@ -123,7 +124,8 @@ def merge_stack_into_scenario(
         return IncludedStackMetadata(assumptions=assumptions, guesses=guesses)
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
-    services, networks = translator.translate_services(), translator.translate_networks()
+    services = translator.translate_services()
+    networks = translator.translate_networks()
     for name, service in stack.services.items():
         found = iter_container_guesses(stack, service, translator.names[name])
         guesses += tuple(each for each in found if not tree.find(each.paths[0]))
@@ -166,7 +168,8 @@ def read_scenario_stack(scenario: Scenario) -> Stack | None:
 
 def _read_included_stack(tree: YamlNode, source: str, scope: FileScope) -> Stack | None:
     """Read the files that the `stack` key of the scenario at the path `source` names, if any."""
-    folder, node = os.path.dirname(source), tree.get_child("stack")
+    folder = os.path.dirname(source)
+    node = tree.get_child("stack")
     stacks = {name: node.get_child(name) for name in get_mapping_entries(node) if node}
     stacks = stacks or {"": node}
     files = {name: paths for name, each in stacks.items() if (paths := _list_paths(each, folder))}
@@ -284,7 +287,8 @@ def _merge_settings(
     """
     entries = base | own
     for name, entry in own.items():
-        first, here = base.get(name), (*path, name)
+        first = base.get(name)
+        here = (*path, name)
         if first is None:
             continue
         if isinstance(first.value.value, dict) and (

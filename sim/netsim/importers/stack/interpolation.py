@@ -25,7 +25,8 @@ _VARIABLE_EXPRESSION_PATTERN = r"[_a-zA-Z][_a-zA-Z0-9]*(?::?[-?][^}]*)?"
 _VARIABLE_REFERENCE_PATTERN = re.compile(
     rf"\$(?:(\$)|({_VARIABLE_EXPRESSION_PATTERN})|\{{({_VARIABLE_EXPRESSION_PATTERN})\}}|())"
 )
-_TRUE_WORDS, _FALSE_WORDS = ("y", "yes", "true", "on"), ("n", "no", "false", "off")
+_TRUE_WORDS = ("y", "yes", "true", "on")
+_FALSE_WORDS = ("n", "no", "false", "off")
 
 
 @cache

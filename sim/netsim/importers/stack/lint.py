@@ -273,7 +273,8 @@ def _group_names_by_obstacle(
     kinds = ("stateless", "stateful", "certificates", "one_per_node", "unknown")
     groups: dict[str, list[str]] = {kind: [] for kind in kinds}
     for service in services:
-        storage, program = classify_storage(stack, service), identify_service(service)
+        storage = classify_storage(stack, service)
+        program = identify_service(service)
         limit = service.get_text_at_path("deploy", "placement", "max_replicas_per_node")
         if storage in NODE_BOUND_STORAGE or program.is_stateful:
             kind = "certificates" if storage == "certificates" else "stateful"
@@ -293,7 +294,8 @@ def _find_unseen_traefik_labels(stack: Stack) -> Iterator[Finding]:
         if has_only_docker_provider(stack, service):
             detail = message("stack.traefik_local_tasks", service=name)
             yield make_finding("traefik-local-tasks", service.location, detail, None)
-        labels, seen = service.get_mapping_at_path("labels"), get_routing_labels(stack, service)
+        labels = service.get_mapping_at_path("labels")
+        seen = get_routing_labels(stack, service)
         unseen = [node for k, node in labels.items() if k.startswith("traefik.") and k not in seen]
         if unseen:
             detail = message("stack.ignored_labels", service=name)

@@ -47,21 +47,24 @@ def find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
     for name, service in sorted(
         stack.services.items(), key=lambda item: not identify_service(item[1]).is_stateful
     ):
-        mount, program = find_local_data_mount(stack, service), identify_service(service)
+        mount = find_local_data_mount(stack, service)
+        program = identify_service(service)
         # Replicas of an application have a finding of their own.
         is_single = program.role not in MONITORING_ROLES and service.task_count < 2
         matters = program.is_stateful or program.role == "metrics" or is_single
         if mount is None or not matters or "global" in service.mode or is_one_shot(service):
             continue
         if find_pinning_constraint(service):
-            code, fix = "pinned-data", message("stack_fix.replicate_data", service=name)
+            code = "pinned-data"
+            fix = message("stack_fix.replicate_data", service=name)
             detail = message("stack.pinned_data", service=name, source=mount.source)
         else:
             rules = parse_constraints(service)
             label = next(
                 (f"{k} == {v}" for k, op, v, _ in rules if "labels" in k and op == "=="), None
             )
-            code, fix = "local-data", message("stack_fix.pin_data", service=name, label=label)
+            code = "local-data"
+            fix = message("stack_fix.pin_data", service=name, label=label)
             detail = message(
                 "stack.local_data",
                 service=name,
@@ -135,10 +138,8 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
     Such replicas either keep separate copies of the data or write to the same directory.
     """
     for name, service in stack.services.items():
-        store, mount = (
-            identify_service(service).is_stateful,
-            find_local_data_mount(stack, service),
-        )
+        store = identify_service(service).is_stateful
+        mount = find_local_data_mount(stack, service)
         if service.mode != "replicated" or service.task_count < 2 or not (store or mount):
             continue
         if infer_service_role(service) in MONITORING_ROLES or _has_clustered_replicas(

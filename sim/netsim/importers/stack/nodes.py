@@ -142,7 +142,8 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
             ),
         ):
             if minimum > count:
-                count, reasons = min(minimum, MAX_ASSUMED_NODES), [reason]
+                count = min(minimum, MAX_ASSUMED_NODES)
+                reasons = [reason]
     managers = (1 if count < MIN_NODES_WITH_WORKERS else 3) if has_workers else MAX_MANAGERS
     nodes = [_AssumedNode({_ROLE: "manager" if k < managers else "worker"}) for k in range(count)]
     _label_nodes_to_fit_constraints(nodes, demands, count if size else MAX_ASSUMED_NODES, managers)

@@ -296,7 +296,8 @@ def _parse_volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
     """
     if len(parts) == 1:
         return make_mapping_node(node, {"type": "volume", "target": parts[0]})
-    source, target = parts[0], parts[1]
+    source = parts[0]
+    target = parts[1]
     kind = (
         "bind"
         if source[:1] in (".", "/", "~") or source[1:2] == ":" or source[:2] == "\\\\"

@@ -62,7 +62,8 @@ def _parse_port_range(text: str) -> range | None:
     match = re.fullmatch(r"([0-9]+)(?:-([0-9]+))?", text)
     if match is None:
         return None
-    low, high = int(match[1]), int(match[2] or match[1])
+    low = int(match[1])
+    high = int(match[2] or match[1])
     return range(low, high + 1) if low <= high <= 65535 else None
 
 

@@ -52,7 +52,8 @@ def identify_software_from_settings(service: StackService) -> str | None:
 
 def identify_base_software(service: StackService) -> tuple[str, Location]:
     """Return the software of a Dockerfile's base image or compiler stage, and its `FROM`."""
-    built, conventions = service.built_image, load_conventions()
+    built = service.built_image
+    conventions = load_conventions()
     stages = [(built.base, built.location), *reversed(built.builders.items())] if built else []
     for index, (image, location) in enumerate(stages):
         known = (
@@ -139,7 +140,8 @@ def read_options_as_program(
 
 def _read_option_files(stack: Stack, service: StackService, program: Program) -> list[SourceFile]:
     """Return the file that a program is told to read, or else all configuration files."""
-    process, files = service.process, service.files
+    process = service.process
+    files = service.files
     named = re.search(
         program.facts.get("config_argument", "(?!)"), _get_command_line(service).list_flags(program)
     )
@@ -160,7 +162,8 @@ def _read_option_files(stack: Stack, service: StackService, program: Program) ->
 
 def read_config_files(stack: Stack, service: StackService) -> Iterator[SourceFile]:
     """Yield each configuration file that a service mounts, or that its Dockerfile copies."""
-    files, paths = service.files, list[str]()
+    files = service.files
+    paths = list[str]()
     for layer in files.layers:
         is_folder = os.path.isdir(layer.source)
         names = files.repository.list_folder(layer.source)[:MAX_LISTED_FILES]

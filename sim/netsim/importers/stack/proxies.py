@@ -120,7 +120,8 @@ def _iter_labels(stack: Stack, service: StackService) -> Iterator[Directive]:
     for key, node in get_routing_labels(stack, service).items():
         prefix, _, name = re.sub(r"\[\d+\]", "", key).lower().partition(".")
         if prefix == "traefik":
-            value, location = format_scalar(node.value), (node.file, node.line)
+            value = format_scalar(node.value)
+            location = (node.file, node.line)
             yield Directive(name, (value,), location, label=(service.name, key))
 
 
@@ -153,7 +154,8 @@ class _Linker:
 
     def link(self, config: ProxyConfig) -> StackProxy:
         """Return one call for each pool, with the settings of its most general route."""
-        used, count = set(), 0
+        used = set()
+        count = 0
         for upstream in sorted(config.upstreams, key=_rank_route):
             count += len(upstream.directives)
             if count > MAX_CONVERTED_DIRECTIVES:

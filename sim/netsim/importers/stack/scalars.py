@@ -25,7 +25,8 @@ _TIMESTAMP_PATTERN = re.compile(
 _MEMORY_SIZE_PATTERN = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE)
 _DURATION_PART_PATTERN = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
 #: An integer outside this range is read as a float.
-_MIN_INTEGER, _MAX_INTEGER = -(2**63), 2**64 - 1
+_MIN_INTEGER = -(2**63)
+_MAX_INTEGER = 2**64 - 1
 
 
 def parse_scalar(event: yaml.ScalarEvent) -> Scalar:

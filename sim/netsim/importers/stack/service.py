@@ -183,7 +183,8 @@ class StackService:
         """The published ports."""
         parsed = []
         for node in get_list_items(self.get_yaml_node_at_path("ports")):
-            target, published = node.get_value("target"), node.get_value("published")
+            target = node.get_value("target")
+            published = node.get_value("published")
             if isinstance(target, int):
                 outer = published if isinstance(published, int) and published else None
                 mode = str(node.get_value("mode") or "ingress")
@@ -256,6 +257,7 @@ def parse_constraints(service: StackService) -> list[tuple[str, str, str, YamlNo
         except UnitError:
             continue
         if key in ("node.id", "node.ip") and operator == "==":
-            key, value = "node.hostname", NODE_ID_HOSTNAME_PREFIX + re.sub(r"[\W_]", "-", value)
+            key = "node.hostname"
+            value = NODE_ID_HOSTNAME_PREFIX + re.sub(r"[\W_]", "-", value)
         rules.append((key, operator, value, node))
     return rules

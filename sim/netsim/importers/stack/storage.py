@@ -10,7 +10,8 @@ from netsim.importers.stack.service import StackService, VolumeMount
 
 def classify_storage(stack: Stack, service: StackService) -> str:
     """Return the value of the scenario key `storage` for a service."""
-    stack, program = stack.origins.get(service.name, stack), identify_service(service)
+    stack = stack.origins.get(service.name, stack)
+    program = identify_service(service)
     command = " ".join(str(node.value) for node in service.arguments)
     if program.is_stateful and get_pattern("cluster_command").search(command):
         return "replicated"

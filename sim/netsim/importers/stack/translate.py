@@ -146,7 +146,8 @@ class StackTranslator:
             yield "role", role.to_entry(role.value)
         if options := read_service_options(self.stack, service).values:
             yield "software_options", _make_mapping_entry(service.node, options)
-        program, storage = identify_service(service), classify_storage(self.stack, service)
+        program = identify_service(service)
+        storage = classify_storage(self.stack, service)
         if storage != ("local" if program.is_stateful and service.image else "none"):
             yield "storage", service.node.to_entry(storage)
         if is_singleton(service) and not program.is_singleton:
@@ -315,7 +316,8 @@ class StackTranslator:
             if (flag := node.get_child(key)) and flag.value is True:
                 yield key, flag.to_entry(flag.value)
         options = get_mapping_entries(node.get_child("driver_opts"))
-        encrypted, mtu = options.get("encrypted"), options.get("com.docker.network.driver.mtu")
+        encrypted = options.get("encrypted")
+        mtu = options.get("com.docker.network.driver.mtu")
         if encrypted and format_scalar(encrypted.value.value).lower() not in ("false", "0"):
             yield "encrypted", encrypted.with_value(value=True)
         if mtu and format_scalar(mtu.value.value).isdigit():

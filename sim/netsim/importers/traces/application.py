@@ -173,7 +173,8 @@ def _analyze(
     for span in iter_spans():
         spans.add(span.trace_id, span)
     _learn_call_targets_from_sample(spans, directory)
-    statistics, orphan_count = TraceStatistics(directory, timer), 0
+    statistics = TraceStatistics(directory, timer)
+    orphan_count = 0
     for trace in spans:
         requests, orphans = find_requests(trace)
         orphan_count += orphans

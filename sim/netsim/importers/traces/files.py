@@ -201,7 +201,8 @@ def _iter_document_records(stream: Any, head: bytes) -> Iterator[bytes]:
     while len(rest) < _MAX_BATCH_BYTES and (
         chunk := stream.read(max(_DOCUMENT_CHUNK_BYTES, len(rest)))
     ):
-        text, end = rest + chunk, 0
+        text = rest + chunk
+        end = 0
         for start, end in _find_json_objects(text, depth):
             yield text[start:end]
         rest = b"{" * depth + text[end:] if end else text
@@ -221,5 +222,6 @@ def _find_json_objects(text: bytes, depth: int) -> Iterator[tuple[int, int]]:
     braces = braces[np.searchsorted(np.flatnonzero(data == ord('"')), braces) % 2 == 0]
     is_opening = data[braces] == ord("{")
     is_record = np.cumsum(np.where(is_opening, 1, -1)) - is_opening == depth
-    starts, ends = braces[is_record & is_opening], braces[is_record & ~is_opening] + 1
+    starts = braces[is_record & is_opening]
+    ends = braces[is_record & ~is_opening] + 1
     return zip(starts.tolist(), ends.tolist(), strict=False)

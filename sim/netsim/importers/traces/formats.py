@@ -174,7 +174,8 @@ def _read_protobuf_attributes(attributes: Iterable[Any]) -> dict[str, Any]:
 def _decode_protobuf_span(span: Any, shared: Facts) -> Span:
     facts = _read_protobuf_attributes(span.attributes)
     facts |= shared
-    facts["kind"], facts["trace_state"] = span.kind, span.trace_state
+    facts["kind"] = span.kind
+    facts["trace_state"] = span.trace_state
     facts["error"] = span.status.code in _OTLP_ERROR_STATUSES
     link = span.links[0] if span.links else None
     return build_span(
@@ -191,7 +192,8 @@ def _decode_protobuf_span(span: Any, shared: Facts) -> Span:
 
 
 def _decode_jaeger_span(span: Any, processes: Mapping[str, Facts]) -> Span:
-    trace_id, start_ns = _normalize_id(span.traceID), int(span.startTime) * _NS_PER_US
+    trace_id = _normalize_id(span.traceID)
+    start_ns = int(span.startTime) * _NS_PER_US
     facts = {**_read_json_attributes(span.tags), **processes[span.processID]}
     parent_id, link = "", None
     for reference in sorted(span.references or (), key=attrgetter("refType")):  # CHILD_OF first.

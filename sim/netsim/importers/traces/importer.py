@@ -91,15 +91,20 @@ def _import_services(app: TracedApplication, nodes: str | None) -> ImportedStack
     stack = parse_stack([("the traces", json.dumps({"services": services}))], {})
     imported = import_parsed_stack(stack, parse_cluster_size(nodes or ""))
     draft = imported.draft
-    draft.origin, draft.header_comment_sentences = "traces", []
+    draft.origin = "traces"
+    draft.header_comment_sentences = []
     draft.services = {name: dict(settings) for name, settings in imported.services.items()}
-    draft.networks, draft.calls, draft.load = dict(imported.networks), {}, {}
+    draft.networks = dict(imported.networks)
+    draft.calls = {}
+    draft.load = {}
     draft.assumptions = [
         each._replace(reason="nodes are not in the traces")
         for each in draft.assumptions
         if each.path[0] == "nodes"
     ]
-    imported.findings, imported.service_calls, imported.is_standalone = [], [], True
+    imported.findings = []
+    imported.service_calls = []
+    imported.is_standalone = True
     return imported
 
 
@@ -109,8 +114,11 @@ class _TraceDraftEditor:
     def __init__(
         self, imported: ImportedStack, app: TracedApplication, load_rps: float | None
     ) -> None:
-        self._imported, self._draft, self._app = imported, imported.draft, app
-        self._routes, self._load_rps = app.routes, load_rps
+        self._imported = imported
+        self._draft = imported.draft
+        self._app = app
+        self._routes = app.routes
+        self._load_rps = load_rps
         self._names = name_routes(app.own_times)
         self._external_rates = load.compute_external_rps_by_route(app, load_rps)
         self._rates = load.compute_total_rps_by_route(app, self._external_rates)
@@ -120,7 +128,8 @@ class _TraceDraftEditor:
 
     def apply(self) -> list[Message]:
         """Edit the draft, and return notes about changes that the user should check."""
-        draft, app = self._draft, self._app
+        draft = self._draft
+        app = self._app
         endpoints: dict[str, list[Endpoint]] = defaultdict(list)
         for key in sorted(app.own_times):
             if key in self._routes or key.service not in self._traced:
@@ -189,12 +198,14 @@ class _TraceDraftEditor:
             name = self._app.statistics.queue_names.get(callee, "")
             if not NAME_REGEX.fullmatch(name) or name in queues or name in self._draft.services:
                 name = f"{callee}-queue"
-            settings["consume"], queues[name] = name, {"at": target.broker}
+            settings["consume"] = name
+            queues[name] = {"at": target.broker}
         name = self._queue_by_consumer[callee] = str(settings["consume"])
         return [(caller, queues[name]["at"]), (callee, queues[name]["at"])]
 
     def _replace_load(self) -> None:
-        draft, app = self._draft, self._app
+        draft = self._draft
+        app = self._app
         rates: dict[tuple[str, str], float] = defaultdict(float)
         for key, rate in self._external_rates.items():
             # The shares of a consumer's routes describe its messages.
@@ -211,15 +222,14 @@ class _TraceDraftEditor:
                 draft.record_assumption(f"load.{name}.rate", str(settings["rate"]), reason)
 
     def _replace_routes(self, name: str, keys: Sequence[Endpoint]) -> None:
-        draft, settings = self._draft, self._draft.services[name]
+        draft = self._draft
+        settings = self._draft.services[name]
         draft.remove_comments(f"services.{name}.routes")
         if name in self._traced:
             draft.remove_comments(f"services.{name}.calls")
             draft.calls.pop(name, None)
-        works, shares = (
-            self._split_into_cpu_and_io_wait(name, keys),
-            self._compute_route_percentages(name, keys),
-        )
+        works = self._split_into_cpu_and_io_wait(name, keys)
+        shares = self._compute_route_percentages(name, keys)
         routes: dict[str, dict[str, Any]] = {}
         for key in keys:
             route: dict[str, Any] = {"share": shares.get(key), "work": works[self._names[key]]}
@@ -251,10 +261,12 @@ class _TraceDraftEditor:
         Returns:
             The scenario's `work` settings by route name.
         """
-        imported, settings = self._imported, self._draft.services[name]
+        imported = self._imported
+        settings = self._draft.services[name]
         times = {self._names[key]: self._app.own_times[key] for key in keys}
         rates = {self._names[key]: self._rates[key] for key in keys}
-        mean, rate = work.average_own_time(times, rates), sum(rates.values())
+        mean = work.average_own_time(times, rates)
+        rate = sum(rates.values())
         usages = (
             imported.usage_by_service_and_node[0] if isinstance(imported, ImportedSwarm) else {}
         )
@@ -291,7 +303,8 @@ class _TraceDraftEditor:
             weights = {key: self._rates[key] * self._routes[key].is_consumer for key in keys}
         if not any(weights.values()):
             weights = {key: self._rates[key] for key in keys}
-        busiest, total = max(keys, key=weights.__getitem__), sum(weights.values()) or 1
+        busiest = max(keys, key=weights.__getitem__)
+        total = sum(weights.values()) or 1
         return {key: format_fraction(weights[key] / total) for key in keys if key != busiest}
 
     def _format_target(self, callee: Endpoint) -> str:

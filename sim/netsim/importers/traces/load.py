@@ -88,7 +88,8 @@ def replace_workloads(
         draft.calls.pop(proxy, None)
     draft.load = {}
     for (service, route), rate in rates.items():
-        entry, name = proxy_by_backend.get(service, service), f"users-of-{service}"[:58]
+        entry = proxy_by_backend.get(service, service)
+        name = f"users-of-{service}"[:58]
         if entry != service:
             routes: Any = draft.services[entry]["routes"]
             routes[f"/{service}{route}"] = {"calls": [{"to": f"{service}{route}"}]}

@@ -192,7 +192,8 @@ def _merge_spans_of_same_call(calls: list[Call]) -> list[Call]:
 
 
 def _is_same_round_trip(call: Call, later: Span) -> bool:
-    first, margin_ns = call.span, get_clock_resolution_ns(later)
+    first = call.span
+    margin_ns = get_clock_resolution_ns(later)
     if first.operation in _PIPELINE_OPERATIONS and later.operation == first.operation:
         return later.start_ns < call.end_ns + margin_ns
     is_inside = later.start_ns < call.end_ns and later.end_ns <= call.end_ns + margin_ns

@@ -145,15 +145,20 @@ def _derive_span_fields(name: str, is_root: bool, attributes: tuple[Any, ...]) -
     """Derive the fields of a `Span` from `kind` to `sampling_probability`. See `build_span`."""
     facts = attributes[0](*attributes[1:])
     get = facts.get
-    method, path, route = str(get("method", "")), str(get("path", "")), _find_route(facts)
-    host, port = str(get("host", "")), str(get("port") or get("peer_port") or "")
+    method = str(get("method", ""))
+    path = str(get("path", ""))
+    route = _find_route(facts)
+    host = str(get("host", ""))
+    port = str(get("port") or get("peer_port") or "")
     url = str(get("url") or path)
     if "url" in facts and (parts := _URL_PATTERN.match(url)):
-        host, path = host or parts[1], path or parts[2]
+        host = host or parts[1]
+        path = path or parts[2]
     if (address := host.rpartition(":"))[0] and address[2].isdecimal():
         host, _, port = address
     if not (method and path) and (named := _HTTP_SPAN_NAME_PATTERN.fullmatch(name)):
-        method, path = method or named[1], path or named[2] or "/"
+        method = method or named[1]
+        path = path or named[2] or "/"
     status = int(code[:3]) if (code := str(get("status", ""))).isdecimal() else 0
     has_error = get("error") not in (None, False, "false") or get("status_code") == "ERROR"
     return (

@@ -167,7 +167,8 @@ class TraceStatistics:
         self.missing_server_span_counts: Counter[str] = Counter()
         self.queue_names: dict[str, str] = {}
         self.sampling_probabilities: Counter[float] = Counter()
-        self.first_start_ns, self.last_start_ns = 1 << 63, 0
+        self.first_start_ns = 1 << 63
+        self.last_start_ns = 0
         self._directory = directory
         self._source_ports: dict[tuple[str, str], list[str]] = defaultdict(list)
 
@@ -223,7 +224,8 @@ class TraceStatistics:
         return len(set(ports)) >= max(MIN_PORT_SAMPLES, MIN_DISTINCT_PORT_FRACTION * len(ports))
 
     def _add_request(self, request: Request, route: RouteStatistics) -> None:
-        span, caller = request.span, request.caller
+        span = request.span
+        caller = request.caller
         is_cut = caller is not None and caller.span.has_failed and not caller.span.status
         end_ns = span.end_ns
         if is_cut:  # Node.js ends a span when its client disconnects, but the handler continues.
@@ -261,7 +263,8 @@ class TraceStatistics:
     def _add_call(
         self, request: Request, call: Call, callee: Callee, totals: OutgoingCallStatistics
     ) -> None:
-        span, duration_ns = call.span, call.end_ns - call.start_ns
+        span = call.span
+        duration_ns = call.end_ns - call.start_ns
         reached = call.callees
         if len(reached) > 1:
             reached = [each for each in reached if each.endpoint == callee.endpoint]
@@ -329,11 +332,13 @@ def _measure_request_timing(
         end_ns: When it ended.
         is_cut: Whether its caller gave up before the response.
     """
-    span, caller = request.span, request.caller
+    span = request.span
+    caller = request.caller
     waits = [(call.start_ns, call.end_ns) for _, call in awaited]
     for each in request.connection_spans:
         insort(waits, (each.start_ns, each.end_ns))
-    own_ns, covered_until_ns = end_ns - span.start_ns, 0
+    own_ns = end_ns - span.start_ns
+    covered_until_ns = 0
     for wait_start_ns, wait_end_ns in waits:
         if wait_end_ns > covered_until_ns:
             own_ns -= wait_end_ns - max(wait_start_ns, covered_until_ns)

@@ -147,7 +147,9 @@ def _compute_low_load_own_time(sums_by_level: dict[int, list[int]]) -> OwnTime:
     request_count, overall_ns, _ = map(sum, zip(*sums_by_level.values(), strict=True))
     count = total = squares = 0
     for _, moments in sorted(sums_by_level.items()):
-        count, total, squares = count + moments[0], total + moments[1], squares + moments[2]
+        count = count + moments[0]
+        total = total + moments[1]
+        squares = squares + moments[2]
         if count >= max(MIN_LOW_LOAD_REQUESTS, MIN_LOW_LOAD_REQUEST_FRACTION * request_count):
             break
     cv = math.sqrt(count * squares - total**2) / total if total else 0.0

@@ -99,7 +99,8 @@ def rescale_measured_cpu_time(draft: ScenarioDraft, name: str, factor: float) ->
 
 def set_measured_cpu_time(draft: ScenarioDraft, name: str, cpus: float, rate: float) -> float:
     """Set a service's CPU time from its usage at `rate` req/s, and return it in seconds."""
-    path, value = f"services.{name}.work.cpu.exponential.mean", format_seconds(cpus / rate)
+    path = f"services.{name}.work.cpu.exponential.mean"
+    value = format_seconds(cpus / rate)
     draft.services[name]["work"] = {"cpu": {"exponential": {"mean": value}}}
     draft.record_assumption(path, value, f"{cpus:.3g} CPUs used, divided by {rate:.4g} req/s")
     return cpus / rate

@@ -80,7 +80,8 @@ def compute_demand(model: Model) -> Demand:
     loads = {name: load for name, load in model.scenario.load.items() if load.bulk is None}
     time_s = {name: times.get_response_time_s(times.flows.get(("load", name))) for name in loads}
     rps = {name: _compute_rps(load, time_s[name]) for name, load in loads.items()}
-    usage, limiting = Usage(times, rps), partial(find_limiting_resources, model, rps)
+    usage = Usage(times, rps)
+    limiting = partial(find_limiting_resources, model, rps)
     return Demand(
         usage.list_utilizations(),
         rps,

@@ -77,7 +77,8 @@ class Ledger:
         The work that only a set of resources can do must fit in their total capacity (Hall's
         condition). This is checked for each set that was added, and for all resources of each unit.
         """
-        by_member, by_unit = defaultdict(list), defaultdict[Hashable, set[Resource]](set)
+        by_member = defaultdict(list)
+        by_unit = defaultdict[Hashable, set[Resource]](set)
         for members in self._by_set:
             member = next(iter(members))
             by_member[member].append(members)

@@ -54,7 +54,8 @@ class InitialLoad(NamedTuple):
 @cached_per_model
 def compute_initial_loads(model: Model) -> dict[PathTuple, InitialLoad]:
     """Return the TCP flows that have requests at t = 0, by scenario key and with callers first."""
-    times, specs = ResponseTimes(model, is_lower_bound=False), model.scenario.load
+    times = ResponseTimes(model, is_lower_bound=False)
+    specs = model.scenario.load
     rates = {name: _get_initial_rps(model, name) for name in specs}
     has_churn = any(x.client.connection.connects_per_request for x in times.flows.values())
     usage = estimate_table_usage(_hold_rates(model, rates)) if has_churn else {}
@@ -176,7 +177,8 @@ def estimate_expiries_per_s(
     that need it has a gap. A FIFO pool instead shrinks if a whole turn takes too long, and so stays
     at the size at which that happens as often as it grows.
     """
-    rates, idle_s = rps.clip(1e-12)[:, None], (policy.idle or 0) / PS_PER_S
+    rates = rps.clip(1e-12)[:, None]
+    idle_s = (policy.idle or 0) / PS_PER_S
     busy = rates * time_s
     counts = np.arange(min(limit, math.ceil(busy.max() + 6 * math.sqrt(busy.max())) + 6))
     in_use = _compute_log_poisson(counts, busy)
@@ -203,8 +205,10 @@ def estimate_hot_response_s(
     open more connections, which reach further tasks. The wait is that of an M/M/c queue
     (Sakasegawa, Annals of the Institute of Statistical Mathematics 29, 1977).
     """
-    task, tasks = model.tasks[load.flow.stops[-1][0]], len(load.flow.stops[-1])
-    work, time_s = task.spec.work, load.response_time_s
+    task = model.tasks[load.flow.stops[-1][0]]
+    tasks = len(load.flow.stops[-1])
+    work = task.spec.work
+    time_s = load.response_time_s
     nodes = len(share_by_node(model, load.flow.stops[-2]))
     cpus = min(filter(None, (task.node.cores, work.threads, task.spec.resources.limits.cpus)))
     handlers = list_route_handlers(task.spec)
@@ -212,7 +216,8 @@ def estimate_hot_response_s(
     queues = [(cpus, cpu_s), (work.workers, time_s if work.blocking else cpu_s)]
     while time_s < get_growth_time_s(policy):
         size = estimate_high_water_mark(load.rps / pool_count, time_s, get_growth_time_s(policy))
-        reached, wait_s = max(1.0, size * pool_count / nodes), 0.0
+        reached = max(1.0, size * pool_count / nodes)
+        wait_s = 0.0
         for servers, service_s in queues:
             used = load.rps / reached * service_s / servers
             share = min(1.0, used) ** (math.sqrt(2 * servers + 2) - 1) / servers

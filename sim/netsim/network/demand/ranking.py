@@ -30,7 +30,8 @@ def find_saturations(model: Model, swarm: Model) -> dict[tuple[str, str], Satura
         model: A swarm with all nodes up, at one peak of its load.
         swarm: The same model, or what survives a crash of it.
     """
-    demand, scale = compute_demand(model), ASYMPTOTIC_LOAD_FACTOR
+    demand = compute_demand(model)
+    scale = ASYMPTOTIC_LOAD_FACTOR
     rates = {k: scale * x for k, x in demand.rps_by_workload.items() if k in swarm.scenario.load}
     usage = Usage(ResponseTimes(swarm, is_lower_bound=False), rates)
     tables = {x.name: x.utilization for x in demand.resources if x.kind in TABLE_KINDS}

@@ -23,7 +23,8 @@ class CpuShift:
     """The expected CPU utilization of the nodes, and how it changes when tasks go missing."""
 
     def __init__(self, model: Model, cpus: Mapping[str, float]) -> None:
-        self.load, self._names = CpuLoad(model.scenario, model.nodes, cpus), list(model.nodes)
+        self.load = CpuLoad(model.scenario, model.nodes, cpus)
+        self._names = list(model.nodes)
         self._index = {name: index for index, name in enumerate(model.nodes)}
         self._hosts = {
             name: np.array([self._index[task.node.name] for task in tasks])
@@ -53,18 +54,22 @@ class CpuShift:
             missing: The number of tasks that each service has lost.
             added: The nodes of their replacements.
         """
-        count, gone = len(self._names), [self._index[name] for name in down]
-        extra, mesh = np.zeros(count), self._mesh.copy()
+        count = len(self._names)
+        gone = [self._index[name] for name in down]
+        extra = np.zeros(count)
+        mesh = self._mesh.copy()
         mesh[gone] = 0
         if mesh.any():
             extra += mesh * self._mesh[gone].sum() / mesh.sum()
         for name in filter(self._hosts.__contains__, missing):
-            hosts, new = self._hosts[name], [self._index[x] for x in added.get(name, ())]
+            hosts = self._hosts[name]
+            new = [self._index[x] for x in added.get(name, ())]
             if left := len(hosts) - missing[name] + len(new):
                 each = self.load.cpus[name] / left
                 extra += np.bincount(hosts, minlength=count) * (each - each * left / len(hosts))
                 np.add.at(extra, new, each)
         extra[gone] = 0
         utilizations = np.where(extra > 1e-9, self._before + extra * self._per_cpu, 0).round(9)
-        name, peak = self._names[utilizations.argmax()], float(utilizations.max())
+        name = self._names[utilizations.argmax()]
+        peak = float(utilizations.max())
         return PeakDemand(peak, f"{name}/cpu") if peak else PeakDemand()

@@ -57,7 +57,8 @@ class ResponseTimes:
 
         Parallel calls count with their longest mean, which is at most the mean of the longest.
         """
-        spec, base = self.specs[endpoint], self.model.scenario.get_endpoint_path(endpoint)
+        spec = self.specs[endpoint]
+        base = self.model.scenario.get_endpoint_path(endpoint)
         calls = list(iter_calls(spec))[handler.first_call_index :][: len(handler.calls)]
         total_s = 0.0
         for is_parallel, group in groupby(calls, key=lambda item: item[1].parallel):

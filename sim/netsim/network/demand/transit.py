@@ -47,7 +47,8 @@ def estimate_transit(model: Model, flow: Flow) -> Transit:
 
     ACKs, slow start, lookups of internal names and cold caches are left out.
     """
-    client, task = flow.client, model.tasks.get(flow.stops[-1][0])
+    client = flow.client
+    task = model.tasks.get(flow.stops[-1][0])
     # Variants of a scenario share this cache although their workloads and their work can differ.
     settings = client.to, client.connection, client.dns, task and task.spec.work.connect_cpu
     key = "transit", flow.stops[0][0], flow.key_path
@@ -64,7 +65,8 @@ def _compute_transit(model: Model, flow: Flow) -> Transit:
     for stop in flow.stops:
         hosts.append(next((x for x in stop if get_node_name(model, x) not in nodes), stop[0]))
         nodes.append(get_node_name(model, hosts[-1]))
-    is_udp, policy = len(flow.message_bytes) == 1, flow.client.connection
+    is_udp = len(flow.message_bytes) == 1
+    policy = flow.client.connection
     connects = 0.0 if is_udp else policy.connects_per_request
     handshakes = connects * (1 + policy.tls)
     cost = _PathCost(model)
@@ -107,7 +109,8 @@ def _compute_transit(model: Model, flow: Flow) -> Transit:
 def _sum_path_costs(model: Model, flow: Flow, hosts: list[str], handshakes: float) -> _PathCost:
     """Return the cost of a flow's messages and handshakes, given one host for each of its stops."""
     route = model, flow.reachability, hosts[0], hosts[-1], hosts[1] if hosts[2:] else None
-    cost, is_udp = _PathCost(model), len(flow.message_bytes) == 1
+    cost = _PathCost(model)
+    is_udp = len(flow.message_bytes) == 1
     paths = build_request_packet_path(*route, udp=is_udp), build_reply_packet_path(*route)
     for path, size_bytes in zip(paths, flow.message_bytes, strict=False):
         cost.add_message(path, size_bytes, 1.0)

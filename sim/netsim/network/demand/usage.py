@@ -65,7 +65,8 @@ class Usage(Ledger):
 
     def _add_services(self) -> None:
         """Add each service's own work, on the tasks that its callers can reach."""
-        scenario, reached = self.model.scenario, defaultdict[str, dict[str, None]](dict)
+        scenario = self.model.scenario
+        reached = defaultdict[str, dict[str, None]](dict)
         for flow in self.times.transits:
             for task in filter(None, map(self.model.tasks.get, flow.stops[-1])):
                 reached[task.endpoint][task.name] = None
@@ -101,7 +102,8 @@ class Usage(Ledger):
 
     def _add_node_cpu(self, names: Sequence[str], cpus: float) -> None:
         """Add CPU time to the physical machines, and to the part of them that a node may use."""
-        physical, allowed = [], []
+        physical = []
+        allowed = []
         for name in names:
             task = self.model.tasks.get(name)
             self.cpus_by_name[task.endpoint if task else name] += cpus / len(names)
@@ -125,7 +127,8 @@ class Usage(Ledger):
         size = policy.max_size
         if isinstance(client, WorkloadSpec):
             size = size if client.client else -(-size // len(senders))
-            size, senders = size * len(senders), [str(flow.key_path[1])]
+            size = size * len(senders)
+            senders = [str(flow.key_path[1])]
         if policy.balance == "round_robin" or getattr(client, "discovery", None) is not None:
             size *= len(flow.stops[-1])
         busy = rps * self.times.get_response_time_s(flow) / len(senders)
@@ -138,7 +141,8 @@ class Usage(Ledger):
         if not isinstance(call := flow.client, CallSpec):
             return
         for limit in call.limits:
-            size, amount = limit.size, rps / len(flow.stops[0])
+            size = limit.size
+            amount = rps / len(flow.stops[0])
             if limit.kind == "concurrency_limit":
                 amount *= self.times.get_response_time_s(flow)
             if limit.per == "source":
@@ -156,7 +160,8 @@ class Usage(Ledger):
 
     def _count_source_addresses(self, endpoint: str) -> float:
         """Return an upper bound on the addresses from which a service gets requests."""
-        tasks, sources = {task.name for task in self.model.tasks_of(endpoint)}, set[str]()
+        tasks = {task.name for task in self.model.tasks_of(endpoint)}
+        sources = set[str]()
         for flow in self.times.transits:
             if not tasks.isdisjoint(flow.stops[-1]):
                 # The routing mesh hides the senders behind its entry nodes.
@@ -200,7 +205,8 @@ class Usage(Ledger):
 
 def _list_link_capacities(model: Model) -> tuple[dict[str, Resource], dict[str, Resource]]:
     """Return by name the links that have a limit on bits, and those that have one on packets."""
-    by_bits, by_packets = {}, {}
+    by_bits = {}
+    by_packets = {}
     for name, link in build_link_specs_by_resource_name(model).items():
         kind = "switch" if name.startswith("switch/") else "nic_tx"
         if bps := link.baseline_bps or link.rate_bps:

@@ -157,7 +157,8 @@ class DeviceCrossing(NamedTuple):
 
         The device's header is added to or removed from the packet, and its traffic counter is set.
         """
-        device, is_outbound = self.device, self.direction is Direction.OUTBOUND
+        device = self.device
+        is_outbound = self.direction is Direction.OUTBOUND
         outermost = len(self.stages) - 1 if is_outbound else 0
         for index, name in enumerate(self.stages):
             fields: dict[str, Any] = {}

@@ -18,7 +18,8 @@ class Cpu:
 
     def __init__(self, node: SwarmNode, source: CounterSource | None = None) -> None:
         self.cores = node.cores
-        self._node_name, self._source = node.name, source
+        self._node_name = node.name
+        self._source = source
 
     @property
     def busy_s(self) -> float:

@@ -19,7 +19,8 @@ IP_HEADER_BYTES = 20  # IPv4 header without options (RFC 791)
 #: packets in pairs.
 SEGMENTS_PER_ACK = 2
 #: The offloads that a NIC needs to segment, and to merge, TCP packets.
-TSO_OFFLOADS, GRO_OFFLOADS = {"tso", "tx-checksum"}, {"gro", "rx-checksum"}
+TSO_OFFLOADS = {"tso", "tx-checksum"}
+GRO_OFFLOADS = {"gro", "rx-checksum"}
 TUNNEL_TSO_OFFLOAD = "udp-tunnel-tso"
 
 
@@ -119,7 +120,8 @@ class Nic:
 
     def add_link(self, path: PathBuilder, *, is_to_outside: bool) -> None:
         """Append the NIC's link to `path`, with the hash by which a bond selects its cable."""
-        node, hash_input = self.node, path.outer_hash_input
+        node = self.node
+        hash_input = path.outer_hash_input
         policy = node.nic.bond and node.nic.bond.xmit_hash_policy
         if policy == "encap3+4":  # See bond_xmit_hash.
             hash_input = path.inner_hash_input
@@ -140,7 +142,8 @@ class Nic:
             path: Collects the packet's processing steps.
             uses_lro: Whether the NIC merges packets in hardware (large receive offload).
         """
-        node, was_segmented = self.node, path.is_segmented
+        node = self.node
+        was_segmented = path.is_segmented
         has_gro = GRO_OFFLOADS.issubset(node.nic.offloads)
         path.add_delay(node.name, "irq.moderation", node.profile.cost("irq.moderation").fixed_ps)
         path.uses_lro = uses_lro
@@ -160,7 +163,8 @@ class Nic:
         path.packets_per_rx_batch = SEGMENTS_PER_ACK if path.is_segmented else 0
         if path.fragments > 1:
             self._add_per_fragment_stage(path, "ip.reassemble")
-            path.unfragmented_bytes, path.fragments = -1, 1
+            path.unfragmented_bytes = -1
+            path.fragments = 1
         if node.hypervisor_nic is None:
             self._add_rps_stages(path)
         for name in path.list_extra_stages_after("nic.rx"):
@@ -259,7 +263,8 @@ class Nic:
 
         With fq_codel, the limit is kept on all such paths, which fits the published benchmarks.
         """
-        kernel, orphaning = self.node.profile.kernel, set[str]()
+        kernel = self.node.profile.kernel
+        orphaning = set[str]()
         if self.node.nic.qdisc != "fq_codel":
             orphaning = {"ip.forward", "ip.recv"}
             if kernel["bridge-nf-call-iptables"]:

@@ -121,7 +121,8 @@ class Switch:
         if spines and sender_rack is not None:
             self._add_rack_or_wan_port_stages(path, sender_rack, DIRECTION_UPLINK, spines)
         if fabric.wan is not None and sender is not None and target is not None:
-            site, target_site = self.site_of(sender), self.site_of(target)
+            site = self.site_of(sender)
+            target_site = self.site_of(target)
             if site != target_site:
                 self._add_rack_or_wan_port_stages(path, site, DIRECTION_WAN, 1)
                 path.add_delay(site, "wire", fabric.wan.get_one_way_latency_ps(site, target_site))
@@ -155,7 +156,8 @@ class Switch:
         These are the switch backplane, the links between racks and spine switches, the WAN links
         and the port to external hosts.
         """
-        leaf_spine, wan = self.spec.leaf_spine, self.spec.wan
+        leaf_spine = self.spec.leaf_spine
+        wan = self.spec.wan
         if self.spec.rate is not None:
             yield BACKPLANE_RESOURCE_NAME, LinkSpec(self.spec.rate, self.spec.buffer)
         if leaf_spine is not None:
@@ -184,7 +186,8 @@ class Switch:
             The buffer size in bytes, the dynamic threshold factor alpha in thousandths, and the
             port names, by switch. The result is empty if the scenario does not set `fabric.alpha`.
         """
-        fabric, leaf_spine = self.spec, self.spec.leaf_spine
+        fabric = self.spec
+        leaf_spine = self.spec.leaf_spine
         if fabric.alpha is None:
             return {}
         alpha = round(fabric.alpha * 1000)

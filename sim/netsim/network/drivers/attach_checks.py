@@ -146,7 +146,8 @@ def _check_static_addresses(collector: ProblemCollector) -> None:
     ]
     leases: dict[tuple[str, str, str], list[tuple[float, float, str]]] = {}
     for parent_path, container, network, start_ps in requests:
-        path, address = (*parent_path, str(network), "ipv4_address"), get_static_address(network)
+        path = (*parent_path, str(network), "ipv4_address")
+        address = get_static_address(network)
         if address is None:
             continue
         if problem := _explain_invalid_address(scenario, network, IPv4Address(address)):

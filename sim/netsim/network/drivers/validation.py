@@ -101,7 +101,8 @@ def _min_setting_across_engine_versions(scenario: Scenario, key: str) -> Any:
 
 
 def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec) -> None:
-    path, drivers = ("networks", name), available_drivers()
+    path = ("networks", name)
+    drivers = available_drivers()
     if not collector.check_reference((*path, "driver"), network.driver, drivers, "driver"):
         return
     if network.driver in ("host", "none"):
@@ -186,7 +187,8 @@ def _check_subnet(
 
     Only node-local networks can conflict with those bridges, docker0 and docker_gwbridge.
     """
-    path, scenario = ("networks", name, "subnet"), collector.scenario
+    path = ("networks", name, "subnet")
+    scenario = collector.scenario
     if subnet.prefixlen > _min_setting_across_engine_versions(scenario, "smallest_subnet"):
         help = 'use at least 4 addresses (a /30); a /31 needs "swarm.engine" 23.0 or later'
         collector.report(path, "BAD_SUBNET", f"subnet {subnet} is too small", help)
@@ -223,7 +225,8 @@ def _check_parent_interfaces(collector: ProblemCollector) -> None:
     nics = sorted({group.nic.name for group in scenario.nodes.values()})
     first_user: dict[str, str] = {}
     for name, network in scenario.networks.items():
-        driver, nic = find_driver(scenario, name), parent_nic_name(network)
+        driver = find_driver(scenario, name)
+        nic = parent_nic_name(network)
         if driver is None or not driver.has_parent or network.parent is None or nic is None:
             continue
         path = ("networks", name, "parent")

@@ -99,7 +99,8 @@ class HotSpot(NamedTuple):
 @cached_per_model
 def list_hot_spots(model: Model) -> list[HotSpot]:
     """Return the services behind round robins that have too few connections on each node."""
-    flows, found = {flow.key_path: flow for flow in list_flows(model)}, []
+    flows = {flow.key_path: flow for flow in list_flows(model)}
+    found = []
     usages: dict[Target, list[tuple[int, Flow]]] = {}
     per_s = defaultdict[Target, float](float)
     for usage in estimate_connection_usage(model):
@@ -134,7 +135,8 @@ def check_round_robin_alignment(model: Model) -> Iterator[Limit]:
     aligned = find_target_that_stays_aligned(model, filter(_is_renewing, list_flows(model)))
     for spot in list_hot_spots(model):
         flow, caller = spot.flow, str(spot.flow.key_path[1])
-        tasks, is_mesh = len(flow.stops[-1]), len(flow.stops) > 2
+        tasks = len(flow.stops[-1])
+        is_mesh = len(flow.stops) > 2
         # The other cases are `uneven-balancing`.
         if tasks <= spot.connections and (_is_renewing(flow) or not is_mesh):
             detail = message(

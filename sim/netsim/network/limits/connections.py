@@ -89,14 +89,18 @@ def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
     for name, load in scenario.load.items():
         if load.bulk is not None:
             continue
-        rate, source, key_path = peak_request_rate(load), load.from_, ("load", name)
+        rate = peak_request_rate(load)
+        source = load.from_
+        key_path = ("load", name)
         clients = (
             scenario.outside.clients
             if source == OUTSIDE_ENDPOINT
             else _count_senders(model, source)
         )
         if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
-            new_connections_per_s, keep_alive, clients = 0.0, load.flows, min(clients, load.flows)
+            new_connections_per_s = 0.0
+            keep_alive = load.flows
+            clients = min(clients, load.flows)
         else:
             new_connections_per_s, keep_alive = _estimate_new_and_open_connections(
                 load.connection, rate, 1
@@ -142,7 +146,8 @@ def estimate_session_connections(model: Model) -> Iterator[ConnectionUsageEstima
     """
     scenario = model.scenario
     for name, load in scenario.sessions.items():
-        count, key_path = load.sessions or 0, ("load", name)
+        count = load.sessions or 0
+        key_path = ("load", name)
         yield ConnectionUsageEstimate(
             load.from_, load.to, 0.0, count, scenario.outside.clients, key_path
         )
@@ -262,7 +267,8 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
         hold_ps = load_conntrack_timeouts_ps()[
             "time_wait_reuse" if is_reused else "client_time_wait"
         ]
-        maximum, share = count_ephemeral_ports(kernel), flow.client.time_wait_share if flow else 1
+        maximum = count_ephemeral_ports(kernel)
+        share = flow.client.time_wait_share if flow else 1
         closed = demand.new_connections_per_s * hold_ps / PS_PER_S / range_count
         if kernel["tcp_max_tw_buckets"] + keep_alive < maximum:
             closed = 0  # No rate of new connections can use up the ports.
@@ -272,7 +278,8 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
         if flow and flow.client.connection.kind == "new" and flow.reachability.external:
             open_s = estimate_handling_ps(model.scenario, flow.client.to.name) / PS_PER_S
             waiting = demand.new_connections_per_s * open_s / range_count
-        used, is_pooled = round(closed * share + keep_alive + waiting), keep_alive > closed
+        used = round(closed * share + keep_alive + waiting)
+        is_pooled = keep_alive > closed
         owner = f"docker-proxy on {demand.source}" if kind == "proxy" else demand.source
         fix = message("limit.fix_proxy_ports") if kind == "proxy" else None
         yield make_limit(
@@ -324,7 +331,8 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
             demand.destination.node or flow.reachability.kind in ("nat", "routed")
         ):
             continue
-        ranges, target = demand.client_count * len(flow.stops[1]), demand.destination
+        ranges = demand.client_count * len(flow.stops[1])
+        target = demand.destination
         # A published port is reached at its node's address, like any other port of that node.
         host = Target(target.node) if target.node else target
         for task in flow.stops[0]:
@@ -346,7 +354,8 @@ def _make_snat_race_limit(
     """Yield the risk that `count` containers that keep connecting race for a node's NAT ports."""
     if count > 1 and has_snat_port_race(model.get_kernel_settings(node)["version"]):
         detail = message("limit.snat_race", node=node, destination=destination, count=count)
-        where, fix = f"{node} -> {destination}", message("limit.fix_snat_race")
+        where = f"{node} -> {destination}"
+        fix = message("limit.fix_snat_race")
         yield make_limit("snat-race", where, count, None, flow.key_path, detail, fix)
 
 
@@ -358,7 +367,8 @@ def get_port_hold_s(flow: Flow, kernel: Mapping[str, float]) -> float:
 
 
 def _describe_nat_client(model: Model, flow: Flow, task: str, per_s: float) -> NatClient:
-    kernel, timeouts_ps = model.get_namespace_settings(task), load_conntrack_timeouts_ps()
+    kernel = model.get_namespace_settings(task)
+    timeouts_ps = load_conntrack_timeouts_ps()
     open_ps = 0.0  # A pool's open connections are counted separately.
     if flow.client.connection.kind == "new":
         open_ps = estimate_handling_ps(model.scenario, flow.client.to.name)
@@ -395,7 +405,9 @@ def _make_masquerade_limit(
         )
         fix = message("limit.fix_masquerade_rate")
     elif kept >= min(MIN_CONNECTIONS_TO_REPORT_PORT_USAGE, ports / 2):
-        used, maximum, fix = round(kept), ports, message("limit.fix_masquerade_ports")
+        used = round(kept)
+        maximum = ports
+        fix = message("limit.fix_masquerade_ports")
         detail = message(
             "limit.masquerade_ports", node=node, destination=destination, used=used, max=ports
         )
@@ -421,8 +433,10 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
         ends = filter(None, (model.tasks.get(stop[0]) for stop in flow.stops))
         if not flow.reachability.balancer or any(task.refreshes_ipvs_entries for task in ends):
             continue
-        client, callee = flow.client, model.tasks[flow.stops[-1][0]].endpoint
-        name, policy = str(flow.key_path[1]), get_effective_policy(model.scenario, client)
+        client = flow.client
+        callee = model.tasks[flow.stops[-1][0]].endpoint
+        name = str(flow.key_path[1])
+        policy = get_effective_policy(model.scenario, client)
         probe_ps = policy.keepalive.interval if policy.keepalive else math.inf
         # Other routes and calls may be rare, so this is the wait that every request has.
         handlers = list_route_handlers(model.tasks[flow.stops[-1][0]].spec)
@@ -440,7 +454,8 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
             fix = message("limit.fix_ipvs_idle")
         else:
             continue
-        where, used = f"{flow.source} -> {callee}", round(idle_s, 1)
+        where = f"{flow.source} -> {callee}"
+        used = round(idle_s, 1)
         yield make_limit("ipvs-idle", where, used, timeout_s, flow.key_path, detail, fix)
 
 
@@ -457,7 +472,8 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
         connection = load.connection
         if service is None or load.bulk is not None or connection.kind == "new" or node_count < 2:
             continue
-        tasks, reached = len(model.services[service]), -(-connection.size // node_count)
+        tasks = len(model.services[service])
+        reached = -(-connection.size // node_count)
         is_round_robin = model.scenario.get_scheduler(service) in ("rr", "wrr")
         is_permanent = connection.requests is None and connection.max_age is None
         if is_round_robin and is_permanent and reached < tasks:
@@ -489,7 +505,8 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
     """
     scenario = model.scenario
     for path, caller in iter_callers(scenario):
-        policy, source = caller.connection, str(getattr(caller, "from_", path[1]))
+        policy = caller.connection
+        source = str(getattr(caller, "from_", path[1]))
         if (
             policy.streams == 1
             or source not in scenario.endpoints
@@ -500,7 +517,8 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
         if service not in scenario.services or policy.max_age or policy.max_requests_per_connection:
             continue
         sees_tasks = caller.to.is_tasks or scenario.services[service].endpoint_mode == "dnsrr"
-        tasks, senders = len(model.services[service]), len(model.tasks_of(source))
+        tasks = len(model.services[service])
+        senders = len(model.tasks_of(source))
         is_total = path[0] == "load" and caller.client is None
         reached = max(senders, policy.size) if is_total else senders * policy.size
         if 0 < reached < tasks and not (sees_tasks and policy.balance == "round_robin"):

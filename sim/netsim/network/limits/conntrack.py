@@ -106,7 +106,9 @@ def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
     if not (tables := _estimate_tables(model)):
         return
     fullest, table = max(tables.items(), key=lambda each: each[1].compute_usage())
-    entries, used, maximum = table.entries, table.count_entries(), round(table.size)
+    entries = table.entries
+    used = table.count_entries()
+    maximum = round(table.size)
     if used < min(MIN_CONNECTIONS_TO_REPORT_PORT_USAGE, maximum / 2) and not _uses_mesh(model):
         return
     limit = make_limit(
@@ -150,11 +152,13 @@ def _estimate_tables(model: Model) -> dict[_Namespace, _Table]:
         kept = 0 if demand.on_demand else demand.keep_alive_connection_count
         if not (count := kept + demand.new_connections_per_s * hold_s):
             continue
-        client, ranges = NatClient(0, 1, 0, 0), 0
+        client = NatClient(0, 1, 0, 0)
+        ranges = 0
         if flow := flows.get(demand.key_path):
             ranges = demand.client_count * flow.address_count
             kernel = get_client_kernel(model, demand.source)
-            port_count, port_hold_s = count_ephemeral_ports(kernel), get_port_hold_s(flow, kernel)
+            port_count = count_ephemeral_ports(kernel)
+            port_hold_s = get_port_hold_s(flow, kernel)
             client = NatClient(
                 demand.new_connections_per_s / ranges, port_count, port_hold_s, hold_s
             )
@@ -182,7 +186,9 @@ def _iter_shares(
     model: Model, reach: Reachability, stops: Sequence[Sequence[str]], ports: float
 ) -> Iterator[tuple[_Namespace, float, float]]:
     """Yield each namespace on a path, its share of the connections, and the ports of them all."""
-    senders, balancers, backends = stops[0], stops[-2], stops[-1]
+    senders = stops[0]
+    balancers = stops[-2]
+    backends = stops[-1]
     if reach.kind in ("nat", "routed") or reach.egress_network != HOST_NETWORK_NAME:
         yield from _share_among_nodes(model, senders, ports)
     if reach.kind in ("ingress", "host", "own") and reach.network != HOST_NETWORK_NAME:

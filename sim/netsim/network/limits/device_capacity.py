@@ -152,7 +152,8 @@ def check_neighbor_and_fdb_table_sizes(model: Model) -> Iterator[Limit]:
 def check_packets_fit_underlay_mtu(model: Model) -> Iterator[Limit]:
     """Compare each network's largest packet between nodes with the MTU of the underlay."""
     for packet in iter_largest_packet_per_network(model):
-        network, node = packet.network.name, packet.node
+        network = packet.network.name
+        node = packet.node
         yield make_limit(
             "mtu",
             f"{network} on {node.name}",
@@ -176,7 +177,8 @@ def check_packets_fit_underlay_mtu(model: Model) -> Iterator[Limit]:
 def check_fragmentation(model: Model) -> Iterator[Limit]:
     """Find networks whose full-size packets the sender's kernel has to fragment."""
     for packet in iter_packets_needing_fragmentation(model):
-        network, node = packet.network.name, packet.node
+        network = packet.network.name
+        node = packet.node
         yield make_limit(
             "fragments",
             f"{network} on {node.name}",

@@ -38,7 +38,8 @@ def estimate_gateway_ports(model: Model) -> dict[tuple[str, str], dict[PathTuple
         return {}
     ranges = defaultdict[tuple[str, str], dict[PathTuple, float]](dict)
     for flow, demand, name in iter_internet_pools(model):
-        spec, open_ps = scenario.external.get(name, ExternalSpec.defaults()), 0.0
+        spec = scenario.external.get(name, ExternalSpec.defaults())
+        open_ps = 0.0
         if (policy := flow.client.connection).kind == "new":
             open_ps = (2 + policy.tls) * scenario.get_external_rtt_ps(
                 name
@@ -65,7 +66,8 @@ def iter_gateway_limits(model: Model) -> Iterator[tuple[str, Limit]]:
         return
     ranges = sorted(estimate_gateway_ports(model).items(), key=lambda x: sum(x[1].values()))
     for name, (node, counts) in {name: (node, x) for (name, node), x in ranges}.items():
-        used, path = round(sum(counts.values())), max(counts, key=counts.__getitem__)
+        used = round(sum(counts.values()))
+        path = max(counts, key=counts.__getitem__)
         detail = message(
             "limit.gateway_ports",
             node=node,
@@ -74,7 +76,8 @@ def iter_gateway_limits(model: Model) -> Iterator[tuple[str, Limit]]:
             max=gateway.port_count,
             delay_s=gateway.reuse_delay / PS_PER_S,
         )
-        where, fix = f"{node or 'swarm'} -> {name}", message("limit.fix_gateway_ports")
+        where = f"{node or 'swarm'} -> {name}"
+        fix = message("limit.fix_gateway_ports")
         yield name, make_limit("gateway-ports", where, used, gateway.port_count, path, detail, fix)
 
 
@@ -85,7 +88,8 @@ def check_gateway_idle_timeout(model: Model) -> Iterator[Limit]:
     if gateway is None or gateway.idle_timeout is None:
         return
     for flow, demand, name in iter_internet_pools(model):
-        policy, task = flow.client.connection, model.tasks.get(flow.stops[0][0])
+        policy = flow.client.connection
+        task = model.tasks.get(flow.stops[0][0])
         rps = demand.on_demand[1] if demand.on_demand else _compute_peak_rps(model, flow)
         if not rps or (task and task.sends_keepalive_within(gateway.idle_timeout)):
             continue
@@ -96,7 +100,8 @@ def check_gateway_idle_timeout(model: Model) -> Iterator[Limit]:
         wait_ps = scenario.external.get(name, ExternalSpec.defaults()).response_time.mean
         probe_ps = policy.keepalive.interval if policy.keepalive else math.inf
         idle_s = round(min(max(pause_ps, wait_ps), probe_ps) / PS_PER_S, 1)
-        where, max_s = f"{flow.source} -> {name}", gateway.idle_timeout / PS_PER_S
+        where = f"{flow.source} -> {name}"
+        max_s = gateway.idle_timeout / PS_PER_S
         detail = message("limit.gateway_idle", path=where, idle_s=idle_s, timeout_s=max_s)
         fix = message("limit.fix_gateway_idle")
         yield make_limit("gateway-idle", where, idle_s, max_s, flow.key_path, detail, fix)
@@ -116,7 +121,8 @@ def check_external_rate_limits(model: Model) -> Iterator[Limit]:
                 for flow in list_flows(model)
                 if any(each.name == name for each in list_targets(flow.client.to))
             )
-            path, rate = ("external", name, "rate_limit"), spec.rate_limit.rate
+            path = ("external", name, "rate_limit")
+            rate = spec.rate_limit.rate
             detail = message("limit.external_rate", service=name, used=used, max=rate)
             fix = message("limit.fix_external_rate")
             yield make_limit("external-rate", name, used, rate, path, detail, fix)

@@ -21,10 +21,8 @@ def check_manager_sizes(model: Model) -> Iterator[Limit]:
     """Compare the CPUs and the memory of each group of managers with the needs of a leader."""
     if model.scenario.cluster_store is not None:
         return
-    need, period_s = (
-        compute_manager_demand(model),
-        model.scenario.swarm.dispatcher_heartbeat / PS_PER_S,
-    )
+    need = compute_manager_demand(model)
+    period_s = model.scenario.swarm.dispatcher_heartbeat / PS_PER_S
     grace_s = load_swarm_constants().grace_multiplier_unknown * period_s
     for group, node in {x.group: x for x in model.nodes.values() if x.role == "manager"}.items():
         cpus = round((need.cpus + need.takeover_cpu_s / grace_s) / node.profile.speed, 2)

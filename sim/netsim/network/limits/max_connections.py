@@ -80,7 +80,8 @@ class CallerPool(NamedTuple):
 
 def list_pools_to(model: Model, server: str) -> list[CallerPool]:
     """Return the pools of the calls to a service or container."""
-    scenario, pools = model.scenario, []
+    scenario = model.scenario
+    pools = []
     for name, spec in scenario.endpoints.items():
         for calls in group_calls_by_pool(spec):
             call = next(iter(calls.values()))
@@ -98,7 +99,8 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
     """Check that each server task accepts enough connections for its callers' connection pools."""
     scenario = model.scenario
     for server in (*scenario.endpoints, *scenario.external):
-        maximum, tasks = _max_connections(scenario, server), count_servers(model, server)
+        maximum = _max_connections(scenario, server)
+        tasks = count_servers(model, server)
         if maximum is None or not tasks:
             continue
         sessions = sum(
@@ -109,7 +111,8 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
         if sessions:  # Idle pooled connections are negligible next to them.
             used = round(sessions / tasks)
             detail = message("sessions.limit", server=server, used=used, max=maximum)
-            path, fix = model.scenario.get_endpoint_path(server), message("sessions.fix_limit")
+            path = model.scenario.get_endpoint_path(server)
+            fix = message("sessions.fix_limit")
             yield make_limit("connections", server, used, maximum, path, detail, fix)
         elif pools := list_pools_to(model, server):
             yield _check_pools(model, server, maximum, pools)
@@ -117,7 +120,8 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
 
 def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool]) -> Limit:
     """Compare full pools with a server's limit. The detail says what they hold at this load."""
-    scenario, tasks = model.scenario, count_servers(model, server)
+    scenario = model.scenario
+    tasks = count_servers(model, server)
     connections, calling_tasks, assumed_pool = 0, 0, 0
     for name, own in group_by_key((each.caller, each) for each in pools).items():
         policies = (each.call.connection for each in own)
@@ -150,7 +154,8 @@ def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool
 
 def _count_held_connections(model: Model, pools: list[CallerPool]) -> int:
     """Return the connections that these pools hold at the scenario's load, over all tasks."""
-    demands, total = {each.key_path: each for each in estimate_connection_usage(model)}, 0
+    demands = {each.key_path: each for each in estimate_connection_usage(model)}
+    total = 0
     for pool in pools:
         if demand := demands.get(pool.key_paths[0]):
             total += estimate_held_connections(model, demand)
@@ -180,14 +185,13 @@ def find_connection_cap(model: Model, task: Task) -> ConnectionCap | None:
     The default limit on open files depends on the Docker Engine version, so it is enforced only if
     the scenario names the version.
     """
-    own, default = (
-        task.spec.work.connections,
-        _find_default_connection_limits(model).get(task.endpoint),
-    )
+    own = task.spec.work.connections
+    default = _find_default_connection_limits(model).get(task.endpoint)
     files = _find_open_file_limit(model, task)
     caps = [ConnectionCap(maximum, "connections") for maximum in [own or default] if maximum]
     if 0 < files < HIGHEST_ENFORCED_OPEN_FILE_LIMIT:
-        scenario, available = model.scenario, files - RESERVED_FILE_DESCRIPTORS
+        scenario = model.scenario
+        available = files - RESERVED_FILE_DESCRIPTORS
         if scenario.sessions and identify_endpoint(scenario, task.endpoint).role == "proxy":
             available //= 2  # Each session also has a connection to its backend.
         caps.append(ConnectionCap(available, "open_files"))

@@ -21,7 +21,8 @@ BYTES_PER_MIB = 2**20
 def check_container_memory(model: Model) -> Iterator[Limit]:
     """Compare the memory that each idle process uses with its container's limit."""
     for name, spec in model.scenario.endpoints.items():
-        used_bytes, max_bytes = spec.memory.base, spec.resources.limits.memory
+        used_bytes = spec.memory.base
+        max_bytes = spec.resources.limits.memory
         if used_bytes and max_bytes:
             yield make_limit(
                 "memory.limit",

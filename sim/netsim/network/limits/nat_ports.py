@@ -32,14 +32,17 @@ class NatClient(NamedTuple):
         previous one from the same port. connect() picks among the free even ports about at random,
         and takes odd ones only if there is none (`conntrack.ports.find_ephemeral_port`).
         """
-        per_s, extra_s = factor * self.per_s, self.nat_hold_s - self.port_hold_s
+        per_s = factor * self.per_s
+        extra_s = self.nat_hold_s - self.port_hold_s
         if extra_s <= 0:
             return min(per_s * self.nat_hold_s, self.port_count)
-        half, total = self.port_count / 2, 0.0
+        half = self.port_count / 2
+        total = 0.0
         for _ in ("even", "odd"):
             if (free := half - per_s * self.port_hold_s) > 0:
                 return total + half - free * math.exp(-per_s * extra_s / free)
-            total, per_s = total + half, per_s - half / self.port_hold_s
+            total = total + half
+            per_s = per_s - half / self.port_hold_s
         return total
 
 

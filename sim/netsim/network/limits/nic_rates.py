@@ -17,7 +17,8 @@ BPS_PER_MBPS = 1e6
 def _estimate_traffic(model: Model) -> Iterator[dict[str, float]]:
     """Yield the packets and then the bits per second of each node's NIC in its busier direction."""
     rates = {name: peak_request_rate(load) for name, load in model.scenario.load.items()}
-    pps, bps = defaultdict[str, float](float), defaultdict[str, float](float)
+    pps = defaultdict[str, float](float)
+    bps = defaultdict[str, float](float)
     for flow in list_flows(model):
         rps = flow.compute_rps(rates)
         for crossing in iter_link_crossings(model, flow):

@@ -36,7 +36,8 @@ def open_connections_per_task(model: Model, *, are_pools_full: bool = False) -> 
         kept = demand.keep_alive_connection_count
         kept = kept if are_pools_full else estimate_held_connections(model, demand)
         server = resolve_target_to_endpoint(model.scenario, demand.destination, demand.source)
-        spec, tasks = get_endpoint_spec(model.scenario, server), len(model.tasks_of(server))
+        spec = get_endpoint_spec(model.scenario, server)
+        tasks = len(model.tasks_of(server))
         if spec is not None and tasks:
             request_s = (spec.work.cpu.mean + spec.work.io_wait.mean) / PS_PER_S
             counts[server] += (kept + demand.new_connections_per_s * request_s) / tasks

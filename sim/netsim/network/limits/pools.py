@@ -32,10 +32,8 @@ def estimate_held_connections(model: Model, demand: ConnectionUsageEstimate) -> 
     response_s = fan_out.compute_total_work_ps(_RESPONSE_TO_CPU_RATIO) / PS_PER_S + _ROUND_TRIP_S
     batch = call.count if call.parallel else 1
     rps = min(rps, demand.keep_alive_connection_count / response_s)  # This fills the pools.
-    policy, batches_per_s = (
-        get_effective_policy(model.scenario, call),
-        rps / batch / demand.client_count,
-    )
+    policy = get_effective_policy(model.scenario, call)
+    batches_per_s = rps / batch / demand.client_count
     peak = estimate_high_water_mark(batches_per_s, response_s, get_growth_time_s(policy))
     work = model.scenario.endpoints[demand.source].work
     if work.blocking and call.wait:
@@ -63,7 +61,8 @@ def estimate_high_water_mark(rps: float, response_s: float, duration_s: float) -
     """
     if not rps:
         return 0
-    busy, log_arrivals = rps * response_s, math.log(rps * duration_s)
+    busy = rps * response_s
+    log_arrivals = math.log(rps * duration_s)
     peak = math.ceil(busy)
     while log_arrivals + peak * math.log(busy) - busy - math.lgamma(peak + 1) >= 0:
         peak += 1

@@ -28,7 +28,8 @@ def get_startup_limit_ps(spec: ServiceSpec) -> float:
 
 def explain_unhealthy_startup(name: str, spec: ServiceSpec) -> Message | None:
     """Return why no new task of a service can pass its health check, if that is certain."""
-    startup_s, limit_s = estimate_startup_ps(spec) / PS_PER_S, get_startup_limit_ps(spec) / PS_PER_S
+    startup_s = estimate_startup_ps(spec) / PS_PER_S
+    limit_s = get_startup_limit_ps(spec) / PS_PER_S
     if startup_s <= limit_s:
         return None
     reason = message("cause.slow_startup", unhealthy_after_s=limit_s, startup_s=startup_s)

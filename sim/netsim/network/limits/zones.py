@@ -41,7 +41,8 @@ def check_zone_sizes(model: Model) -> Iterator[Limit]:
             share * (1 - cpu_share) >= MAX_ZONE_LOAD_RATIO * cpu_share * (1 - share)
             for share in (task_share, 1 / len(cores))
         ):
-            key, members = label.split(".", 2)[-1], [n for n in nodes if zone_of[n.name] == zone]
+            key = label.split(".", 2)[-1]
+            members = [n for n in nodes if zone_of[n.name] == zone]
             groups = sorted({node.group for node in nodes})
             detail = message(
                 "limit.undersized_zone",

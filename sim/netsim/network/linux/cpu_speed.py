@@ -50,7 +50,8 @@ def compute_smt_throughput(utilization: float, threads: int, speed: float) -> fl
     """
     if speed == 1 or utilization <= 0:
         return max(utilization, 0.0) * threads
-    low, high = 0.0, threads * speed
+    low = 0.0
+    high = threads * speed
     for _ in range(50 if utilization < 1 else 0):
         load = (low + high) / 2
         low, high = (
@@ -76,7 +77,8 @@ def _compute_busy_thread_fraction(load: float, threads: int, speed: float) -> fl
         weight *= load / rate
         # Includes the states with a queue.
         probability = weight if count < threads else weight / (1 - load / rate)
-        total, busy = total + probability, busy + probability * count
+        total = total + probability
+        busy = busy + probability * count
     return busy / total / threads
 
 

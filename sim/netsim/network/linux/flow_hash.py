@@ -12,7 +12,8 @@ before it hashes them (__flow_hash_consistentify in net/core/flow_dissector.c).
 from netsim.network.linux.conntrack.keys import hash_pair
 
 PORT_HASH_BITS, HOST_HASH_BITS, REHASH_COUNT_BITS = 31, 10, 6
-PORT_HASH_MASK, HOST_HASH_MASK = (1 << PORT_HASH_BITS) - 1, (1 << HOST_HASH_BITS) - 1
+PORT_HASH_MASK = (1 << PORT_HASH_BITS) - 1
+HOST_HASH_MASK = (1 << HOST_HASH_BITS) - 1
 REHASH_COUNT_MASK = (1 << REHASH_COUNT_BITS) - 1
 SOCKET_SHIFT = PORT_HASH_BITS + 2 * HOST_HASH_BITS
 HEADER_HASHES_MASK = (1 << SOCKET_SHIFT) - 1
@@ -86,7 +87,8 @@ def select_parallel_link(device_hash: int, link_count: int, unused_mask: int = 0
         used_count += 1 - (unused_mask >> index & 1)
     if used_count == 0:
         return choice % link_count
-    remaining, chosen = choice % used_count, -1
+    remaining = choice % used_count
+    chosen = -1
     while remaining >= 0:
         chosen += 1
         remaining -= 1 - (unused_mask >> chosen & 1)

@@ -309,7 +309,8 @@ class _ProfileParser:
 
     def parse_kernel_version_setting(self, value: object) -> KernelVersion:
         text = str(value)
-        path, (low, high) = ("kernel", "version"), VALID_RANGE_BY_KERNEL_SETTING["version"]
+        path = ("kernel", "version")
+        (low, high) = VALID_RANGE_BY_KERNEL_SETTING["version"]
         if not KERNEL_VERSION_PATTERN.fullmatch(text):
             self.report_mismatch(path, "BAD_VALUE", "a version such as 6.1 or 6.1.46", value)
             return KernelVersion(low)

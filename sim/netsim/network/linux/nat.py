@@ -33,7 +33,8 @@ def try_evict_closing_flow(tables: ConntrackState, flow_id: int, port: int) -> b
     Returns:
         True if the connection was evicted and the port is now free.
     """
-    random_bits, state = draw_random(tables, port), tracked_flow_at(tables, flow_id).state
+    random_bits = draw_random(tables, port)
+    state = tracked_flow_at(tables, flow_id).state
     if (state != STATE_TIME_WAIT and state != STATE_CLOSE) or random_bits & COIN_FLIP_BIT_MASK:
         return False
     remove_all_flow_entries(tables, flow_id)

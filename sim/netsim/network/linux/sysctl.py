@@ -110,7 +110,8 @@ def scale_sysctls_to_memory(kernel: Mapping[str, float], memory_bytes: int) -> d
     Linux derives the defaults of some limits, such as tcp_max_tw_buckets, from the memory size.
     These are lowered on a small machine. Settings that a profile sets are kept.
     """
-    defaults, scaled = _get_kernel_version_defaults(KernelVersion(kernel["version"])), dict(kernel)
+    defaults = _get_kernel_version_defaults(KernelVersion(kernel["version"]))
+    scaled = dict(kernel)
     for name, row in _load_sysctls().items():
         rules = [
             rule

@@ -26,7 +26,8 @@ class CpuLoad:
 
     def compute_utilizations(self, placement: Placement) -> dict[str, float]:
         """Return for each busy node the utilization of its CPUs, or its machine's if higher."""
-        used, by_machine = defaultdict[str, float](float), defaultdict[str, float](float)
+        used = defaultdict[str, float](float)
+        by_machine = defaultdict[str, float](float)
         for name, cpus in self.cpus.items():
             container = self._scenario.containers.get(name)
             hosts = placement.get(name, (container.node if container else name,))

@@ -101,20 +101,25 @@ class Deployments:
         return self._results[number]
 
     def _deploy(self, order: Sequence[str], draw: Callable[[], float] | None) -> Deployment:
-        ranker, counts = self._ranker.without_tasks(), {name: Counter[str]() for name in order}
+        ranker = self._ranker.without_tasks()
+        counts = {name: Counter[str]() for name in order}
         kept = self._keep_running_tasks(ranker, counts)
-        nodes, errors = {}, {}
+        nodes = {}
+        errors = {}
         for name in order:
-            spec, full = self._services[name], None
+            spec = self._services[name]
+            full = None
             if spec.is_global:
                 eligible = sorted(ranker.eligible_nodes(spec), key=lambda node: node.index)
-                placed, wanted = ranker.nodes_with_capacity(eligible, spec, {}), len(eligible) or 1
+                placed = ranker.nodes_with_capacity(eligible, spec, {})
+                wanted = len(eligible) or 1
                 fitting = {node.name for node in placed}
                 full = [node for node in eligible if node.name not in fitting][:1] or None
                 for node in placed:
                     ranker.add_tasks(node, spec, counts[name])
             else:
-                wanted, old = spec.initial_task_count, kept.get(name, {})
+                wanted = spec.initial_task_count
+                old = kept.get(name, {})
                 placed = ranker.place_tasks(spec, counts[name], wanted - len(old), draw)
                 for slot in sorted(old):
                     placed.insert(slot - 1, old[slot])

@@ -238,7 +238,8 @@ class Model:
         """Return the sysctls that apply to the sockets of a task, a node or an external host."""
         if (task := self.tasks.get(source)) is None:
             return self.get_kernel_settings(source)
-        kernel, own = task.node.profile.kernel, task.spec.sysctls
+        kernel = task.node.profile.kernel
+        own = task.spec.sysctls
         if not own.model_fields_set or "host" in task.networks:
             return kernel
         return {**kernel, **{name: value for name, value in own if value is not None}}
@@ -292,7 +293,8 @@ class Model:
 
         With VRRP they are in election order: by priority, then by address (RFC 5798, 6.4.3).
         """
-        names, vrrp = _list_ingress_nodes(self), self.outside.load_balancer.vrrp
+        names = _list_ingress_nodes(self)
+        vrrp = self.outside.load_balancer.vrrp
         if self.down_nodes:
             names = tuple(name for name in names if name not in self.down_nodes) or names
         if vrrp is None:

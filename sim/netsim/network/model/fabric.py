@@ -75,7 +75,8 @@ def iter_bond_and_ecmp_link_groups(model: Model) -> Iterator[tuple[str, int, boo
 
 def check_rack_and_site_labels(scenario: Scenario, problems: ModelProblems) -> None:
     """Check that every node has its rack and site labels, and that no rack spans two sites."""
-    leaf_spine, wan = scenario.fabric.leaf_spine, scenario.fabric.wan
+    leaf_spine = scenario.fabric.leaf_spine
+    wan = scenario.fabric.wan
     for spec in (leaf_spine, wan):
         for group, nodes in scenario.nodes.items():
             if spec is not None and any(
@@ -104,7 +105,8 @@ def check_rack_and_site_labels(scenario: Scenario, problems: ModelProblems) -> N
     sites: dict[str, str] = {}
     for group, nodes in scenario.nodes.items():
         for i in range(nodes.count):
-            rack, site = nodes.label(leaf_spine.label, i) or "", nodes.label(wan.label, i) or ""
+            rack = nodes.label(leaf_spine.label, i) or ""
+            site = nodes.label(wan.label, i) or ""
             if sites.setdefault(rack, site) != site:
                 problems.report(
                     ("nodes", group, "labels"),

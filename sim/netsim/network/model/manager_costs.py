@@ -40,7 +40,8 @@ class ManagerDemand(NamedTuple):
 
 def compute_manager_demand(model: Model) -> ManagerDemand:
     """Calculate the needs of a model's leader, on a CPU of the reference speed."""
-    scenario, nodes = model.scenario, len(model.nodes)
+    scenario = model.scenario
+    nodes = len(model.nodes)
     peaks = {
         name: max(len(model.services.get(name, ())), spec.autoscale.max if spec.autoscale else 0)
         for name, spec in scenario.services.items()

@@ -50,7 +50,8 @@ def pmtu_black_hole_threshold_bytes(
     This happens on kernels that send the tunnel's ICMP errors with a bad checksum, so that TCP
     ignores them. The result is None if the kernel is not affected or all packets fit.
     """
-    driver, network = deployed_network.driver, deployed_network.spec
+    driver = deployed_network.driver
+    network = deployed_network.spec
     relies_on_icmp = driver.reports_path_mtu(network) and driver.can_fragment(network)
     if not relies_on_icmp or not has_pmtu_checksum_bug(node.profile.kernel["version"]):
         return None
@@ -76,7 +77,8 @@ def find_routing_mesh_path_mtu_bytes(model: Model, entry: SwarmNode | None = Non
     entry = entry or min(
         map(model.nodes.__getitem__, model.entry_nodes()), key=lambda node: node.underlay_mtu_bytes
     )
-    mesh, kernel = model.networks[model.ingress_network], entry.profile.kernel["version"]
+    mesh = model.networks[model.ingress_network]
+    kernel = entry.profile.kernel["version"]
     if not has_tunnel_pmtu_discovery(kernel) or has_pmtu_checksum_bug(kernel):
         return None
     mtu_bytes = mesh.driver.reported_mtu(mesh.spec, entry.underlay_mtu_bytes)
@@ -87,11 +89,14 @@ def find_routing_mesh_path_mtu_bytes(model: Model, entry: SwarmNode | None = Non
 def iter_packets_needing_fragmentation(model: Model) -> Iterator[LargestPacket]:
     """Yield the largest packet of each network whose full-size packets the sender must fragment."""
     for deployed_network, nodes in _iter_networks_with_one_node_per_nic(model):
-        driver, network, packets = deployed_network.driver, deployed_network.spec, []
+        driver = deployed_network.driver
+        network = deployed_network.spec
+        packets = []
         if not driver.can_fragment(network):
             continue
         for node in nodes:
-            inner, nic_mtu = driver.mtu(network, node.nic.mtu), node.nic.mtu
+            inner = driver.mtu(network, node.nic.mtu)
+            nic_mtu = node.nic.mtu
             overhead = driver.underlay_mtu(network, nic_mtu) - inner
             if driver.reports_path_mtu(network) and has_tunnel_pmtu_discovery(
                 node.profile.kernel["version"]
@@ -164,7 +169,8 @@ def check_packet_sizes(model: Model, problems: ModelProblems) -> None:
     """
     for packet in iter_largest_packet_per_network(model):
         if packet.is_oversize and not model.scenario.ignores_limits:
-            name, node = packet.network.name, packet.node
+            name = packet.network.name
+            node = packet.node
             device = (
                 f'node "{node.name}"' if node.effective_mtu_bytes == node.nic.mtu else "the fabric"
             )

@@ -30,7 +30,8 @@ def choose_placement(
     If no order of the services was found in which all tasks fit, the tasks that are left over are
     reported to `problems`.
     """
-    deployments, order = get_deployments(scenario, nodes.values()), _sort_callers_first(scenario)
+    deployments = get_deployments(scenario, nodes.values())
+    order = _sort_callers_first(scenario)
     chosen = deployments.deploy_in_order(order)
     if len(nodes) > 1:
         load = CpuLoad(scenario, nodes, estimate_cpu_shares(scenario))

@@ -93,7 +93,8 @@ class TaskPlacementRanker:
     def without_tasks(self) -> TaskPlacementRanker:
         """Return a ranker for the same nodes that has no tasks, and shares this one's caches."""
         other = TaskPlacementRanker(self.nodes)
-        other._eligible, other._trees = self._eligible, self._trees
+        other._eligible = self._eligible
+        other._trees = self._trees
         return other
 
     def eligible_nodes(self, service: ServiceSpec) -> list[SwarmNode]:
@@ -212,7 +213,8 @@ class TaskPlacementRanker:
 
         `draw` returns random numbers that break ties. Without it, the first node wins.
         """
-        placement, placed = service.placement, []
+        placement = service.placement
+        placed = []
         key = (placement.constraints, placement.preferences)
         if key not in self._trees:
             self._trees[key] = _build_tree(self.eligible_nodes(service), placement.preferences)
@@ -234,7 +236,8 @@ class TaskPlacementRanker:
 
         Heaps suffice, because only the chosen node changes its rank and a full node stays full.
         """
-        own, total = tasks_by_node.get, self.task_counts.get
+        own = tasks_by_node.get
+        total = self.task_counts.get
         branches = [
             (
                 sum(own(node.name, 0) for node in branch.nodes) if tasks_by_node else 0,
@@ -319,7 +322,8 @@ class TaskPlacementRanker:
             fewest = min(load.values())
             tied = [value for value in branches if load[value] == fewest]
             branch = tied[pick(range(len(tied)))]
-            candidates, eligible = branches[branch], counted.get(branch, [])
+            candidates = branches[branch]
+            eligible = counted.get(branch, [])
         failed = failures or {}
         ranks = [
             (failed.get(n.name, 0), tasks_by_node[n.name], self.task_counts[n.name])

@@ -31,7 +31,8 @@ class RequiredPort(BaseModel):
 
 def list_required_ports(model: Model) -> list[RequiredPort]:
     """Return what must be open between the nodes of a swarm. A single node needs nothing."""
-    scenario, ports = model.scenario, list[RequiredPort]()
+    scenario = model.scenario
+    ports = list[RequiredPort]()
     if len(model.nodes) < 2:
         return ports
 

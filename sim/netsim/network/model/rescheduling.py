@@ -43,7 +43,8 @@ class Rescheduler:
 
     def __init__(self, model: Model) -> None:
         """Start from the initial placement of a model."""
-        self._model, self._specs = model, model.scenario.services
+        self._model = model
+        self._specs = model.scenario.services
         self._ranker = TaskPlacementRanker(model.nodes.values())
         self._counts: dict[str, Counter[str]] = defaultdict(Counter)
         self.services_by_node: dict[str, Counter[str]] = defaultdict(Counter)
@@ -64,7 +65,8 @@ class Rescheduler:
 
     def may_lack_room(self, node: str) -> bool:
         """Return False if a node's tasks certainly fit elsewhere. This is faster than `lose`."""
-        ranker, specs = self._ranker, map(self._specs.__getitem__, self.services_by_node[node])
+        ranker = self._ranker
+        specs = map(self._specs.__getitem__, self.services_by_node[node])
         return any(
             len(ranker.eligible_nodes(spec)) < 2 or not ranker.needs_no_capacity_check(spec)
             for spec in specs
@@ -106,11 +108,15 @@ class Rescheduler:
         self._ranker.unavailable = frozenset()
 
     def _replace(self, evicted: dict[tuple[str, str], int]) -> list[Move]:
-        ranker, lost, moves = self._ranker, Counter[str](), []
+        ranker = self._ranker
+        lost = Counter[str]()
+        moves = []
         for (name, _), count in evicted.items():
             lost[name] += count
         for name, count in sorted(lost.items()):
-            spec, counts, error = self._specs[name], self._counts[name], ""
+            spec = self._specs[name]
+            counts = self._counts[name]
+            error = ""
             targets = tuple(node.name for node in ranker.place_tasks(spec, counts, count))
             for node in targets:
                 self.services_by_node[node][name] += 1

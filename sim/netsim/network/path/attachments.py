@@ -59,7 +59,8 @@ def shared_networks(model: Model, source: Task, name: str) -> list[str]:
     They are in the order in which Docker's DNS server searches them. Attachments at any time during
     the simulation count.
     """
-    known, swarm = model.networks, model.scenario.cluster_store is None
+    known = model.networks
+    swarm = model.scenario.cluster_store is None
     target_networks = _networks_of(model, name)
     attachments = [
         (n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in target_networks
@@ -178,7 +179,8 @@ def find_bridge_to_own_node(model: Model, source: Task) -> str | None:
     isolated (setupInternalNetworkRules in drivers/bridge/internal/iptabler/network.go).
     """
     for name in source.networks:
-        driver, network = model.networks[name].driver, model.networks[name].spec
+        driver = model.networks[name].driver
+        network = model.networks[name].spec
         if driver.publishes_ports and driver.host_isolation_reason(network) is None:
             return name
     return None

@@ -202,9 +202,11 @@ def _explain_bridge_failure(model: Model, reach: Reachability) -> Blockage:
     name = reach.network
     if reach.failure == "timeout":
         name = name if reach.egress_network == HOST_NETWORK_NAME else reach.egress_network
-        text, mode = message("cause.no_masquerade", network=name), "routed"
+        text = message("cause.no_masquerade", network=name)
+        mode = "routed"
     else:
-        text, mode = message("cause.routed_port", network=name), "nat"
+        text = message("cause.routed_port", network=name)
+        mode = "nat"
     path = ("networks", name, "options")
     options = {**model.scenario.networks[name].options, GATEWAY_MODE_OPTION: mode}
     repair = Repair(message("change.gateway_mode", network=name, mode=mode), {path: options})

@@ -14,7 +14,8 @@ from netsim.network.drivers.ingress import IngressDriver
 from netsim.network.model.entities import DeployedNetwork, Model, SwarmNode
 from netsim.network.path.reachability import Reachability
 
-OUTBOUND, INBOUND = Direction.OUTBOUND, Direction.INBOUND
+OUTBOUND = Direction.OUTBOUND
+INBOUND = Direction.INBOUND
 
 
 class DeviceChain(NamedTuple):
@@ -108,7 +109,8 @@ def plan_route_through_devices(
         dst: The selected backend, one of `reachability.candidates`.
         entry_node: The node at which the request enters the routing mesh, or None if it does not.
     """
-    client, server = _node_of(model, src), _node_of(model, dst)
+    client = _node_of(model, src)
+    server = _node_of(model, dst)
     entry = model.nodes[entry_node] if entry_node else None
     network, egress = (
         model.networks[n] for n in (reachability.network, reachability.egress_network)
@@ -116,7 +118,10 @@ def plan_route_through_devices(
     if reachability.uses_container_address:  # There is no DNAT, as in the gateway mode "routed".
         options = {GATEWAY_MODE_OPTION: "routed"}
         network = replace(network, spec=network.spec.model_copy(update={"options": options}))
-    name, driver, spec, kind = network.name, network.driver, network.spec, reachability.kind
+    name = network.name
+    driver = network.driver
+    spec = network.spec
+    kind = reachability.kind
     # These take a container to a port of a remote or local node. Nodes need no such devices.
     to_remote_port = DeviceChain(egress.name, egress.driver.egress_devices(egress.spec), OUTBOUND)
     to_local_port = DeviceChain(egress.name, egress.driver.host_devices(egress.spec), OUTBOUND)
@@ -162,7 +167,8 @@ def _add_vpn_devices(visits: tuple[DevicesPassedOnNode, ...]) -> tuple[DevicesPa
     """Add the nodes' VPN, if they have one, wherever a packet goes from one node to another."""
     result = list(visits)
     for index in range(1, len(visits)):
-        sender, receiver = result[index - 1], result[index]
+        sender = result[index - 1]
+        receiver = result[index]
         if sender.node is None or receiver.node is None or sender.node.vpn is None:
             continue
         outbound = DeviceChain("", (VpnTunnel(sender.node.vpn_header_bytes),), OUTBOUND)
@@ -186,7 +192,9 @@ def _plan_devices_between_endpoints(
 
     `before` are additional devices on the sender's node, and `after` on the receiver's.
     """
-    name, driver, spec = network.name, network.driver, network.spec
+    name = network.name
+    driver = network.driver
+    spec = network.spec
     if sender is not None and sender is receiver and not driver.needs_hairpin(spec):
         local = DeviceChain(name, driver.local_devices(spec), OUTBOUND, is_symmetric=True)
         return (DevicesPassedOnNode(sender, (*before, local, *after)),)
@@ -202,7 +210,9 @@ def _plan_node_to_container_devices(network: DeployedNetwork, kind: str) -> Devi
 
     `kind` is the `Reachability.kind` of the connection, which determines the direction.
     """
-    name, driver, spec = network.name, network.driver, network.spec
+    name = network.name
+    driver = network.driver
+    spec = network.spec
     if kind == "own":
         return DeviceChain(name, driver.published_port_devices(spec), INBOUND, is_forwarded=False)
     devices = () if kind == "loopback" else driver.host_devices(spec)

@@ -122,7 +122,8 @@ def plan_dns_lookup(
         or reachability.kind in REACHABILITY_KINDS_WITHOUT_DNS
     ):
         return None
-    source, max_records = model.tasks.get(src), load_dns_constants().max_udp_records(name)
+    source = model.tasks.get(src)
+    max_records = load_dns_constants().max_udp_records(name)
     count = len(reachability.candidates)
     if model.scenario.is_external(name):
         node = source.node if source else model.nodes[src]

@@ -110,7 +110,9 @@ def determine_how_target_is_reached(
 def _resolve_reachability(
     model: Model, src: str, target: Target, requested_network: str | None
 ) -> Reachability:
-    name, port, node = target.host, target.port, target.node
+    name = target.host
+    port = target.port
+    node = target.node
     if name in model.scenario.external:
         outward = _resolve_reachability(model, src, Target(OUTSIDE_ENDPOINT), requested_network)
         return replace(outward, candidates=model.scenario.list_external_hosts(name), external=name)
@@ -143,7 +145,8 @@ def _resolve_node_port(
     model: Model, src: str, name: str, port: int | None, node: str, requested_network: str | None
 ) -> Reachability:
     """Work out how a source reaches a published port at the address of a specific node."""
-    published, tasks = find_published_port(model, name, port), model.tasks_of(name)
+    published = find_published_port(model, name, port)
+    tasks = model.tasks_of(name)
     local = [task for task in tasks if task.node.name == node]
     if published is None or (published.mode == "host" and not local):
         raise _port_not_on_node_error(port, node)
@@ -198,7 +201,8 @@ def _resolve_container_to_routed_bridge(
     network = find_directly_routed_bridge(model, tasks)
     if network is None or source.gateway_network is None:
         return None
-    node, names = tasks[0].node, (tasks[0].name,)
+    node = tasks[0].node
+    names = (tasks[0].name,)
     if node is source.node and (
         get_bridge_gateway_mode(model.networks[network].spec) != "routed"
         or get_engine_behavior_value("isolates_routed_bridges", model.scenario.release(node.group))
@@ -332,7 +336,8 @@ def _resolve_node_to_host_mode_port(model: Model, tasks: list[Task]) -> Reachabi
 
     The packet is translated (DNAT) in the iptables OUTPUT chain and then crosses the bridge.
     """
-    network, names = find_port_publishing_network(model, tasks), tuple(task.name for task in tasks)
+    network = find_port_publishing_network(model, tasks)
+    names = tuple(task.name for task in tasks)
     if network == HOST_NETWORK_NAME:
         return Reachability("loopback", None, names)
     if network is None:
@@ -378,10 +383,8 @@ def _resolve_node_to_localhost(model: Model, src: str, port: int | None) -> Reac
         if network == HOST_NETWORK_NAME:
             return Reachability("loopback", None, tuple(task.name for task in tasks))
         if network is not None and model.networks[network].driver.publishes_ports:
-            names, failure = (
-                tuple(task.name for task in tasks),
-                refused_if_bridge_is_routed(model, network),
-            )
+            names = tuple(task.name for task in tasks)
+            failure = refused_if_bridge_is_routed(model, network)
             return Reachability("proxy", None, names, (), network, failure=failure)
     raise (
         _port_not_on_node_error(port, src)

@@ -81,7 +81,8 @@ def _build_path(
 
     `is_new` says whether the packet is the first of its connection.
     """
-    network, visits = model.networks[reachability.network], route.visits
+    network = model.networks[reachability.network]
+    visits = route.visits
     path = PathBuilder(
         _path_mtu_bytes(model, reachability, visits[0].node, visits[-1].node, route.entry, udp=udp),
         udp=udp,
@@ -136,8 +137,10 @@ def _path_mtu_bytes(
     Both ends announce an MSS, and the smaller one applies (RFC 9293, 3.7.1). The sender also learns
     its local NIC's MTU if the packet is routed there (RFC 1191), or if a tunnel reports it.
     """
-    deployed_network, kind = model.networks[reachability.network], reachability.kind
-    driver, network = deployed_network.driver, deployed_network.spec
+    deployed_network = model.networks[reachability.network]
+    kind = reachability.kind
+    driver = deployed_network.driver
+    network = deployed_network.spec
     if kind == "loopback" or (
         kind == "direct" and driver.name == HOST_NETWORK_NAME and sender is receiver
     ):
@@ -157,7 +160,8 @@ def _path_mtu_bytes(
         mtus.append(egress.driver.mtu(egress.spec, sender.nic.mtu))
     if entry is not None:
         mtus.append(entry.nic.mtu)
-        sender, receiver = (sender or entry), (receiver or entry)
+        sender = sender or entry
+        receiver = receiver or entry
     if sender is not None and sender is not receiver and driver.reports_path_mtu(network):
         kernel = sender.profile.kernel["version"]
         is_reported = not driver.can_fragment(network) or has_tunnel_pmtu_discovery(kernel)

@@ -126,7 +126,8 @@ def _dns_lookup_trace_rows(
 def _build_packet_path_trace_rows(
     links: Mapping[str, LinkSpec], path: PacketPath, payload_bytes: int
 ) -> list[dict[str, Any]]:
-    overhead, rows = 0, []
+    overhead = 0
+    rows = []
     packets = max(1, -(-payload_bytes // path.mss_bytes))
     for stage in path.stages:
         overhead += stage.bytes_added

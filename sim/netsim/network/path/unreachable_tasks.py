@@ -48,7 +48,8 @@ class UnreachableTasks(NamedTuple):
 @cached_per_model
 def list_unreachable_tasks(model: Model) -> list[UnreachableTasks]:
     """Return the calls and workloads with broken paths, for the initial placement of the tasks."""
-    rules, found = _list_lasting_overlay_rules(model), []
+    rules = _list_lasting_overlay_rules(model)
+    found = []
     for path, source, client in iter_clients(model.scenario) if rules else ():
         are_broken = [
             is_broken
@@ -73,7 +74,8 @@ def choose_connection_policy(model: Model, caller: str, call: CallSpec) -> Conne
 
 def _skips_silent_tasks(model: Model, client: ClientSpec) -> bool:
     """Return whether a client sees the tasks' addresses, and tries another one in time."""
-    service, delay = model.scenario.services.get(client.to.name), client.dns.next_address
+    service = model.scenario.services.get(client.to.name)
+    delay = client.dns.next_address
     return (
         service is not None
         and (client.to.is_tasks or service.endpoint_mode == "dnsrr")
@@ -95,7 +97,8 @@ def _has_default_pool(client: object) -> bool:
 
 def _list_lasting_overlay_rules(model: Model) -> list[DropRule]:
     """Return the rules that drop overlay traffic until the end of the run."""
-    rules, faults = list(list_permanent_drop_rules(model)), model.scenario.faults
+    rules = list(list_permanent_drop_rules(model))
+    faults = model.scenario.faults
     # The swarm stops using the tasks of a node that it has lost contact with.
     abandoned = {
         fault.downed_nodes_target or fault.block

@@ -83,7 +83,8 @@ class _TraceWriter:
 
     def add_request(self, trace: RequestTrace) -> None:
         """Add a root span for a workload's request, and the spans of all attempts below it."""
-        first, last = trace.attempts[0], trace.attempts[-1]
+        first = trace.attempts[0]
+        last = trace.attempts[-1]
         root = self._add_span(
             _ParentSpan("", first.client),
             (_INTERNAL, f"{trace.workload} {first.route}".strip()),
@@ -155,7 +156,8 @@ class _TraceWriter:
         return self._add_span(parent, kind_and_name, times_ps, attributes)
 
     def _add_server_span(self, attempt: AttemptTrace, parent: _ParentSpan) -> _ParentSpan:
-        start_ps, end_ps = attempt.server_start_ps or 0, attempt.server_end_ps
+        start_ps = attempt.server_start_ps or 0
+        end_ps = attempt.server_end_ps
         has_failed = attempt.has_server_failed or end_ps is None  # Then its task has died.
         attributes: dict[str, str | int | None] = {
             "error.type": _get_error(attempt) if has_failed else None,

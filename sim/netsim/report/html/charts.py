@@ -142,7 +142,8 @@ def add_threshold_line(figure: Figure, limit: float, label: str) -> None:
     # The range covers the traces so far and the line, with room for its label.
     values = [limit, *(y for trace in figure.data for y in trace.y if y)]
     if figure.layout.yaxis.type == "log":
-        low, high = math.log10(min(filter(None, values))), math.log10(max(values))
+        low = math.log10(min(filter(None, values)))
+        high = math.log10(max(values))
         figure.update_yaxes(range=[low - 0.06 * (high - low), high + 0.12 * (high - low)])
     else:
         figure.update_yaxes(range=[0, 1.12 * max(values)])

@@ -25,7 +25,9 @@ def render_forecast(plan: PlanData, forecast: Forecast) -> str:
 
 
 def _build_month_chart(forecast: Forecast, condition: str) -> Figure:
-    months, rps, today = [*range(forecast.months + 1)], forecast.load_rps, forecast.today.capacity
+    months = [*range(forecast.months + 1)]
+    rps = forecast.load_rps
+    today = forecast.today.capacity
     figure = charts.create_figure(
         340,
         xaxis=charts.build_axis("", "Months from today")

@@ -37,13 +37,11 @@ def build_limits_chart(limits: Sequence[ResourceLimit]) -> Figure:
     ]
     shown[2:] = [x for x in shown[2:] if x.factor <= MAX_LIMIT_RATIO * max(1, limits[0].factor)]
     factors = [1.0, *(x for each in shown for x in (each.factor, each.node_down_factor) if x)]
-    low, rows = (
-        min(factors) / 2,
-        [
-            "<br>".join(map(charts.escape_label, textwrap.wrap(label_limit(x), _LABEL_WIDTH)))
-            for x in shown
-        ],
-    )
+    low = min(factors) / 2
+    rows = [
+        "<br>".join(map(charts.escape_label, textwrap.wrap(label_limit(x), _LABEL_WIDTH)))
+        for x in shown
+    ]
     ticks = _choose_ticks(low, max(factors))
     figure = charts.create_figure(
         100 + 36 * max(3, len(shown)),

@@ -154,7 +154,8 @@ class NetworkMap:
         groups = {group.group: group for group in self.result.setup.nodes}
         tunnels = group_by_key((each.node, each) for each in network.tunnels)
         tasks = group_by_key((x.node, x) for each in self.backends.values() for x in each)
-        nat, ipvs = {x.node: x for x in network.nat}, {x.node: x for x in network.ipvs}
+        nat = {x.node: x for x in network.nat}
+        ipvs = {x.node: x for x in network.ipvs}
         for number, host in enumerate(network.hosts):
             name = host.node
             gauges = [Gauge("CPU", host.cpu), Gauge("RX queue", host.rx_queue)]
@@ -203,7 +204,8 @@ class NetworkMap:
         """Return the result's first slowdown that concerns the node with the bottleneck."""
         if self.node is None:
             return None
-        host, service = self.node.host, find_main_service(self.result)
+        host = self.node.host
+        service = find_main_service(self.result)
         for slowdown in self.result.summary.slowdowns:
             is_here = slowdown.where == host.group and slowdown.zone in (None, host.zone)
             if is_here or slowdown.where == service:

@@ -79,7 +79,8 @@ def build_metric_vs_load_or_nodes_chart(plan: PlanData, threshold_index: int) ->
     values = [reading.value for _, reading in readings]
     if not any(values):
         return charts.create_figure()
-    limit, unit = readings[0][1].limit, readings[0][1].unit
+    limit = readings[0][1].limit
+    unit = readings[0][1].unit
     figure = charts.create_figure(
         300,
         xaxis=charts.build_axis("", _AXIS_TITLES[plan.summary.unit]) | {"rangemode": "normal"},

@@ -90,7 +90,8 @@ def build_latency_vs_load_chart(result: ResultData) -> Figure:
         for name in ("p99", "p95")
     )
     tail = "p95" if p95 and not p99 else "p99"
-    p50_s, tail_s = [x.p50_s for x in points], [getattr(x, f"{tail}_s") for x in points]
+    p50_s = [x.p50_s for x in points]
+    tail_s = [getattr(x, f"{tail}_s") for x in points]
     figure = charts.create_figure(
         260,
         xaxis=charts.build_axis("/s", "Load (req/s)"),

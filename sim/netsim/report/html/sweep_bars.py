@@ -49,7 +49,8 @@ class PointComparison(NamedTuple):
 
 def compare_points(sweep: SweepData, labels: SweepLabels) -> PointComparison | None:
     """Lay out the main metrics of all simulated points. Return None if there are none."""
-    points, columns = sweep.simulated_points, {}
+    points = sweep.simulated_points
+    columns = {}
     known = [
         name
         for name in sweep.metric_names

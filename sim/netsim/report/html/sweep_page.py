@@ -28,7 +28,8 @@ _CATEGORY_LABEL_WIDTH = 14
 
 def render_sweep(sweep: SweepData) -> str:
     """Return the report of a sweep as a self-contained HTML document."""
-    figures, labels = {}, SweepLabels(sweep)
+    figures = {}
+    labels = SweepLabels(sweep)
     if sweep.sensitivity:
         title = f"Influence of each parameter on {sweep.sensitivity.metric}"
         figures[title] = _build_sensitivity_chart(sweep.sensitivity)
@@ -180,7 +181,8 @@ def _build_heatmap(heatmap: summaries.SweepHeatmap, labels: SweepLabels, highest
 def _build_scatter_plot(sweep: SweepData, metric: str, path: str, labels: SweepLabels) -> Figure:
     """Plot a metric of every point against the value of one parameter."""
     points = sweep.simulated_points
-    texts, ys = [p.values[path] for p in points], [p.get_number(metric) for p in points]
+    texts = [p.values[path] for p in points]
+    ys = [p.get_number(metric) for p in points]
     quantities = [each for each in map(split_quantity, texts) if each]
     units = {unit for _, unit in quantities}
     is_numeric = len(quantities) == len(texts) and len(units) == 1 and not is_version_path(path)

@@ -100,10 +100,8 @@ def list_run_tiles(
         )
     if result.price:
         cost = format_monthly_cost(*result.price)
-        nodes, traffic = (
-            format_count(len(result.node_metrics), "node"),
-            summary.monthly_cost.traffic,
-        )
+        nodes = format_count(len(result.node_metrics), "node")
+        traffic = summary.monthly_cost.traffic
         rest = ", without" if traffic is None else f" and {format_cost(result, traffic)} for"
         yield StatTile("Cost per month", cost, f"{nodes}{rest} traffic")
 
@@ -179,7 +177,8 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
 
 
 def _build_node_failure_tile(result: ResultData) -> StatTile:
-    label, row = "Worst node crash", find_worst_node_failure(result)
+    label = "Worst node crash"
+    row = find_worst_node_failure(result)
     if row is None and result.summary.failure_matrix:
         return StatTile("Node crash", "not simulated", "no crash has a figure")
     if row is None:
@@ -190,10 +189,8 @@ def _build_node_failure_tile(result: ResultData) -> StatTile:
     condition, effect = describe_consequence(result, row)
     detail = f"{effect} {condition}"
     if skipped := sum(each.kind == "node" for each in result.summary.failure_matrix_skipped):
-        label, detail = (
-            "Node crash",
-            f"{detail}; no figure for {format_count(skipped, 'kind')} of node",
-        )
+        label = "Node crash"
+        detail = f"{detail}; no figure for {format_count(skipped, 'kind')} of node"
     if list_services_that_lose_data(result):
         detail += "; local data is lost"
     tone = "bad" if row.is_ongoing else "good" if row.outcome == "unaffected" else "warning"

@@ -125,7 +125,8 @@ def _list_phase_lanes(event: ExplainedEvent, time: Axis, at_s: float) -> Iterato
     totals_s = {key: sum(p.end_s - p.start_s for p in phases) for key, phases in groups.items()}
     has_several_detectors = sum(kind == "detection" for kind, _ in groups) > 1
     for (kind, setting), phases in groups.items():
-        label, total_s = PHASE_LABELS[kind], totals_s[kind, setting]
+        label = PHASE_LABELS[kind]
+        total_s = totals_s[kind, setting]
         if total_s < _MIN_SHOWN_SHARE * sum(totals_s.values()):
             continue
         if kind == "detection" and has_several_detectors and setting in DETECTOR_BY_SETTING:

@@ -64,7 +64,8 @@ def format_resource_label(name: str) -> str:
 def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
     """Build the rows of the report's service table, by name: bottlenecks, then the busiest."""
     pools = _group_worker_pools_by_service(result)
-    rows, limits = {}, _find_tightest_task_limits(result)
+    rows = {}
+    limits = _find_tightest_task_limits(result)
     bottlenecks = list_bottleneck_names(result.summary)
     for service in result.setup.services:
         node_by_pool = pools[service.name]
@@ -85,7 +86,8 @@ def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
         )
 
     def rank(name: str) -> tuple[bool, float, float]:
-        row, measured = rows[name], result.services.get(name)
+        row = rows[name]
+        measured = result.services.get(name)
         cpus = (measured.cpu.value or 0.0) / max(1, measured.replicas) if measured else 0.0
         return row.is_bottleneck, round(row.busiest[1], 2) if row.busiest else 0.0, cpus
 

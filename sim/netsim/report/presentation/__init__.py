@@ -36,7 +36,8 @@ def build_run_view(result: ResultData) -> RunView:
         Plain text, not escaped for any format, in which nodes have the user's own hostnames.
     """
     result = copy_result_with_node_hostnames(result)
-    setup, summary = result.setup, result.summary
+    setup = result.setup
+    summary = result.summary
     size = [format_count(sum(group.count for group in setup.nodes), "node")]
     if setup.services:
         size.append(format_count(len(setup.services), "service"))

@@ -73,13 +73,16 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     The description includes the uncertainty and the headroom above the current load. Return None if
     the scenario sends no requests.
     """
-    summary, command = result.summary, result.manifest.command
+    summary = result.summary
+    command = result.manifest.command
     if summary.load_rps is None:
         return None
     if summary.capacity is None:
         is_skipped = command is not None and command.advice == "none"
         return KeyFigure("Max load", "not searched", "(--advice none)" if is_skipped else "")
-    factor, rps, spread = summary.capacity.factor.value, summary.capacity.rps, summary.range_per_s
+    factor = summary.capacity.factor.value
+    rps = summary.capacity.rps
+    spread = summary.range_per_s
     value = format_max_load(rps, choose_max_load_significant_digits(summary))
     if factor is None and not rps.low:
         return KeyFigure("Max load", value, "no simulated load clearly passed")
@@ -94,7 +97,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         uncertainty = f"{possible}, depending on the assumed values"
     elif rps.low is not None and rps.high is not None:
         uncertainty = f"95% CI {format_rps_range(rps.low, rps.high)}"
-    by_placement, placed = "", summary.capacity.placement_range_rps
+    by_placement = ""
+    placed = summary.capacity.placement_range_rps
     if placed and placed.high > MIN_PLACEMENT_RATIO_TO_SHOW_RANGE * placed.low:
         by_placement = f"{format_rps_range(placed.low, placed.high, 2)} by placement"
     detail = ", ".join(filter(None, (uncertainty, headroom, by_placement)))
@@ -104,7 +108,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
 
 def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) -> str:
     """Compare the max load with the current load, as far as the result supports that."""
-    summary, factor = result.summary, capacity.factor.value or 0.0
+    summary = result.summary
+    factor = capacity.factor.value or 0.0
     if summary.failing_workloads:
         return f"without {_quote_all(summary.failing_workloads)}"
     if summary.is_load_assumed or (factor > 1 and list_failed_without_events(result)):
@@ -130,7 +135,8 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     If the capacity search found no bottleneck, describe the busiest resource instead, unless
     requests fail at any load, which no busy resource explains.
     """
-    summary, busiest = result.summary, result.bottleneck
+    summary = result.summary
+    busiest = result.bottleneck
     load = "the assumed load" if summary.is_load_assumed else "the current load"
     if summary.capacity is not None and summary.capacity.cause is not None:
         utilization = summary.capacity.utilization
@@ -174,8 +180,10 @@ def list_bottleneck_names(summary: Summary) -> set[object]:
 
 def find_main_service(result: ResultData) -> str | None:
     """Return the service that owns the busiest resource, or uses most of that link or node."""
-    name, network = result.bottleneck.resource or "", result.network
-    place, usage = name.rpartition("/")[0], defaultdict[str, float](float)
+    name = result.bottleneck.resource or ""
+    network = result.network
+    place = name.rpartition("/")[0]
+    usage = defaultdict[str, float](float)
     if link := next((each for each in network.links if each.link == name), None):
         return max(link.traffic, key=lambda each: each.share).service if link.traffic else None
     for service, tasks in network.backends.items():
@@ -237,7 +245,8 @@ def _describe_uncertain_metric_ranges(workload: WorkloadMetrics) -> Iterator[str
         for name, each in latencies.items():
             if (low := format_duration(each.low)) != (high := format_duration(each.high)):
                 yield f"{name} {low} to {high}"
-    rate, goodput = workload.throughput_range_per_s, workload.goodput_range_bps
+    rate = workload.throughput_range_per_s
+    goodput = workload.goodput_range_bps
     if rate and goodput and goodput.high > MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE * goodput.low:
         if workload.speed_bps is None:
             yield f"throughput {format_rps_range(rate.low, rate.high, 2)}"
@@ -308,7 +317,8 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     The text is part of a sentence, such as "the ports run out and new connections fail". Return
     None if the effect is not known.
     """
-    limit, place = capacity.limit, capacity.limit_place
+    limit = capacity.limit
+    place = capacity.limit_place
     if limit is None:
         code = capacity.cause.message.code if capacity.cause else ""
         return _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE.get(code)
@@ -326,7 +336,8 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
 
 def list_assumption_notes(result: ResultData) -> Iterator[str]:
     """Yield sentences on the clients, load balancer and reverse proxy that a stack is given."""
-    summary, command = result.summary, result.manifest.command
+    summary = result.summary
+    command = result.manifest.command
     by_code = group_by_key((each.code, each) for each in result.setup.assumptions)
     if "modeling.client" in by_code and command and command.has_failure_matrix:
         yield from map(render, by_code["modeling.client"])
@@ -344,7 +355,8 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
 
 def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     """Build the report's table row for an input whose value netsim had to assume."""
-    name, key = assumed.name, re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path)
+    name = assumed.name
+    key = re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path)
     label = {
         "cpu_time": f"CPU/request ({name})",
         "cores": f"CPUs per {format_group_node(name)}",

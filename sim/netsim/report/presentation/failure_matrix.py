@@ -176,7 +176,8 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
         return f"{condition}, {effect}"
     if row.outcome == "not_recovered" and row.sessions and row.sessions.still_disconnected:
         return f"{condition}, sessions stay disconnected"
-    effects, (outcome, tone) = [], describe_outcome(row)
+    effects = []
+    (outcome, tone) = describe_outcome(row)
     if round(row.failed.value or 0):
         duration_s = row.errors_for_s.value if row.kind == "node" else None
         effects.append(f"{effect} in {format_seconds(duration_s)}" if duration_s else effect)
@@ -440,10 +441,12 @@ def _describe_imbalance(imbalance: Imbalance | None) -> str:
     if imbalance is None:
         return ""
     clauses = []
-    before, after = imbalance.max_tasks_before, imbalance.max_tasks_after
+    before = imbalance.max_tasks_before
+    after = imbalance.max_tasks_after
     if after > MAX_SIMILAR_IMPACT_RATIO * before:
         clauses.append(f"the fullest node has {after} tasks instead of {before}")
-    old, new = round(imbalance.utilization_before, 2), round(imbalance.utilization_after, 2)
+    old = round(imbalance.utilization_before, 2)
+    new = round(imbalance.utilization_after, 2)
     if new > old + MIN_NAMED_UTILIZATION_RISE:
         clauses.append(f"the busiest needs about {new:.0%} of its CPUs instead of {old:.0%}")
     if not clauses:
@@ -507,7 +510,8 @@ def _describe_row(
 
 
 def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproduction | None:
-    command, run = result.manifest.command, row.typical_run
+    command = result.manifest.command
+    run = row.typical_run
     if not (command and command.file and run):
         return None
     values = {key: value for key, value in command.set.items() if key not in run.set} | run.set

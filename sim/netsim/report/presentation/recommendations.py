@@ -77,7 +77,8 @@ def describe_recommendation(
 ) -> RecommendationView:
     """Describe a recommended change and its simulated effects, for display in a report."""
     notes = [render(note) for note in recommendation.notes]
-    before_jobs, after_jobs = recommendation.before.jobs, recommendation.after.jobs
+    before_jobs = recommendation.before.jobs
+    after_jobs = recommendation.after.jobs
     if before_jobs and not before_jobs.redelivered and after_jobs and after_jobs.redelivered:
         delay = format_duration(after_jobs.longest_redelivery_s)
         notes.append(f"Unfinished jobs are redelivered within {delay}.")
@@ -93,7 +94,8 @@ def describe_recommendation(
     flags = " ".join(
         f"--set {quote_arguments(f'{key}={value}')}" for key, value in overrides.items()
     )
-    command, shell_line = result.manifest.command, flags
+    command = result.manifest.command
+    shell_line = flags
     if command is not None and command.file:
         shell_line = command.model_copy(update={"set": command.set | overrides}).format_for_shell()
     effects = [

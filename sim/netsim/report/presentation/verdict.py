@@ -144,7 +144,8 @@ def describe_verdict(result: ResultData) -> Verdict:
     counts = Counter(threshold.status for threshold in result.thresholds)
     total = format_count(len(result.thresholds), "threshold")
     problem = next(_iter_run_problem_sentences(result), None)
-    warning, capacity = problem or describe_worst_case(result), result.summary.capacity
+    warning = problem or describe_worst_case(result)
+    capacity = result.summary.capacity
     if list_failed_without_events(result) and not problem:  # The worst case is not the reason.
         has_room = capacity and (capacity.factor.value or 0) > 1
         warning = "The max load does not account for that." if has_room else None
@@ -203,7 +204,8 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         if event.outcome == "degraded" and event.rolled_back:
             yield to_sentence(f"{refer_to_event(result, event)} was rolled back")
         elif event.outcome == "degraded":
-            name, effects = refer_to_event(result, event), describe_job_and_session_effects(event)
+            name = refer_to_event(result, event)
+            effects = describe_job_and_session_effects(event)
             yield f"After {name}, {effects or 'the swarm only partly recovered'}."
     yield from backlogs
 

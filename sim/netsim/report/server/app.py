@@ -88,7 +88,8 @@ class WhatIfServer:
         return StreamingResponse(self._stream(question, cancel), media_type="application/x-ndjson")
 
     async def _stream(self, question: Question, cancel: threading.Event) -> AsyncIterator[str]:
-        loop, updates = asyncio.get_running_loop(), asyncio.Queue[dict[str, str] | None]()
+        loop = asyncio.get_running_loop()
+        updates = asyncio.Queue[dict[str, str] | None]()
 
         def publish(update: dict[str, str] | None) -> None:
             if not cancel.is_set():

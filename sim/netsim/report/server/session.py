@@ -86,7 +86,8 @@ class WhatIfSession:
     """
 
     def __init__(self, *files: str) -> None:
-        self._files, self._watched_files = files, list(files)
+        self._files = files
+        self._watched_files = list(files)
         self._revision = ""
         self._original: Scenario | None = None
         self._baseline: _Summary | None = None
@@ -102,9 +103,11 @@ class WhatIfSession:
     def render_page(self) -> str:
         """Return the page with its controls, or with the problems of the file if it is invalid."""
         try:
-            scenario, error = self._load_unmodified_scenario(), ""
+            scenario = self._load_unmodified_scenario()
+            error = ""
         except ScenarioError as problem:
-            scenario, error = None, str(problem)
+            scenario = None
+            error = str(problem)
             named = {each.file for each in problem.problems if os.path.isfile(each.file)}
             self._watched_files = list({*self._watched_files, *named})
         return load_template("what_if/page.html.j2").render(
@@ -139,7 +142,8 @@ class WhatIfSession:
             folder = os.path.dirname(self._files[0])
             named = (os.path.join(folder, name) for name in (*scenario.stack, *scenario.env_file))
             self._watched_files = [*self._files, *named]
-            self._revision, self._original = self.read_file_change_token(), scenario
+            self._revision = self.read_file_change_token()
+            self._original = scenario
         return self._original
 
     def _answer(self, question: Question, cancel: threading.Event, publish: Publish) -> None:
@@ -201,7 +205,8 @@ class WhatIfSession:
         flags += [] if overrides.load_rps is None else ["--load", f"{overrides.load_rps:.9g}/s"]
         for path, text in overrides.set.items():
             flags += ["--set", f"{path}={text}"]
-        diff, manual = "", []
+        diff = ""
+        manual = []
         if overrides.set:
             # The load is a question to netsim, and no change to the deployment.
             values = overrides.filter_by_top_key(("load",), invert=True).set

@@ -180,7 +180,8 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
     """
     rows: list[tuple[str, ...]] = []
     for change in _select_metric_changes_to_show(comparison, verbose=verbose):
-        relative, note = change.relative, _NOTE_BY_VERDICT.get(change.verdict, "")
+        relative = change.relative
+        note = _NOTE_BY_VERDICT.get(change.verdict, "")
         if change.is_possible_regression:
             note = f"too few runs ({min(comparison.runs)})"
         if verbose and relative.low is not None and relative.low != relative.high:

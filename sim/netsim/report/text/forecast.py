@@ -37,7 +37,8 @@ class ForecastText:
 
     def __init__(self, plan: PlanData, forecast: Forecast) -> None:
         self.plan, self.forecast = plan, forecast
-        self._today, self._final = forecast.today, forecast.stages[-1]
+        self._today = forecast.today
+        self._final = forecast.stages[-1]
         self.condition = name_tolerated_failures(plan) or "all nodes up"
 
     def render(self, report_path: str | None, *, verbose: bool) -> str:
@@ -77,16 +78,16 @@ class ForecastText:
     @property
     def header(self) -> str:
         """The scenario and the question."""
-        rate, months = (
-            format_percent(self.forecast.growth.per_month),
-            format_count(self.forecast.months, "month"),
-        )
+        rate = format_percent(self.forecast.growth.per_month)
+        months = format_count(self.forecast.months, "month")
         return f"{self.plan.scenario.name}: all workloads grow by {rate} a month for {months}"
 
     @property
     def verdict(self) -> Verdict:
         """The verdict, which agrees with the exit code."""
-        today, final, steps = self._today, self._final, self.forecast.steps
+        today = self._today
+        final = self._final
+        steps = self.forecast.steps
         if today.status != "pass":
             text = f"The thresholds {'fail' if today.status == 'fail' else 'are undecided'} today."
         elif today.last_month == self.forecast.months:
@@ -112,7 +113,8 @@ class ForecastText:
 
     def list_key_figures(self) -> Iterator[tuple[str, str, str, str]]:
         """Yield the label, value, detail and status of each key figure."""
-        forecast, today = self.forecast, self._today
+        forecast = self.forecast
+        today = self._today
         end = forecast.load_rps * forecast.growth.compute_factor(forecast.months)
         yield (
             "Peak load today",
@@ -150,7 +152,8 @@ class ForecastText:
         if nodes := self._final.single_points:
             names = self._rename(join_with_conjunction(nodes, "or", limit=3))
             yield f"If {names} crashes, requests fail at any load, because nothing can replace it."
-        last, left = self.forecast.months, self._final.capacity.months.value
+        last = self.forecast.months
+        left = self._final.capacity.months.value
         if self.plan.status == "found" and left is not None and left < last + 1:
             yield f"Month {last} leaves almost no headroom. Use --months to plan beyond it."
         if self.forecast.steps and not name_tolerated_failures(self.plan):
@@ -197,7 +200,8 @@ class ForecastText:
 
 def _format_months(runway: Runway) -> str:
     """Format the interval of the time left in whole months, rounded outward."""
-    low, high = math.floor(runway.months.low or 0), runway.months.high
+    low = math.floor(runway.months.low or 0)
+    high = runway.months.high
     if high is None:
         return f"after month {low}"
     if not high:

@@ -129,7 +129,8 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
     """
     if plan.forecast:
         return ForecastText(plan, plan.forecast).verdict[:2]
-    summary, is_load = plan.summary, plan.question.max_load is not None
+    summary = plan.summary
+    is_load = plan.question.max_load is not None
     subject = ("Max load" if is_load else "Minimum") + _describe_tolerated_node_failures(plan)
     if plan.question.cheapest is not None and plan.status != "inconclusive":
         failures = _describe_tolerated_node_failures(plan)
@@ -173,7 +174,8 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
 
 
 def _compare_to_current_scenario(plan: PlanData) -> str:
-    value, current = plan.summary.value or 0.0, plan.summary.current or 1.0
+    value = plan.summary.value or 0.0
+    current = plan.summary.current or 1.0
     if plan.question.max_load is not None:
         margin = format_percent(abs(value / current - 1), 2)
         return f"{margin} headroom" if value >= current else f"{margin} below the current load"
@@ -183,7 +185,8 @@ def _compare_to_current_scenario(plan: PlanData) -> str:
 
 def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
     """Yield a (label, value, detail) row for each key figure of a capacity plan."""
-    summary, is_load = plan.summary, plan.question.max_load is not None
+    summary = plan.summary
+    is_load = plan.question.max_load is not None
     if summary.current is not None:
         yield (
             "Current load" if is_load else "Current size",

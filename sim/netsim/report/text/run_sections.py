@@ -337,7 +337,8 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
 
     A table is left out if it would have no rows.
     """
-    jobs, scaled = [], []
+    jobs = []
+    scaled = []
     for name, service in result.services.items():
         if isinstance(service, JobMetrics):
             finished = _format_recovery_milestone_time(service.finished_at_s)
@@ -351,7 +352,8 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     yield from _list_table(("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, (1, 2))
     header = ("Autoscaled service", "Mean replicas", "Max replicas", "Scaling steps")
     yield from _list_table(header, scaled, (1, 2, 3))
-    queues, redeliveries = [], []
+    queues = []
+    redeliveries = []
     for name, queue in result.queues.items():
         if not (queue.published.value or queue.rejected.value or queue.depth["max"].value):
             continue  # An imported queue has no publisher.
@@ -361,7 +363,8 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         wait = format_duration(queue.oldest_s.value)
         queues.append((name, published, failed, format_number(lost), *depths, wait))
         if queue.redelivered.value:
-            count, delay = queue.redelivered.value, queue.longest_redelivery_s.value
+            count = queue.redelivered.value
+            delay = queue.longest_redelivery_s.value
             redeliveries.append((name, format_number(count), format_duration(delay)))
     queue_header = (
         "Queue",
@@ -387,13 +390,12 @@ def _name_service_tables(tables: Sequence[SectionContentBlock]) -> str:
 
 def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
     """Yield a table of the disconnections of sessions, and one of the connections per task."""
-    rows, tasks = [], []
+    rows = []
+    tasks = []
     for name, each in result.sessions.items():
         lengths = (format_seconds(each.disconnected_s[key].value) for key in ("mean", "max"))
-        connected, lost = (
-            format_percent(each.connected.value),
-            format_number(each.disconnections.value),
-        )
+        connected = format_percent(each.connected.value)
+        lost = format_number(each.disconnections.value)
         peak = f"{format_number(each.peak_reconnects_per_s.value)}/s"
         rows.append((name, f"{each.sessions:,}", connected, lost, *lengths, peak))
         by_service = group_by_key(
@@ -551,7 +553,8 @@ def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionConte
 def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[SectionContentBlock]:
     manifest = result.manifest
     if (precision := manifest.precision) is not None:
-        target, achieved = format_percent(precision.target), format_percent(precision.achieved, 2)
+        target = format_percent(precision.target)
+        achieved = format_percent(precision.achieved, 2)
         worst = f"The least precise metric is {precision.metric}, at ±{achieved}."
         yield {
             "precision": f"The target precision of ±{target} was reached. {worst}",

@@ -82,7 +82,9 @@ class TextSection(NamedTuple):
 
     def shorten(self, length: Length) -> TextSection:
         """Return the start of the section, without details. Its scope says what else is missing."""
-        kept, hidden, paragraphs = list[SectionContentBlock](), 0, 0
+        kept = list[SectionContentBlock]()
+        hidden = 0
+        paragraphs = 0
         hidden_rows = 0
         for block in (each for each in self.blocks if not isinstance(each, Detail)):
             if isinstance(block, TextTable):

@@ -213,7 +213,8 @@ def _summarize_points(sweep: SweepData) -> tuple[str, str]:
     results = Counter(point.result for point in sweep.simulated_points)
     if set(results) == {None}:
         return "DONE", f"Simulated {results[None]} of {total}. The scenario has no thresholds."
-    counts, labels = Counter(point.gate_status for point in sweep.points), SweepLabels(sweep)
+    counts = Counter(point.gate_status for point in sweep.points)
+    labels = SweepLabels(sweep)
     sentence = f"{counts['pass']} of {total} passed"
     sentence += f", {counts['fail']} failed" if counts["fail"] else ""
     sentence += f", {counts['inconclusive']} inconclusive." if counts["inconclusive"] else "."

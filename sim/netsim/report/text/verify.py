@@ -52,7 +52,8 @@ def describe_header(verification: VerificationData) -> str:
 def describe_verdict(verification: VerificationData) -> tuple[str, str]:
     """Return PASS or FAIL, and a sentence on how many predictions match the measurements."""
     judged = sum(row.judged for row in verification.rows)
-    total, tolerance = format_count(judged, "metric"), format_percent(verification.tolerance)
+    total = format_count(judged, "metric")
+    tolerance = format_percent(verification.tolerance)
     if verification.mismatches:
         return "FAIL", f"{verification.failed} of {total} off by more than {tolerance}."
     return "PASS", f"{judged} of {total} within {tolerance} of the measurement."

@@ -131,7 +131,8 @@ def _measure(recovery: Recovery, index: int, scale: Scale) -> Harm:
     counted = failed = float(failures.sum())
     if scale != UNSCALED:
         failed, losses = _scale_up(recovery, failures, losses, scale)
-    outage_ps, outages_ps = 0.0, []
+    outage_ps = 0.0
+    outages_ps = []
     for begin_ps, end_ps, segment in scale.iter_periods(start_ps, until_ps):
         for first_ps, last_ps in recovery.list_outages_ps(begin_ps, end_ps, segment.width):
             outage_ps += (last_ps - first_ps) * segment.repeats * segment.width
@@ -158,7 +159,8 @@ def _scale_up(
     if not losses:
         return max(0.0, float((failures * scale.compute_weights(history)).sum())), []
     # Fewer requests need longer to use up the dead connections, which must not look like an outage.
-    thin, unserved = slice(scale.full_until_ps // history.bucket_ps, None), history.unserved.copy()
+    thin = slice(scale.full_until_ps // history.bucket_ps, None)
+    unserved = history.unserved.copy()
     for each in (x for x in losses if x.failure.is_per_connection):
         unserved[thin] -= each.by_bucket[thin] * (1 - 1 / scale.load)
     recovery.history = history._replace(unserved=unserved)
@@ -193,7 +195,8 @@ def _find_final_problem(
 
 
 def _measure_sessions(losses: SessionDisconnections, start_ps: int) -> Harm:
-    problem, share = None, losses.ongoing / losses.session_count
+    problem = None
+    share = losses.ongoing / losses.session_count
     if losses.is_unresolved and (cause := explain_session_disconnections(losses)):
         is_final = losses.permanent > MAX_ERROR_RATE * losses.session_count
         problem = ClientProblem(

@@ -33,7 +33,8 @@ MIN_HANG_TO_LATENCY_RATIO = 2
 #: Fewer asynchronous calls can be in progress at the end of a run by chance.
 MIN_HUNG_CALLS = 50
 #: The buckets of an account are as long as those of a workload, and no more numerous.
-MIN_BUCKET_PS, MAX_BUCKETS = PS_PER_S // 10, 1 << 16
+MIN_BUCKET_PS = PS_PER_S // 10
+MAX_BUCKETS = 1 << 16
 
 
 class History(NamedTuple):
@@ -65,10 +66,8 @@ class History(NamedTuple):
         in_flight, stall_changes, late = record.stalls_by_outage_bucket.T
         # The run goes on for longer than this after its last bucket if a request is in flight.
         ages_ps = np.arange(len(started))[::-1] * float(bucket_ps) + STALLED_REQUEST_AGE_PS
-        waits_ps, long_ps = (
-            record.unserved_ages_ps,
-            MIN_HANG_TO_LATENCY_RATIO * (usual_ps or math.inf),
-        )
+        waits_ps = record.unserved_ages_ps
+        long_ps = MIN_HANG_TO_LATENCY_RATIO * (usual_ps or math.inf)
         all_hang = len(waits_ps) > 0 and waits_ps.min() >= max(long_ps, MIN_RESPONSE_DEADLINE_PS)
         hung = in_flight * ((ages_ps >= min_stall_ps) | all_hang)
         unsent = np.zeros(len(started))
@@ -155,7 +154,8 @@ def _list_error_rate_window_edges(demand: list[float]) -> list[int]:
 
     Return the first bucket of each window, and the end. Leftover buckets join the last window.
     """
-    ends, requests = [], 0.0
+    ends = []
+    requests = 0.0
     for bucket, count in enumerate(demand):
         requests += count
         if requests >= MIN_REQUESTS_PER_ERROR_RATE_WINDOW:

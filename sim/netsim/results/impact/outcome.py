@@ -144,7 +144,8 @@ class Ending(NamedTuple):
 
 def measure_client_impact(record: RunRecord, index: int, scale: Scale = UNSCALED) -> ClientImpact:
     """Measure the impact of the fault or operation at `index` in one run."""
-    event, harms = record.failovers[index], measure_harms(record, index, scale)
+    event = record.failovers[index]
+    harms = measure_harms(record, index, scale)
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     until_ps = record.duration_ps if next_ps is None else next_ps
     jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]
@@ -170,7 +171,8 @@ def _add_harm(
     swarm: RecoveryOutcome, harms: Mapping[Place, Harm], jobs: Sequence[JobInterruption], where: str
 ) -> RecoveryOutcome:
     """Return the swarm's own outcome, unless its tasks run while its clients still suffer."""
-    code, missed = swarm.cause and swarm.cause.code, swarm.missed_milestones | {"recovered_s"}
+    code = swarm.cause and swarm.cause.code
+    missed = swarm.missed_milestones | {"recovered_s"}
     is_serving = swarm.state == "recovered" or code in (CauseCode.MEMBER_LOST, CauseCode.BLOCKED)
     if is_serving and (problem := _find_worst_problem(harms.values())):
         cause = problem.cause or Cause(code=problem.code, where=where, message=problem.message)
@@ -242,7 +244,8 @@ def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
         cause = _explain_missed(missed, cause, known, has_recovered=state == "recovered")
         state = "degraded" if state == "recovered" else state
     elif known.overload and not known.is_load_tested and state == "recovered":
-        state, cause = "degraded", known.overload
+        state = "degraded"
+        cause = known.overload
     overload = _judge_overload(known, cause)
     failing = {place.kind for run in runs for place, harm in run.harms.items() if harm.is_ongoing}
     if known.is_outage or overload == "fail":

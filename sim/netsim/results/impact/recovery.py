@@ -122,7 +122,8 @@ class Recovery:
         self.record, self.place, self.history, self.lead_ps = record, place, history, lead_ps
         first_ps = _get_first_event_ps(record)
         self.usual_ps = first_ps - lead_ps
-        before, unharmed = self._measure(0, first_ps), self._measure(0, self.usual_ps)
+        before = self._measure(0, first_ps)
+        unharmed = self._measure(0, self.usual_ps)
         self.usual = before._replace(unserved=unharmed.error_rate * before.demand)
 
     def list_outages_ps(
@@ -162,7 +163,8 @@ class Recovery:
         enough_ps = round(half.duration_ps * RECOVERY_CHECK_WINDOW_MIN_REQUESTS / half.demand)
         window_ps = min(half.duration_ps, max(RECOVERY_CHECK_WINDOW_PS, enough_ps))
         final = self._measure(until_ps - window_ps, until_ps)
-        problem, suspected = self.compare(final), self.compare(final, z_score=0)
+        problem = self.compare(final)
+        suspected = self.compare(final, z_score=0)
         if not problem and suspected and suspected.error_rate and self.compare(half):
             problem = suspected  # A low error rate is significant only over the longer time.
         if problem is None:
@@ -187,7 +189,8 @@ class Recovery:
 
         Differences within `z_score` standard deviations of a Poisson count are ignored.
         """
-        allowed, place = period.demand * (self.usual.error_rate + MAX_ERROR_RATE), self.place
+        allowed = period.demand * (self.usual.error_rate + MAX_ERROR_RATE)
+        place = self.place
         if period.unserved <= allowed + z_score * math.sqrt(allowed):
             return None
         text = message(
@@ -221,8 +224,10 @@ class QueueRecovery(Recovery):
 
     def find_problem(self, settled_ps: int, until_ps: int) -> ClientProblem | None:
         """Return why jobs still fail, or a backlog at the end that the events have worsened."""
-        record, name = self.record, self.place.name
-        problem, queue = super().find_problem(settled_ps, until_ps), record.queues[name]
+        record = self.record
+        name = self.place.name
+        problem = super().find_problem(settled_ps, until_ps)
+        queue = record.queues[name]
         rate_per_s = queue.published / (record.duration_ps / PS_PER_S)
         limit = max(MIN_BACKLOG_REQUESTS, MIN_MESSAGE_BACKLOG_S * rate_per_s)
         if problem or until_ps < record.duration_ps or queue.depth_at_end_of_run <= limit:
@@ -238,7 +243,8 @@ class WorkloadRecovery(Recovery):
     """The recovery of requests, which have recorded causes, and can be slow or block a user."""
 
     def __init__(self, record: RunRecord, name: str) -> None:
-        self.workload, half_ps = record.workloads[name], _get_first_event_ps(record) // 2
+        self.workload = record.workloads[name]
+        half_ps = _get_first_event_ps(record) // 2
         history = History.from_record(self.workload)
         self.slow_request_ps = round(MIN_STALL_TO_LATENCY_RATIO * (history.usual_latency_ps or 0))
         slowest_ps = max(self.slow_request_ps, measure_max_latency_ps(self.workload, half_ps))
@@ -265,7 +271,8 @@ class WorkloadRecovery(Recovery):
         """Return how a period is worse than usual: by its errors, throughput or backlog."""
         if problem := super().compare(period, z_score):
             return problem
-        name, usual = self.place.name, self.usual
+        name = self.place.name
+        usual = self.usual
         rate_per_ps = period.demand / max(1, period.duration_ps)
         if self.workload.users and usual.demand:
             fraction = rate_per_ps * usual.duration_ps / usual.demand
@@ -280,7 +287,8 @@ class WorkloadRecovery(Recovery):
         return None
 
     def _measure(self, since_ps: int, until_ps: int) -> ServicePeriod:
-        workload, history = self.workload, self.history
+        workload = self.workload
+        history = self.history
         is_end = until_ps >= len(history.demand) * history.bucket_ps
         slices = slice(None if is_end else until_ps // workload.slice_ps)
         started = np.sum(workload.outcome_counts_by_start_slice[slices, :-1])

@@ -46,13 +46,15 @@ def measure_backlog_growth(
         usual_time_ps: How long the work may take without queueing.
     """
     times_ps = np.linspace((period.since_ps + period.until_ps) / 2, period.until_ps, STEP_COUNT + 1)
-    backlogs, arrivals = np.zeros((len(accounts), STEP_COUNT + 1)), np.zeros(STEP_COUNT)
+    backlogs = np.zeros((len(accounts), STEP_COUNT + 1))
+    arrivals = np.zeros(STEP_COUNT)
     for backlog, run in zip(backlogs, accounts, strict=True):
         due = np.interp(run.times_ps - usual_time_ps, run.times_ps, run.started, left=0)
         overdue = run.in_progress - (run.started - due)
         backlog[:] = np.interp(times_ps, run.times_ps, np.maximum(run.waiting, overdue))
         arrivals += np.diff(np.interp(times_ps, run.times_ps, run.started))
-    count, total = max(1.0, float(arrivals.sum())), backlogs.sum(axis=0)
+    count = max(1.0, float(arrivals.sum()))
+    total = backlogs.sum(axis=0)
     # Work that arrives in batches varies more than a Poisson count. Second differences have six
     # times the variance of a step, and none of the trend of a ramp.
     variance = max(count, STEP_COUNT * float(np.mean(np.diff(arrivals, 2) ** 2)) / 6)

@@ -56,10 +56,13 @@ def list_losses(
     if latency_ps is None and len(stats.unserved_ages_ps):  # All requests hang or fail.
         unserved = unserved + all_hung
     period = slice(max(0, since_ps) // bucket_ps, until_ps and max(0, until_ps) // bucket_ps)
-    before, unsent = slice(usual_ps // bucket_ps), demand - started
+    before = slice(usual_ps // bucket_ps)
+    unsent = demand - started
     hung_fraction = (unserved - failed - unsent) / np.maximum(1, all_hung + all_late)
     unsent_per_user = unsent / np.maximum(1, (all_hung + all_stalls).cumsum())
-    losses, rest, usual = [], unserved.copy(), defaultdict[CauseCode, float](float)
+    losses = []
+    rest = unserved.copy()
+    usual = defaultdict[CauseCode, float](float)
     demand_ratio = demand[period].sum() / max(1.0, demand[before].sum())
     unknown = Cause(
         code=CauseCode.UNEXPLAINED, where=workload, message=message("impact.unexplained")
@@ -99,9 +102,11 @@ def rank_causes(
         (_identify_apart_from_node(group[0].failure.cause), group)
         for group in sorted(groups.values(), key=_sum, reverse=True)
     )
-    total, causes = _sum(ordered), {}
+    total = _sum(ordered)
+    causes = {}
     for first, *others in alike.values():
-        text, merged = _describe(first), [*first, *chain.from_iterable(others)]
+        text = _describe(first)
+        merged = [*first, *chain.from_iterable(others)]
         zone, *rest = {zone_by_node.get(each.failure.cause.where) for each in merged}
         if zone and not rest and first[0].failure.cause.code == CauseCode.UNDETECTED_NODE:
             text = _describe([_move_to_zone(each, zone) for each in merged])

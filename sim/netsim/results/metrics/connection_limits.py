@@ -55,14 +55,14 @@ def find_connection_limit_bottleneck(model: Model, busiest: Bottleneck) -> Bottl
         return min(found, key=lambda each: each.headroom.value or 0.0, default=None)
     exceeded = (limit for limit in enforced_connection_limits(model) if limit.usage > 1)
     limits = [*((kind, rule(model)) for kind, rule in LOAD_LIMIT_RULES), ("connections", exceeded)]
-    tightest, highest_usage = (
-        None,
-        max(busiest.utilization.value or 0, MIN_LIMIT_USAGE_FOR_BOTTLENECK),
-    )
+    tightest = None
+    highest_usage = max(busiest.utilization.value or 0, MIN_LIMIT_USAGE_FOR_BOTTLENECK)
     for kind, limits_of_kind in limits:
         for limit in limits_of_kind:
             if (usage := limit.usage) > highest_usage:
-                highest_usage, utilization, headroom = usage, min(usage, 1.0), 1 / usage - 1
+                highest_usage = usage
+                utilization = min(usage, 1.0)
+                headroom = 1 / usage - 1
                 line, column = model.scenario.get_position(limit.key_path)
                 tightest = Bottleneck(
                     resource=f"{limit.where}/{kind}",

@@ -83,7 +83,8 @@ def add_latency_and_throughput_ranges(
             _compute_throughput_scale_factor(load, workload, factors, cpu, link)
             for factors in (expensive, cheap)
         )
-        rate, goodput = workload.throughput_per_s.value or 0.0, workload.goodput_bps.value or 0.0
+        rate = workload.throughput_per_s.value or 0.0
+        goodput = workload.goodput_bps.value or 0.0
         ranges = {
             "latency_range_s": _compute_latency_ranges(workload, cheap, expensive, spread.tail),
             "throughput_range_per_s": ValueRange(low=low * rate, high=high * rate),
@@ -130,7 +131,8 @@ def _list_stage_cost_factors(
 ) -> tuple[dict[str, float], dict[str, float]]:
     """Return the factor of each stage's cost in the fastest and in the slowest plausible stack."""
     profiles = {node.profile.name: node.profile for node in model.nodes.values()}.values()
-    cheap, expensive = {}, {}
+    cheap = {}
+    expensive = {}
     for stage in STAGE_DESCRIPTIONS:
         is_measured = all(profile.cost(stage).confidence == "high" for profile in profiles)
         cheap[stage] = 1 / (spread.measured if is_measured else spread.faster)
@@ -257,7 +259,8 @@ def _compute_throughput_scale_factor(
     """
     times_s = _get_latency_breakdown_s(workload, "p50")
     if load.bulk is not None:
-        cpu_ratio, other_limit = factors["tcp.send"], link
+        cpu_ratio = factors["tcp.send"]
+        other_limit = link
     elif not times_s:
         return 1.0
     elif load.users:
@@ -270,10 +273,8 @@ def _compute_throughput_scale_factor(
         return 1 / max(slowdown, link)
     else:
         served = (workload.throughput_per_s.value or 0.0) / (workload.offered_per_s.value or 1.0)
-        cpu_ratio, other_limit = (
-            _compute_cpu_time_scale_factor(times_s, factors),
-            max(link, min(served, 1.0)),
-        )
+        cpu_ratio = _compute_cpu_time_scale_factor(times_s, factors)
+        other_limit = max(link, min(served, 1.0))
     if cpu >= MIN_UTILIZATION_OF_LIMITING_CPU and other_limit < CONGESTED_UTILIZATION:
         return 1 / max(cpu_ratio, other_limit)
     return 1 / max(cpu * cpu_ratio, 1.0)

@@ -77,7 +77,8 @@ def summarize_event(
 
     `target` replaces the recorded one, which for a zone of the failure matrix is a list of nodes.
     """
-    first, failed = runs[0].failovers[index], fmean(each.failed for each in impacts)
+    first = runs[0].failovers[index]
+    failed = fmean(each.failed for each in impacts)
     milestones: dict[str, Any] = {
         name: SampledEstimate.from_samples(
             [
@@ -205,7 +206,8 @@ def _measure_error_budget(record: RunRecord, index: int) -> tuple[int, float | N
     """
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     end_ps = record.duration_ps if next_ps is None else next_ps
-    budgets_min, failures = [], 0
+    budgets_min = []
+    failures = 0
     for workload in record.workloads.values():
         bucket_ps, _, demand, unserved = History.from_record(workload)
         period = slice(start_ps // bucket_ps, -(-end_ps // bucket_ps))

@@ -59,7 +59,9 @@ def compute_failure_domain_metrics(
 
 def _group_nodes_by_failure_domain(model: Model) -> dict[tuple[str, str], list[SwarmNode]]:
     """Return the nodes of each failure domain, keyed by the domain's kind and name."""
-    wan, leaf_spine, nodes = model.fabric.wan, model.fabric.leaf_spine, model.nodes.values()
+    wan = model.fabric.wan
+    leaf_spine = model.fabric.leaf_spine
+    nodes = model.nodes.values()
     domains: dict[tuple[str, str], list[SwarmNode]] = {}
     if wan is not None:
         domains |= group_by_key(((wan.label, model.switch.site_of(node)), node) for node in nodes)
@@ -71,7 +73,8 @@ def _group_nodes_by_failure_domain(model: Model) -> dict[tuple[str, str], list[S
 
 def _list_failure_domain_uplinks(model: Model, kind: str, name: str) -> list[str]:
     """Return the links that connect a failure domain to the rest of the network."""
-    wan, leaf_spine = model.fabric.wan, model.fabric.leaf_spine
+    wan = model.fabric.wan
+    leaf_spine = model.fabric.leaf_spine
     if kind == "hypervisor":
         nic = model.scenario.hypervisors[name].nic
         return [] if nic is None else [nic_tx_queue_name(name, nic), f"switch/{name}"]

@@ -38,7 +38,8 @@ def compute_network_metrics(metrics: RunMetrics) -> NetworkMetrics:
     """
     tables = (run.network.tables.values() if run.network else () for run in metrics.records)
     drops = [sum(x.table_full_count + x.no_nat_port_count for x in each) for each in tables]
-    index, utilization = drops.index(max(drops)), None
+    index = drops.index(max(drops))
+    utilization = None
     if (name := metrics.bottleneck.resource) and name in metrics.resources:
         samples = metrics.resources.measure_busiest([name]).samples
         busiest = measure_bottleneck(metrics.resources)
@@ -81,7 +82,8 @@ class _RunCounters:
     """Converts the counters of one run to rates."""
 
     def __init__(self, metrics: RunMetrics, index: int) -> None:
-        self.model, self.record = metrics.model, metrics.records[index]
+        self.model = metrics.model
+        self.record = metrics.records[index]
         self.table = metrics.resources.get_table(index)
         self.network = self.record.network or NetworkRecord({}, {}, {}, {}, {}, {})
         self.duration_s = self.record.duration_ps / PS_PER_S
@@ -118,7 +120,8 @@ class _RunCounters:
                 for service, side, overlay, size in users
             ]
             for index, name in enumerate(names):
-                packets, waits = self.network.link_packets.get(name), self._read("waits", name)
+                packets = self.network.link_packets.get(name)
+                waits = self._read("waits", name)
                 yield LinkMetrics(
                     link=name,
                     kind=kind,
@@ -155,7 +158,8 @@ class _RunCounters:
                 )
 
     def list_nat(self) -> Iterator[NatMetrics]:
-        snat, dnat = self._sum_rates("nat.snat")[0], self._sum_rates("nat.dnat")[0]
+        snat = self._sum_rates("nat.snat")[0]
+        dnat = self._sum_rates("nat.dnat")[0]
         for index, (node, counters) in enumerate(self.network.tables.items()):
             yield NatMetrics(
                 node=node,
@@ -191,7 +195,9 @@ class _RunCounters:
             )
 
     def measure_busiest_over_time(self) -> tuple[list[float], dict[str, list[float]]]:
-        table, end_ps, slice_ps = self.table, self.record.duration_ps, max(1, self.record.slice_ps)
+        table = self.table
+        end_ps = self.record.duration_ps
+        slice_ps = max(1, self.record.slice_ps)
         count = min(table.busy_by_slice_ps.shape[1], -(-end_ps // slice_ps))
         starts = np.arange(0, count, max(1, -(-count // MAX_POINTS_OVER_TIME)))
         widths_ps = np.diff(starts * slice_ps, append=end_ps)

@@ -124,7 +124,8 @@ def _explain_zone(
     part: NodeGroupMetrics,
     others: Sequence[NodeGroupMetrics],
 ) -> Slowdown | None:
-    count, other_count = len(part.nodes), len(_list_nodes(others))
+    count = len(part.nodes)
+    other_count = len(_list_nodes(others))
     tasks, other_tasks = part.tasks / count, sum(each.tasks for each in others) / other_count
     is_small = _MIN_COUNT_RATIO * count <= other_count / len(others)
     is_spread = part.label in _list_spread_labels(model, _count_tasks_by_service(model, [part]))
@@ -158,7 +159,8 @@ def _explain_zone(
 def _explain_group(
     model: Model, own: Sequence[NodeGroupMetrics], others: Sequence[NodeGroupMetrics]
 ) -> Slowdown:
-    specs, elsewhere = model.scenario.services, _count_tasks_by_service(model, others)
+    specs = model.scenario.services
+    elsewhere = _count_tasks_by_service(model, others)
     constrained = [
         name
         for name, _ in _count_tasks_by_service(model, own).most_common()

@@ -116,7 +116,8 @@ def _split_outage(
         for (code, setting), period in _split_by_cause(gap, losses, bucket_ps):
             awaited, kind = _WAITS_BY_CAUSE.get(code, ((), "other"))
             if setting:
-                awaited, kind = (), "reconnection"
+                awaited = ()
+                kind = "reconnection"
             elif kind == "other" and outage[1] >= run_ps:
                 kind = "unrecovered"
             chains = (tuple(s for s in each.steps if s.kind in awaited) for each in repairs)
@@ -175,14 +176,16 @@ def _cover(period: _Period, repairs: Iterable[Repair]) -> tuple[list[RecoverySte
 
     Of concurrent repairs, clients waited for the one whose end is nearest to that of the period.
     """
-    steps, gaps = [], [period]
+    steps = []
+    gaps = [period]
     active = (
         r for r in repairs if r.steps[0].start_ps < period[1] and period[0] < r.steps[-1].end_ps
     )
     for repair in sorted(active, key=lambda each: abs(each.steps[-1].end_ps - period[1])):
         for step in repair.steps:
             for gap in list(gaps):
-                start_ps, end_ps = max(gap[0], step.start_ps), min(gap[1], step.end_ps)
+                start_ps = max(gap[0], step.start_ps)
+                end_ps = min(gap[1], step.end_ps)
                 if start_ps < end_ps:
                     steps.append(step._replace(start_ps=start_ps, end_ps=end_ps))
                     gaps.remove(gap)

@@ -68,7 +68,9 @@ def is_backlog_unaffected(account: Account, event_ps: int, max_depth: float) -> 
     started, depth = (
         np.interp(times_ps, account.times_ps, x) for x in (account.started, account.in_progress)
     )
-    arrived, left, ratio = np.diff(started), np.diff(started - depth), after_ps / before_ps
+    arrived = np.diff(started)
+    left = np.diff(started - depth)
+    ratio = after_ps / before_ps
     was_growing = depth[1] - depth[0] > MIN_SIGNIFICANT_Z_SCORE * math.sqrt(2 * arrived[0])
     had_backlog = was_growing or np.interp(event_ps, account.times_ps, account.waiting) > max_depth
     z_score = max(_compute_rise_z_score(arrived, ratio), -_compute_rise_z_score(left, ratio))

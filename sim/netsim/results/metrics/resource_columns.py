@@ -60,7 +60,8 @@ class ColumnarResourceMetrics(Mapping[str, ResourceMetrics]):
 
     def __getitem__(self, name: str) -> ResourceMetrics:
         """Assemble the metrics of one resource from its row."""
-        row, columns = self._row_by_name[name], self.columns
+        row = self._row_by_name[name]
+        columns = self.columns
         utilization, mean, p99 = (
             Estimate(
                 *(

@@ -135,7 +135,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         if any(table.names != names for table in tables):
             names = list(dict.fromkeys(name for table in tables for name in table.names))
         self._tables, self._names, self._brief = tables, names, brief
-        self._slice_ps, self._duration_ps = max(1, records[0].slice_ps), records[0].duration_ps
+        self._slice_ps = max(1, records[0].slice_ps)
+        self._duration_ps = records[0].duration_ps
         self._index_by_name = dict(zip(names, range(len(names)), strict=True))
         # For each run, the row of each resource in that run's table, or -1 if it has none.
         self._table_rows = [
@@ -144,10 +145,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             else np.array([table.index_by_name.get(name, -1) for name in names], np.int64)
             for table in tables
         ]
-        self._drops, self._waits = (
-            self._get_counter_by_run("drops"),
-            self._get_counter_by_run("waits"),
-        )
+        self._drops = self._get_counter_by_run("drops")
+        self._waits = self._get_counter_by_run("waits")
         capacity_ps = float(records[0].duration_ps) * np.maximum(
             self._get_counter_by_run("servers"), 1
         )
@@ -266,7 +265,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             return Busiest(names[0] if names else "", [0.0] * len(self._tables), Estimate())
         by_run = self._utilization_by_run[:, [self._index_by_name[name] for name in known]]
         winners = sorted({known[column] for column in by_run.argmax(axis=1)})
-        name, samples = self.find_busiest(winners), by_run.max(axis=1).tolist()
+        name = self.find_busiest(winners)
+        samples = by_run.max(axis=1).tolist()
         if len(winners) == 1:
             return Busiest(name, samples, self.estimate_utilization(name))
         return Busiest(name, samples, estimate_mean(samples).clip(0, 1), tuple(winners))
@@ -281,17 +281,20 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
         """
         if not names:
             return None
-        columns, middle_ps = [self._index_by_name[x] for x in names], (since_ps + until_ps) // 2
+        columns = [self._index_by_name[x] for x in names]
+        middle_ps = (since_ps + until_ps) // 2
         by_run = self._measure_part(since_ps, until_ps)[:, columns]
         jobs = self._waits[:, columns] * ((until_ps - since_ps) / self._duration_ps)
-        runs, totals = np.arange(len(by_run)), by_run.sum(axis=0)
+        runs = np.arange(len(by_run))
+        totals = by_run.sum(axis=0)
         others = (totals - by_run) / runs[-1] if runs[-1] else by_run
         # The work of n jobs with Poisson arrivals and exponential sizes has a variance of 2 / n.
         noise = MIN_SIGNIFICANT_Z_SCORE * by_run * np.sqrt(2 / jobs.clip(1))
         hot = by_run * (by_run - others > noise)
         is_eligible = (jobs >= MIN_JOBS_TO_SHOW_SATURATION) | (hot > 0)
         is_eligible[:, totals.argmax()] = True
-        values, is_ranked = by_run * is_eligible, jobs >= MIN_JOBS_TO_RANK
+        values = by_run * is_eligible
+        is_ranked = jobs >= MIN_JOBS_TO_RANK
         if (is_ranked & ~is_eligible).any():
             early = self._measure_part(since_ps, middle_ps)[:, columns] * is_ranked
             late = self._measure_part(middle_ps, until_ps)[:, columns] * is_ranked
@@ -305,7 +308,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
 
     def _measure_part(self, since_ps: int, until_ps: int) -> Float64Array:
         """Return the utilizations in a part of each run. CPU limits and pools have only a total."""
-        first, end = -(-since_ps // self._slice_ps), until_ps // self._slice_ps
+        first = -(-since_ps // self._slice_ps)
+        end = until_ps // self._slice_ps
         by_run: Float64Array = self._utilization_by_run.copy()
         if first < end and until_ps - since_ps < self._duration_ps:
             for values, table, rows in zip(by_run, self._tables, self._table_rows, strict=True):
@@ -325,7 +329,8 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
 
     def build_resources_csv_columns(self) -> ValuesByColumn:
         """Return the metrics of all resources as the columns of `resources.csv`."""
-        order, unknown = self._busiest_first, Estimate()
+        order = self._busiest_first
+        unknown = Estimate()
         has_p99 = (self._min_wait_samples_per_run >= MIN_WAIT_SAMPLES_FOR_P99).tolist()
         p99s = [self._estimate_wait_p99_s(index) if has_p99[index] else unknown for index in order]
         unsorted: ValuesByColumn = {

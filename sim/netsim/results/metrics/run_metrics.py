@@ -84,7 +84,8 @@ def compute_run_metrics(
         The metrics. Their model and records leave out the events of the warm-up.
     """
     if model.scenario.undisturbed_ps < 0:
-        model, records = _drop_warmup_events(model), [*map(_drop_warmup_effects, records)]
+        model = _drop_warmup_events(model)
+        records = [*map(_drop_warmup_effects, records)]
     resources = ResourceStatistics(records, brief=brief)
     workloads = {
         name: compute_workload_metrics(name, load, records, brief=brief)

@@ -31,7 +31,8 @@ def compute_service_metrics(metrics: RunMetrics, name: str) -> ServiceMetrics:
 
     For a job or an autoscaled service, the result is a subclass with additional metrics.
     """
-    records, tasks = metrics.records, metrics.model.tasks_of(name)
+    records = metrics.records
+    tasks = metrics.model.tasks_of(name)
     cpus = dict.fromkeys(task.node.cpu_resource_name for task in tasks)
     runs = [record.endpoints.get(name, EndpointRecord(0, {}, {})) for record in records]
     duration_ps = records[0].duration_ps

@@ -66,12 +66,14 @@ def measure_session_disconnections(
 
     Only those that began between `since_ps` and `until_ps` count. None means no limit.
     """
-    sessions, end_ps = record.sessions[name], record.duration_ps
+    sessions = record.sessions[name]
+    end_ps = record.duration_ps
     until_ps = end_ps if until_ps is None else until_ps
     lost_ps = sessions.outages_ps[:, 0]
     is_in_period = (lost_ps < until_ps) & (since_ps is None or lost_ps >= since_ps)
     lost_ps, noticed_ps, served_ps = sessions.outages_ps[is_in_period].T
-    lost_ps, over_ps = np.maximum(lost_ps, 0), np.minimum(served_ps, end_ps)
+    lost_ps = np.maximum(lost_ps, 0)
+    over_ps = np.minimum(served_ps, end_ps)
     noticed_ps = np.clip(
         np.where(noticed_ps < 0, over_ps * (lost_ps > 0), noticed_ps), lost_ps, end_ps
     )
@@ -147,20 +149,22 @@ def explain_session_disconnections(losses: SessionDisconnections) -> Cause | Non
     The problems are clients that gave up, were slow to notice a dead server, are still
     disconnected, or all reconnected at once.
     """
-    name, unnoticed_s = losses.workload, fmean(losses.unnoticed_s or [0])
+    name = losses.workload
+    unnoticed_s = fmean(losses.unnoticed_s or [0])
     if losses.permanent and losses.has_stopped:
-        code, text = CauseCode.SESSIONS_CLOSED, message("sessions.stopped", workload=name)
+        code = CauseCode.SESSIONS_CLOSED
+        text = message("sessions.stopped", workload=name)
     elif losses.permanent or unnoticed_s >= SLOW_DISCONNECT_DETECTION_S:
         # Rounded, so that runs which differ only by noise share one cause.
         delay_s = None if losses.permanent else float(f"{unnoticed_s:.2g}")
-        code, text = (
-            CauseCode.DEAD_SESSIONS,
-            message("sessions.unnoticed", workload=name, delay_s=delay_s),
-        )
+        code = CauseCode.DEAD_SESSIONS
+        text = message("sessions.unnoticed", workload=name, delay_s=delay_s)
     elif losses.is_unresolved:
-        code, text = CauseCode.SESSIONS_DOWN, message("sessions.disconnected", workload=name)
+        code = CauseCode.SESSIONS_DOWN
+        text = message("sessions.disconnected", workload=name)
     elif find_peak_reconnects_per_s(losses.attempts_by_bucket) >= MIN_RECONNECT_STORM_PER_S:
-        code, text = CauseCode.RECONNECT_STORM, message("sessions.storm", workload=name)
+        code = CauseCode.RECONNECT_STORM
+        text = message("sessions.storm", workload=name)
     else:
         return None
     return Cause(code=code, where=name, message=text)

@@ -165,7 +165,8 @@ class ResourceTable(Mapping[str, ResourceRecord]):
         retained = [index for index, name in enumerate(self.names) if name not in names]
         if len(retained) == len(self.names):
             return self
-        new_index, rows = np.full(len(self.names), -1), np.array(retained, np.int64)
+        new_index = np.full(len(self.names), -1)
+        rows = np.array(retained, np.int64)
         new_index[rows] = np.arange(len(retained))
         waits = self.wait_histograms[new_index[self.wait_histograms[:, 0]] >= 0]
         waits[:, 0] = new_index[waits[:, 0]]

@@ -29,7 +29,8 @@ from netsim.scenario.time_scales import estimate_handling_ps
 
 def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     """Check that no backlog grows at a place. There is no verdict if nothing was observed."""
-    accounts, verdicts = metrics.list_accounts(place), []
+    accounts = metrics.list_accounts(place)
+    verdicts = []
     for period in metrics.calm_periods if accounts else ():
         growth = measure_backlog_growth(accounts, period, _estimate_usual_time_ps(place, metrics))
         is_final = growth.is_certain and period.is_settled
@@ -59,7 +60,8 @@ def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
 
 def judge_calm_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     """Check the error rate at a place before the first event and after the last recovery."""
-    scenario, verdicts = metrics.model.scenario, []
+    scenario = metrics.model.scenario
+    verdicts = []
     for period in metrics.calm_periods:
         rates = [_measure_error_rate(each, period) for each in metrics.list_accounts(place)]
         if (rate := estimate_mean(rates)).value is not None and period.is_settled:
@@ -91,7 +93,8 @@ def _measure_error_rate(account: Account, period: Period) -> float | None:
 
 def _estimate_usual_time_ps(place: Place, metrics: RunMetrics) -> float:
     """Return how long work may take at a place before it counts as backlog."""
-    scenario, first_ps = metrics.model.scenario, 0.0
+    scenario = metrics.model.scenario
+    first_ps = 0.0
     if place.kind == "service":  # Work that has a worker can only be held up by another place.
         return math.inf
     names = list_queue_consumers(scenario, place.name) if place.kind == "queue" else [place.name]

@@ -31,7 +31,8 @@ def list_likely_collisions(connections: int, tasks: int) -> dict[int, float]:
     """
     from scipy.special import bdtr
 
-    chances, count = {}, 2
+    chances = {}
+    count = 2
     while (chance := 1 - bdtr(count - 1, connections, 1 / tasks) ** tasks) >= MIN_COLLISION_CHANCE:
         chances[count] = float(chance)
         count += 1
@@ -40,15 +41,18 @@ def list_likely_collisions(connections: int, tasks: int) -> dict[int, float]:
 
 def judge_collisions(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     """Yield a verdict for each call whose channels choose their tasks at random, and keep them."""
-    model, resources = metrics.model, metrics.resources
+    model = metrics.model
+    resources = metrics.resources
     if not any(call.connection.is_channel for _, _, call in iter_endpoint_calls(model.scenario)):
         return
     open_endpoints, elastic = split_endpoints_by_load(model.scenario)
     rates = {name: each.offered_per_s.value or 0.0 for name, each in metrics.workloads.items()}
     flows = list_flows(model)
     for flow in (each for each in flows if _keeps_random_tasks(model, each)):
-        tasks, connections = flow.stops[-1], len(flow.stops[0]) * flow.client.connection.size
-        service, rps = model.tasks[tasks[0]].endpoint, flow.compute_rps(rates)
+        tasks = flow.stops[-1]
+        connections = len(flow.stops[0]) * flow.client.connection.size
+        service = model.tasks[tasks[0]].endpoint
+        rps = flow.compute_rps(rates)
         chances = list_likely_collisions(connections, len(tasks))
         if not (rps and chances and service in open_endpoints - elastic):
             continue
@@ -82,7 +86,8 @@ def judge_collisions(metrics: RunMetrics) -> Iterator[ThresholdResult]:
 
 
 def _keeps_random_tasks(model: Model, flow: Flow) -> bool:
-    policy, tasks = flow.client.connection, flow.stops[-1]
+    policy = flow.client.connection
+    tasks = flow.stops[-1]
     if flow.key_path[0] == "load" or not (flow.reachability.balancer and tasks[1:]):
         return False
     is_renewed = (

@@ -146,7 +146,8 @@ def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> Thres
     if is_endless:  # The figures only depend on how long the case was observed.
         reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)
         return build_verdict(threshold, "fail", reason, match=row.target)
-    estimate, runs = get_estimate(row, threshold.metric), len(row.errors_for_s.samples)
+    estimate = get_estimate(row, threshold.metric)
+    runs = len(row.errors_for_s.samples)
     verdict = judge_estimate_against_threshold(threshold, estimate, runs, row.target)
     counts_requests = threshold.metric not in _MATRIX_ROW_FIELD_BY_METRIC
     if verdict.status == "pass" and counts_requests and row.may_be_overloaded:

@@ -95,10 +95,8 @@ def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[Th
     for each in findings:
         if each.detail.code == "scenario.proxy_without_calls":
             proxy = each.detail.params["proxy"]
-            condition, reason = (
-                message("implicit.forwards", proxy=proxy),
-                message("implicit.no_calls"),
-            )
+            condition = message("implicit.forwards", proxy=proxy)
+            reason = message("implicit.no_calls")
             yield build_condition_verdict(
                 "upstreams", f"services.{proxy}.upstreams", condition, reason, "inconclusive"
             )
@@ -118,12 +116,17 @@ def _judge_background_errors(place: Place, metrics: RunMetrics) -> list[Threshol
 
 
 def _judge_workload(name: str, metrics: RunMetrics) -> list[ThresholdResult]:
-    scenario, place, verdicts = metrics.model.scenario, Place("workload", name), []
-    load, has_events = scenario.load[name], bool(scenario.faults or scenario.operations)
-    rate, is_burst = metrics.workloads[name].error_rate, False
+    scenario = metrics.model.scenario
+    place = Place("workload", name)
+    verdicts = []
+    load = scenario.load[name]
+    has_events = bool(scenario.faults or scenario.operations)
+    rate = metrics.workloads[name].error_rate
+    is_burst = False
     if has_events:
         rates = [_measure_undisturbed_error_rate(scenario, run, name) for run in metrics.records]
-        rate, is_burst = estimate_mean(rates), is_error_burst(rates)
+        rate = estimate_mean(rates)
+        is_burst = is_error_burst(rates)
     is_replaced = any(
         each.metric == "errors" and name in each.filter_matching_names([name])
         for each in parse_thresholds(scenario)
@@ -164,7 +167,9 @@ def _judge_sessions_stay_connected(
     The check fails if more than 1% are disconnected just before the first fault or operation, or at
     the end of the run. It is inconclusive if they may still be recovering from one of `events`.
     """
-    scenario, violation, is_final = metrics.model.scenario, None, True
+    scenario = metrics.model.scenario
+    violation = None
+    is_final = True
     runs = [record.sessions[name] for record in metrics.records]
     for at_ps in (scenario.duration, scenario.undisturbed_ps):
         fraction = fmean(

@@ -39,7 +39,8 @@ def doubt_policies(metrics: RunMetrics, checks: Sequence[ThresholdResult]) -> li
         reason = message("implicit.depends_on_policy", caller=caller, policy=policy)
         kinds = ("latency", "errors", "recovery") if degraded.intersection(services) else ()
         doubt = {"status": "inconclusive", "reason": reason, "margin": None}
-        name, condition = f"services.{caller}.policy", message("implicit.policy")
+        name = f"services.{caller}.policy"
+        condition = message("implicit.policy")
         checks = [
             *(x.model_copy(update=doubt) if x.kind in kinds else x for x in checks),
             build_condition_verdict("policy", name, condition, reason, "inconclusive"),

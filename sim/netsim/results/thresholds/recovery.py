@@ -31,7 +31,9 @@ def judge_recovery(
     Returns:
         The verdict. None if a fault that is still active, such as a slow link, causes the problem.
     """
-    scenario, problems, has_lasted = metrics.model.scenario, [], False
+    scenario = metrics.model.scenario
+    problems = []
+    has_lasted = False
     fault_ends_ps = [fault.at + (fault.for_ or 0) for fault in scenario.faults]
     is_workload = place.kind == "workload"
     # Users who get slower responses send less, but are still served. Queued jobs are no failure.

@@ -114,7 +114,8 @@ def _find_relieved_services(metrics: RunMetrics, busiest_first: list[str]) -> se
 
 
 def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
-    model, resources = metrics.model, metrics.resources
+    model = metrics.model
+    resources = metrics.resources
     open_endpoints, elastic = split_endpoints_by_load(model.scenario)
 
     names = resources.list_by_kind(*BOTTLENECK_RESOURCE_KINDS)
@@ -128,10 +129,8 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         if busiest := resources.find_fullest(names, since_ps, until_ps):
             name, samples, hot_spots = busiest
             # The part before or after an event is often too short for a useful interval.
-            is_whole, mean = (
-                until_ps - since_ps == model.scenario.duration,
-                min(1.0, fmean(samples)),
-            )
+            is_whole = until_ps - since_ps == model.scenario.duration
+            mean = min(1.0, fmean(samples))
             high = _estimate_utilization(samples).high if is_whole else mean
             if is_whole and high and mean < SATURATED_UTILIZATION <= high:
                 # One resource can vary more between runs than the busiest does, which bounds it.

@@ -53,7 +53,8 @@ def compute_client_preset(caller: dict[str, Any]) -> dict[str, Any]:
         PydanticCustomError: An entry of `client_options` is invalid, or the preset is only for
             sessions.
     """
-    name, given = caller.get("client"), caller.get("client_options") or {}
+    name = caller.get("client")
+    given = caller.get("client_options") or {}
     if given and name is None:
         text, help = (
             'the key "client_options" requires the key "client"',

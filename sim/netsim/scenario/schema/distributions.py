@@ -73,7 +73,8 @@ class Distribution:
         """Return the empirical distribution with at least two increasing percentiles."""
         points = tuple(sorted(values.items(), key=lambda point: _parse_percentile(point[0])))
         knots = cls("percentiles", 0, percentiles=points).knots
-        mean, square = _compute_moment(knots, 1), _compute_moment(knots, 2)
+        mean = _compute_moment(knots, 1)
+        square = _compute_moment(knots, 2)
         cv = math.sqrt(max(0.0, square / mean**2 - 1))
         return cls("percentiles", round(mean), cv, percentiles=points)
 
@@ -101,7 +102,8 @@ class Distribution:
             return -self.mean * math.log1p(-share)
         if self.kind == "uniform":
             return self.low + (self.high - self.low) * share
-        score, log_variance = _NORMAL.inv_cdf(share), math.log1p(self.cv**2)
+        score = _NORMAL.inv_cdf(share)
+        log_variance = math.log1p(self.cv**2)
         if self.kind == "percentiles":
             return math.exp(_interpolate(self.knots, score))
         return self.mean * math.exp(math.sqrt(log_variance) * score - log_variance / 2)
@@ -227,7 +229,8 @@ class DistributionForm(InputForm):
         if self.lognormal is not None:
             return Distribution("lognormal", self.lognormal.mean, self.lognormal.cv)
         if self.uniform is not None:
-            low, high = self.uniform.low, self.uniform.high
+            low = self.uniform.low
+            high = self.uniform.high
             if low > high:
                 text, help = '"low" is greater than "high"', "swap the two values"
                 raise make_schema_error("BAD_VALUE", text, help=help, at=("uniform", "low"))

@@ -57,10 +57,8 @@ class ScheduledEvent(SchemaModel):
             )
             raise make_schema_error("BAD_VALUE", text, help=help)
         if value[given[0]] is None:
-            text, help = (
-                f'the action "{given[0]}" has no target',
-                f'name the node, service or other target after "{given[0]}:"',
-            )
+            text = f'the action "{given[0]}" has no target'
+            help = f'name the node, service or other target after "{given[0]}:"'
             raise make_schema_error("WRONG_TYPE", text, help=help, at=(given[0],))
         return value
 

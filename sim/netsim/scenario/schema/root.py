@@ -470,7 +470,8 @@ class Scenario(SchemaModel):
 
     def match_nodes(self, *selectors: str) -> list[str]:
         """Return the nodes of names, groups, patterns (`worker-*`) or labels (`rack=a`)."""
-        names, matches = self.node_names(), []
+        names = self.node_names()
+        matches = []
         for text in selectors:
             matches += filter_names(names, text) or [
                 f"{group}-{index + 1}"

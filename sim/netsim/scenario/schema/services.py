@@ -57,7 +57,8 @@ _PLACEMENT_CONSTRAINT_KEYS = (
     "node.platform.arch",
 )
 _LABEL_PREFIXES = ("node.labels.", "engine.labels.")
-MIN_OPEN_FILES, MAX_OPEN_FILES = 16, 2**30
+MIN_OPEN_FILES = 16
+MAX_OPEN_FILES = 2**30
 
 _NonNegativeCount = Annotated[int, make_integer_range_parser(0, 1_000_000)]
 

@@ -65,7 +65,8 @@ class Sysctls(SchemaModel):
         if not isinstance(value, dict):
             return value
         short = shorten_sysctl_names(value)
-        first, last = short.get("ip_local_port_first"), short.get("ip_local_port_last")
+        first = short.get("ip_local_port_first")
+        last = short.get("ip_local_port_last")
         if isinstance(first, int) and isinstance(last, int) and first > last:
             text = f"the range of ports from {first} to {last} is empty"
             raise make_schema_error("BAD_VALUE", text, help="give the lower port first")

@@ -515,5 +515,6 @@ class ParsedFromInputForm:
     def __get_pydantic_json_schema__(
         self, schema: CoreSchema, handler: GetJsonSchemaHandler
     ) -> JsonSchema:
-        full, short = handler(self.form.__pydantic_core_schema__), self.form.short_form_json_schema
+        full = handler(self.form.__pydantic_core_schema__)
+        short = self.form.short_form_json_schema
         return full if short is None or "anyOf" in full else build_any_of_json_schema(short, full)

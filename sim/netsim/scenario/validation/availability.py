@@ -32,6 +32,7 @@ def _iter_impossible_events(scenario: Scenario) -> Iterator[tuple[str, str, str]
 
 
 def _divides_nodes(scenario: Scenario, label: str) -> bool:
-    key, groups = label.removeprefix("node.labels."), scenario.nodes.values()
+    key = label.removeprefix("node.labels.")
+    groups = scenario.nodes.values()
     # Only the model knows the other attributes of a node.
     return key == label or len({x.label(key, i) for x in groups for i in range(x.count)}) > 1

@@ -66,7 +66,8 @@ def check_calls(collector: ProblemCollector) -> None:
 
 
 def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call: CallSpec) -> None:
-    scenario, to_path = collector.scenario, (*path, "to")
+    scenario = collector.scenario
+    to_path = (*path, "to")
     if call.publish is not None and not collector.check_reference(
         (*path, "publish"), call.publish, scenario.queues, "queue"
     ):
@@ -192,13 +193,15 @@ def _iter_unconditional_call_cycles(
 
 def check_queues(collector: ProblemCollector) -> None:
     """Report queues without a broker or a consumer, and consumers that cannot reach the broker."""
-    services, queues = collector.scenario.services, collector.scenario.queues
+    services = collector.scenario.services
+    queues = collector.scenario.queues
     for name, queue in queues.items():
         has_broker = collector.check_reference(
             ("queues", name, "at"), queue.at, services, "service"
         )
         if has_broker and not list_queue_consumers(collector.scenario, name):
-            text, help = "no service consumes this queue", f'add "consume: {name}" to a service'
+            text = "no service consumes this queue"
+            help = f'add "consume: {name}" to a service'
             collector.report(("queues", name), "BAD_VALUE", text, help, of_key=True)
     for name, service in services.items():
         path = ("services", name, "consume")

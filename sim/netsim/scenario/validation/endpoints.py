@@ -41,13 +41,12 @@ def check_endpoints(collector: ProblemCollector) -> None:
 
 
 def _check_ipvs_weights(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
-    groups, weights = collector.scenario.nodes, service.ipvs.weights
+    groups = collector.scenario.nodes
+    weights = service.ipvs.weights
     for group in weights if isinstance(weights, dict) else ():
         if group not in groups:
-            path, text = (
-                ("services", name, "ipvs", "weights", group),
-                f'unknown node group "{group}"',
-            )
+            path = ("services", name, "ipvs", "weights", group)
+            text = f'unknown node group "{group}"'
             help = suggest_valid_names(group, groups, "node groups")
             collector.report(path, "UNKNOWN_NODE", text, help, of_key=True)
 
@@ -181,7 +180,8 @@ def check_published_ports(collector: ProblemCollector) -> None:
     for name, container in scenario.containers.items():
         for index, port in enumerate(container.ports):
             if port.published is not None:
-                path, key = ("containers", name, "ports", index), (port.published, port.protocol)
+                path = ("containers", name, "ports", index)
+                key = (port.published, port.protocol)
                 if (owner := first_container.setdefault((container.node, *key), name)) != name:
                     report_clash(path, key, owner)
                 elif key in first_service and port.published in mesh_ports:

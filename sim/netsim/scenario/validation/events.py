@@ -69,7 +69,8 @@ def _check_operation(
 def _check_service_update(
     collector: ProblemCollector, path: PathTuple, name: str, operation: OperationSpec
 ) -> None:
-    update, mode = (operation.update or {})[name], collector.scenario.services[name].mode
+    update = (operation.update or {})[name]
+    mode = collector.scenario.services[name].mode
     try:
         parse_service_update(update)
     except ValidationError as error:

@@ -141,7 +141,8 @@ def _check_switch_down_target(
 
     Valid targets are `true`, a rack, a spine, or `switch` if one switch connects all nodes.
     """
-    fabric, rack = collector.scenario.fabric, fault.target
+    fabric = collector.scenario.fabric
+    rack = fault.target
     leaf_spine = fabric.leaf_spine
     racks = [] if leaf_spine is None else collector.scenario.list_label_values(leaf_spine.label)
     has_single_switch = leaf_spine is None and fabric.wan is None
@@ -180,7 +181,8 @@ def _check_has_healthcheck(collector: ProblemCollector, path: PathTuple, target:
 
 
 def _check_random_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
-    scenario, target = collector.scenario, fault.target.text
+    scenario = collector.scenario
+    target = fault.target.text
     names = [*scenario.nodes, *scenario.services, *scenario.node_names(), "worker", "manager"]
     if (name := fault.target.random_of or target) not in names and not scenario.match_nodes(name):
         hint = suggest_valid_names(target, names, "names")

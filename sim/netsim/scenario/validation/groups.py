@@ -19,7 +19,8 @@ from netsim.scenario.validation.networks import check_shared_network
 
 def check_replica_sets(collector: ProblemCollector) -> None:
     """Report replica sets with unknown services, a name that is taken, or no failover time."""
-    scenario, owners = collector.scenario, dict[str, str]()
+    scenario = collector.scenario
+    owners = dict[str, str]()
     taken = {*scenario.endpoints, *scenario.node_names(), *scenario.external, "outside"}
     for name, spec in scenario.replica_sets.items():
         path = ("replica_sets", name)
@@ -87,7 +88,8 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
         elif client.to.is_replica_set and getattr(client, "discovery", None) is not None:
             reason, help = '"discovery" lists the tasks of one service', 'remove "discovery"'
         elif isinstance(client, WorkloadSpec) and (client.bulk or client.datagram):
-            reason, help = "the workload sends no requests", f'send to service "{names[0]}"'
+            reason = "the workload sends no requests"
+            help = f'send to service "{names[0]}"'
         else:
             continue
         text = f'cannot simulate traffic to "{client.to.group}", because {reason}'

@@ -131,9 +131,12 @@ def _report_loopback_target(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> None:
     """Report a target such as `127.0.0.1:80`, and suggest the spelling that reaches the port."""
-    scenario, host, port = collector.scenario, workload.to.host, workload.to.port
+    scenario = collector.scenario
+    host = workload.to.host
+    port = workload.to.port
     if workload.from_ in scenario.node_names():
-        text, target = f'"{host}" is an IP address, not a name', f"{LOCALHOST}:{port or 'PORT'}"
+        text = f'"{host}" is an IP address, not a name'
+        target = f"{LOCALHOST}:{port or 'PORT'}"
     else:
         text = f'"{host}" can be the target only if "from" is a node'
         publishers = list_port_publishers(scenario, port)
@@ -173,7 +176,8 @@ def _check_port_is_published(
     spec = collector.scenario.endpoints[target]
     if any(map(collector.driver_checker.is_reachable_from_outside, spec.networks)):
         return
-    port, owner = workload.to.port, format_name_with_kind(collector.scenario, target)
+    port = workload.to.port
+    owner = format_name_with_kind(collector.scenario, target)
     protocols = {entry.protocol for entry in spec.ports if port in (None, entry.published)}
     if protocols and workload.protocol not in protocols:
         text = (

@@ -37,7 +37,8 @@ def check_networks(collector: ProblemCollector) -> None:
 
 
 def _check_address_pool(collector: ProblemCollector) -> None:
-    networks, swarm = collector.scenario.networks.values(), collector.scenario.swarm
+    networks = collector.scenario.networks.values()
+    swarm = collector.scenario.swarm
     needed = 1 + sum(network.driver == "overlay" and not network.subnet for network in networks)
     prefix = swarm.default_addr_pool_mask_length
     pools = collapse_addresses(map(IPv4Network, swarm.default_addr_pool))

@@ -41,10 +41,8 @@ def _check_currencies(collector: ProblemCollector) -> None:
     for kind, price in scenario.traffic_prices.by_kind.items():
         used.setdefault(price.currency, f"traffic_prices.{kind}")
         if len(named := [f"{key} is in {code}" for code, key in used.items() if code]) > 1:
-            text, help = (
-                f"cannot add up prices: {', and '.join(named)}",
-                "convert them to one currency",
-            )
+            text = f"cannot add up prices: {', and '.join(named)}"
+            help = "convert them to one currency"
             collector.report(("traffic_prices", kind), "BAD_VALUE", text, help)
             return
 
@@ -55,7 +53,8 @@ def _check_hypervisors(collector: ProblemCollector) -> None:
     for name, hypervisor in collector.scenario.hypervisors.items():
         if name in (*names, "switch", "fabric", "outside"):
             reason = "already the name of a node" if name in names else "a reserved name"
-            text, help = f'"{name}" is {reason}', "choose another name"
+            text = f'"{name}" is {reason}'
+            help = "choose another name"
             collector.report(("hypervisors", name), "RESERVED_NAME", text, help, of_key=True)
         for index, pattern in enumerate(hypervisor.nodes):
             path = ("hypervisors", name, "nodes", index)
@@ -88,7 +87,8 @@ def _check_node_groups(collector: ProblemCollector) -> None:
             )
         for index, hostname in enumerate(group.hostnames):
             if hostname in seen_hostnames:
-                text, help = f'another node has the hostname "{hostname}"', "make hostnames unique"
+                text = f'another node has the hostname "{hostname}"'
+                help = "make hostnames unique"
                 collector.report((*path, "hostnames", index), "NAME_CLASH", text, help)
             seen_hostnames.add(hostname)
 

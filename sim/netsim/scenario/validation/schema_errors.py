@@ -54,10 +54,12 @@ def find_error_key_path(tree: YamlNode, error: ErrorDetails, base: PathTuple = (
 
 
 def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTuple) -> Problem:
-    path, of_key = find_error_key_path(tree, error, base), "[key]" in error["loc"]
+    path = find_error_key_path(tree, error, base)
+    of_key = "[key]" in error["loc"]
     schema_base = ("services", "*") if base else ()
     if error["type"] == "extra_forbidden":
-        key, model = str(path[-1]), find_schema_model_at_path((*schema_base, *path[len(base) : -1]))
+        key = str(path[-1])
+        model = find_schema_model_at_path((*schema_base, *path[len(base) : -1]))
         help = None
         if model is not None:
             hint = UNKNOWN_KEY_HINTS.get(model.__name__, {}).get(key)
@@ -74,7 +76,8 @@ def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTup
         expected = _EXPECTED_TEXT_BY_ERROR_TYPE.get(error["type"], "a different type of value")
         text = format_expected_vs_found_message(expected, format_yaml_value(error["input"]))
         return tree.create_problem(path, "WRONG_TYPE", text, of_key=of_key)
-    context, node = error["ctx"], tree.find(path)
+    context = error["ctx"]
+    node = tree.find(path)
     value = error["input"] if node is None or of_key else node.to_python()
     found = context["found"] or format_yaml_value(value)
     if isinstance(value, float) and node and node.text == f"{found}0":

@@ -14,18 +14,18 @@ from netsim.scenario.validation.collector import ProblemCollector
 
 def check_software_options(collector: ProblemCollector) -> None:
     """Report unknown names and invalid values in `software_options` and `proxy_options`."""
-    scenario, tree = collector.scenario, collector.tree
+    scenario = collector.scenario
+    tree = collector.tree
     for name, spec in scenario.endpoints.items():
         base = scenario.get_endpoint_path(name)
         for key in getattr(spec, "proxy_options", ()):
             if key not in (known := load_program_files()["traefik"]["labels"]):
-                path, help = (
-                    (*base, "proxy_options", key),
-                    suggest_valid_names(key, known, "options"),
-                )
+                path = (*base, "proxy_options", key)
+                help = suggest_valid_names(key, known, "options")
                 collector.report(path, "UNKNOWN_KEY", f'unknown option "{key}"', help, of_key=True)
         for key, text in spec.software_options.items():
-            program, path = identify_endpoint(scenario, name), (*base, "software_options", key)
+            program = identify_endpoint(scenario, name)
+            path = (*base, "software_options", key)
             known = program.facts["options"]
             # The options in a stack file are void if the scenario names another program.
             is_replaced = spec.software and not tree.get_position(path)[0].startswith(

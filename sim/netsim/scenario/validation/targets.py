@@ -87,7 +87,8 @@ def _check_single_node_target(
     such as `web.1`, which stands for the node that runs the task.
     """
     scenario = collector.scenario
-    groups, names = [*scenario.nodes, *scenario.services], [*scenario.node_names(), "leader"]
+    groups = [*scenario.nodes, *scenario.services]
+    names = [*scenario.node_names(), "leader"]
     if target.random_of:
         valid = [*groups, "worker", "manager"]
         if target.random_of not in valid and not scenario.match_nodes(target.random_of):
@@ -136,7 +137,8 @@ def _check_service_or_task(
     scenario = collector.scenario
     if target.task is None or target.task[0] not in scenario.services:
         return target.text if target.text in scenario.services else None
-    (name, slot), service = target.task, scenario.services[target.task[0]]
+    (name, slot) = target.task
+    service = scenario.services[target.task[0]]
     scaled = ((operation.scale or {}).get(name, 0) for operation in scenario.operations)
     max_replicas = max([service.replicas, *scaled])
     if not service.is_global and slot > max_replicas:

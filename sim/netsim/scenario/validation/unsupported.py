@@ -102,10 +102,12 @@ def _iter_unsupported_endpoint_features(scenario: Scenario) -> Iterator[Unsuppor
 
 
 def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
-    endpoints, nodes = scenario.endpoints, scenario.node_names()
+    endpoints = scenario.endpoints
+    nodes = scenario.node_names()
     for name, workload in scenario.load.items():
         path = ("load", name, "to")
-        target, port = workload.to.host, workload.to.port
+        target = workload.to.host
+        port = workload.to.port
         modes = _get_port_publish_modes(endpoints.get(target), port)
         uses_vrrp = workload.from_ == "outside" and scenario.outside.load_balancer.vrrp
         if uses_vrrp and not (target in scenario.services and "ingress" in modes):
@@ -174,7 +176,10 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
     nodes = set(scenario.node_names())
     ends = ((x, y, to) for x, y, client in iter_clients(scenario) for to in list_targets(client.to))
     for key_path, source, to in ends:
-        path, address, target, port = (*key_path, "to"), to.label, to.node or to.host, to.port
+        path = (*key_path, "to")
+        address = to.label
+        target = to.node or to.host
+        port = to.port
         owner = find_endpoint_publishing_port(scenario, Target(target, port))
         is_host_port = "host" in _get_port_publish_modes(
             scenario.services.get(owner or target), port

@@ -101,7 +101,8 @@ def _convert_threshold_error_to_problem(
     path: PathTuple = ("thresholds", index)
     offset = error.column - 1
     if tree.find((*path, "baseline")) is not None:  # YAML reads "baseline: +5%" as a mapping.
-        path, offset = (*path, "baseline"), offset - len(BASELINE_THRESHOLD_PREFIX)
+        path = (*path, "baseline")
+        offset = offset - len(BASELINE_THRESHOLD_PREFIX)
     problem = tree.create_problem(path, error.code, str(error), error.help)
     node = tree.find(path)
     if node is None or node.opening_quote_length is None or offset < 0:

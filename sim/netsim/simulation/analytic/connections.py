@@ -118,7 +118,8 @@ class BulkConnectionOpener:
         def record_and_end(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
             if not run.attempts[attempt_id].is_finished:
                 flow = self._find_flow(run, attempt_id)
-                flow.failure_outcome, flow.handshake_end_ps = int(outcome), run.now_ps
+                flow.failure_outcome = int(outcome)
+                flow.handshake_end_ps = run.now_ps
             end_flow(run, attempt_id, outcome)
 
         return record_and_end
@@ -140,9 +141,11 @@ class BulkConnectionOpener:
                 self._world.model, reach, client.source, backend, ingress_node
             )
         flow.routes = self._routes_by_row[connection.connection_routes_id]
-        flow.flow_hash, flow.handshake_end_ps = connection.flow_hash, run.now_ps
+        flow.flow_hash = connection.flow_hash
+        flow.handshake_end_ps = run.now_ps
         if transfer.writer_thread_id >= 0:
-            flow.sender_node, flow.sender_task = client.node, client.source
+            flow.sender_node = client.node
+            flow.sender_task = client.source
         if connection.server_id >= 0:
             flow.receiver_task = self._task_names[connection.server_id]
             flow.receiver_node = self._world.servers[flow.receiver_task].node

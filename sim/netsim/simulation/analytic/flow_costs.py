@@ -95,7 +95,8 @@ class FlowCostCalculator:
             max_segments: Upper limit on the segments in an skb.
         """
         assert flow.routes is not None
-        route, servers = flow.routes.request, self._world.servers
+        route = flow.routes.request
+        servers = self._world.servers
         mss_bytes = route.mss_bytes
         autosized = int(rate_bytes_per_s * SEND_TIME_PER_SKB_S / mss_bytes) + (
             PACKETS_PER_FULL_SKB >> min(int(rtt_s * PS_PER_S / TSO_AUTOSIZE_RTT_STEP_PS), 60)
@@ -176,7 +177,8 @@ class FlowCostCalculator:
 
         Returns the latency of the route in picoseconds.
         """
-        latency_ps, packets = 0.0, route.count_packets(payload_bytes)
+        latency_ps = 0.0
+        packets = route.count_packets(payload_bytes)
         for hop in route.hops:
             cost.events_per_byte += hop.context != StageExecutionContext.DELAY
             if hop.context == StageExecutionContext.DELAY:
@@ -229,17 +231,16 @@ class FlowCostCalculator:
         `flow_hash` selects the core. `utilization` has each core's busy fraction, by name.
         """
         stations = self._world.resources
-        rings, queues = (
-            stations.rings_by_node[hop.node],
-            self._world.model.nodes[hop.node].rx_queues,
-        )
+        rings = stations.rings_by_node[hop.node]
+        queues = self._world.model.nodes[hop.node].rx_queues
         flow_hash = select_receive_hash(flow_hash, hop.hash_input)
         ring_index = (
             queues + select_rps_core(flow_hash, len(rings) - queues)
             if hop.rps_mode
             else flow_hash % queues
         )
-        core, cores = rings[ring_index].core_index, stations.cores_by_node[hop.node]
+        core = rings[ring_index].core_index
+        cores = stations.cores_by_node[hop.node]
         rx_cores = {ring.core_index for ring in rings}
         other_load = sum(utilization.get(cores[k].name, 0.0) for k in rx_cores if k != core)
         entries, buckets = self._world.flow_tables.get_conntrack_entry_and_bucket_counts(hop.node)

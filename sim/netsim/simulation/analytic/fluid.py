@@ -122,7 +122,8 @@ def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: T
     slot = active.slot_heap[active.solver_counters[COUNTER_ACTIVE_TRANSFERS]]
     active.solver_counters[COUNTER_STARTED_TRANSFERS] += 1
     active.solver_counters[COUNTER_ACTIVE_TRANSFERS] += 1
-    first, end = transfers.path_offsets[index], transfers.path_offsets[index + 1]
+    first = transfers.path_offsets[index]
+    end = transfers.path_offsets[index + 1]
     maxmin.add_flow(
         net,
         slot,
@@ -130,9 +131,11 @@ def _start_next_transfer(net: FlowNetwork, active: ActiveTransfers, transfers: T
         transfers.path_usage_per_byte[first:end],
         transfers.max_rates_bytes_per_s[index],
     )
-    active.transfer_index[slot], active.remaining_bytes[slot] = index, transfers.sizes_bytes[index]
+    active.transfer_index[slot] = index
+    active.remaining_bytes[slot] = transfers.sizes_bytes[index]
     # With an infinite end time, the slot is already in order at the end of the heap.
-    active.updated_at_s[slot], active.expected_end_s[slot] = transfers.start_times_s[index], np.inf
+    active.updated_at_s[slot] = transfers.start_times_s[index]
+    active.expected_end_s[slot] = np.inf
     _update_transfer_rates(net, active, slot, transfers.start_times_s[index])
 
 
@@ -206,7 +209,8 @@ class FluidSimulation:
         self.now_s = until_s if np.isfinite(until_s) else float(np.nanmax(self.ends_s, initial=0.0))
 
     def _double_active_transfer_capacity(self) -> None:
-        slots, old_arrays = 2 * len(self._active.slot_heap), (*self._net, *self._active)
+        slots = 2 * len(self._active.slot_heap)
+        old_arrays = (*self._net, *self._active)
         self._net = maxmin.create_flow_network(
             self._net.resource_capacity, slots, self._max_path_length
         )
@@ -225,9 +229,11 @@ class FluidSimulation:
     @property
     def sent_bytes(self) -> Float64Array:
         """The bytes that each transfer has sent so far."""
-        active, sizes = self._active, self._transfers.sizes_bytes
+        active = self._active
+        sizes = self._transfers.sizes_bytes
         slots = active.slot_heap[: active.solver_counters[COUNTER_ACTIVE_TRANSFERS]]
-        sent, indices = np.where(np.isfinite(self.ends_s), sizes, 0.0), active.transfer_index[slots]
+        sent = np.where(np.isfinite(self.ends_s), sizes, 0.0)
+        indices = active.transfer_index[slots]
         elapsed_s = self.now_s - active.updated_at_s[slots]
         remaining = active.remaining_bytes[slots] - self._net.flow_rate[slots] * elapsed_s
         sent[indices] = sizes[indices] - np.maximum(0.0, remaining)

@@ -85,7 +85,8 @@ def create_flow_network(capacities: Float64Array, slots: int, max_path_length: i
     `capacities` has the capacity of each link or CPU. One flow can use at most `max_path_length` of
     them.
     """
-    resources, path_bits = len(capacities), max(0, max_path_length - 1).bit_length()
+    resources = len(capacities)
+    path_bits = max(0, max_path_length - 1).bit_length()
     hops = slots << path_bits
     return FlowNetwork(
         resource_capacity=np.array(capacities, np.float64),
@@ -131,22 +132,17 @@ def add_flow(
 
     The flow's rate is 0 until `recompute_rates_around_flow` is called.
     """
-    net.hop_count_by_flow[slot], net.flow_rate[slot], net.bottleneck_resource_by_flow[slot] = (
-        len(path),
-        0.0,
-        NO_INDEX,
-    )
+    net.hop_count_by_flow[slot] = len(path)
+    net.flow_rate[slot] = 0.0
+    net.bottleneck_resource_by_flow[slot] = NO_INDEX
     net.max_flow_rate[slot] = max_rate
     for i in range(len(path)):
-        hop, resource = (slot << net.log2_max_hops_per_flow[0]) + i, path[i]
-        net.resource_index_by_hop[hop], net.resource_usage_per_rate_by_hop[hop] = (
-            resource,
-            coefficients[i],
-        )
-        net.next_hop_at_resource[hop], net.previous_hop_at_resource[hop] = (
-            net.first_hop_by_resource[resource],
-            NO_INDEX,
-        )
+        hop = (slot << net.log2_max_hops_per_flow[0]) + i
+        resource = path[i]
+        net.resource_index_by_hop[hop] = resource
+        net.resource_usage_per_rate_by_hop[hop] = coefficients[i]
+        net.next_hop_at_resource[hop] = net.first_hop_by_resource[resource]
+        net.previous_hop_at_resource[hop] = NO_INDEX
         if net.first_hop_by_resource[resource] != NO_INDEX:
             net.previous_hop_at_resource[net.first_hop_by_resource[resource]] = hop
         net.first_hop_by_resource[resource] = hop
@@ -159,7 +155,8 @@ def remove_flow_from_resources(net: FlowNetwork, slot: int) -> None:
     """
     first_hop = slot << net.log2_max_hops_per_flow[0]
     for hop in range(first_hop, first_hop + net.hop_count_by_flow[slot]):
-        before, after = net.previous_hop_at_resource[hop], net.next_hop_at_resource[hop]
+        before = net.previous_hop_at_resource[hop]
+        after = net.next_hop_at_resource[hop]
         if before != NO_INDEX:
             net.next_hop_at_resource[before] = after
         else:
@@ -265,7 +262,9 @@ def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
     is_saturated = (
         net.spare_capacity[resource] <= RELATIVE_TOLERANCE * net.resource_capacity[resource]
     )
-    fastest_kept, slowest_kept, slowest_recomputed = 0.0, np.inf, np.inf
+    fastest_kept = 0.0
+    slowest_kept = np.inf
+    slowest_recomputed = np.inf
     hop = net.first_hop_by_resource[resource]
     while hop != NO_INDEX:
         slot = hop >> bits
@@ -296,7 +295,9 @@ def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: 
     resource_heap_size = 0
     for i in range(resource_count):
         resource = net.affected_resources[i]
-        spare, usage, growing = net.resource_capacity[resource], 0.0, 0
+        spare = net.resource_capacity[resource]
+        usage = 0.0
+        growing = 0
         hop = net.first_hop_by_resource[resource]
         while hop != NO_INDEX:
             slot = hop >> bits

@@ -164,7 +164,9 @@ def _solve_flow_rates(
         transfers, start_order = _build_transfers(world, flows, costs, resources, rates)
         data_capacities = capacities - [ack_load.get(name, 0.0) for name in resources]
         fluid = FluidSimulation(np.maximum(0.0, data_capacities), transfers)
-        flow_order, sent_bytes, busy_s = np.argsort(start_order), [], []
+        flow_order = np.argsort(start_order)
+        sent_bytes = []
+        busy_s = []
         for time_s in boundaries_s:
             fluid.advance(time_s)
             sent_bytes.append(fluid.sent_bytes[flow_order])
@@ -255,7 +257,8 @@ def _build_transfers(
 
     Returns the transfers sorted by start time, and for each transfer its index in `flows`.
     """
-    max_rates, starts_s = [], []
+    max_rates = []
+    starts_s = []
     for flow, cost, rate in zip(flows, costs, rates_bytes_per_s, strict=True):
         send_bytes, _ = get_tcp_window_limits(world.model.get_kernel_settings(flow.sender_node))
         _, receive_bytes = get_tcp_window_limits(
@@ -291,7 +294,8 @@ def _build_workload_records(
     `ends_s` and `sent_bytes` have entries only for the flows whose connection opened.
     """
     names = sorted(scenario.load)
-    completed, goodput_bytes = [0] * len(names), [0] * len(names)
+    completed = [0] * len(names)
+    goodput_bytes = [0] * len(names)
     workload_ids = [names.index(flow.workload) for flow in flows]
     ends_ps, outcomes = np.full((2, len(flows)), NO_END_TIME, np.int64)
     progress = zip(ends_s, sent_bytes, strict=True)
@@ -300,10 +304,12 @@ def _build_workload_records(
             end_s, size_bytes = next(progress)
             goodput_bytes[workload_ids[k]] += round(size_bytes)
             if math.isfinite(end_s):
-                ends_ps[k], outcomes[k] = round(end_s * PS_PER_S), RequestOutcome.COMPLETED
+                ends_ps[k] = round(end_s * PS_PER_S)
+                outcomes[k] = RequestOutcome.COMPLETED
                 completed[workload_ids[k]] += 1
         elif flow.failure_outcome is not None:
-            ends_ps[k], outcomes[k] = flow.handshake_end_ps, flow.failure_outcome
+            ends_ps[k] = flow.handshake_end_ps
+            outcomes[k] = flow.failure_outcome
     starts_ps = np.array([flow.requested_at_ps for flow in flows], np.int64)
     is_completed = outcomes == RequestOutcome.COMPLETED
     rows = build_request_rows(

@@ -95,7 +95,8 @@ class CommandChannel:
         its IP address.
         """
         assert task.node is not None
-        name, node = f"{task.name}.{task.id}", self.underlay.names[task.node]
+        name = f"{task.name}.{task.id}"
+        node = self.underlay.names[task.node]
         self._register_task(task, name)
         added = TaskAddedDuringRun(task.service, name, task.slot, node, task.spec, addresses)
         self.runtime_tasks.append(added)
@@ -214,7 +215,8 @@ class CommandChannel:
         the client sends, half a round trip earlier. The nodes therefore see the move half a round
         trip after the clients, so that no packet in flight is lost to the wrong node.
         """
-        now_ps, previous = self.env.now_ps, self._last_vip_holder
+        now_ps = self.env.now_ps
+        previous = self._last_vip_holder
         delay_ps = 0 if now_ps == self._start_ps else self._external_rtt_ps // 2
         self.send(DataPlaneCommand(CommandKind.FLOATING_VIP_MOVED, holder, now_ps + delay_ps))
         if holder and holder != previous:

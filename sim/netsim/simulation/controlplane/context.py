@@ -42,7 +42,8 @@ class SwarmContext:
         replication: int,
         env: PicosecondEnvironment,
     ) -> None:
-        scenario, nodes = model.scenario, model.nodes.values()
+        scenario = model.scenario
+        nodes = model.nodes.values()
         self.model = model
         self.constants = constants
         self.env = env

@@ -80,17 +80,16 @@ class CpuMonitor:
         return CpuLoad((total_ps - job_ps - dockerd_ps) / self._interval_ps, runnable, job_ps)
 
     def _run(self) -> SimpyProcessGenerator:
-        env, duration_ps = self.env, self.plane.topology.scenario.duration
+        env = self.env
+        duration_ps = self.plane.topology.scenario.duration
         gap_ps = CPU_SAMPLE_INTERVAL_PS
         max_gap_ps = max(1, duration_ps // MIN_CPU_SAMPLES_PER_SIMULATION // gap_ps) * gap_ps
         while True:
             start_ps = env.now_ps
             yield env.next_sample(gap_ps)
             self._previous, self._latest = self._latest, self.plane.sample_cpu_usage()
-            self._is_measured, self._interval_ps = (
-                0 < env.now_ps <= duration_ps,
-                env.now_ps - start_ps,
-            )
+            self._is_measured = 0 < env.now_ps <= duration_ps
+            self._interval_ps = env.now_ps - start_ps
             self.on_sample()
             if max_gap_ps > CPU_SAMPLE_INTERVAL_PS:
                 busy_ps = (self._latest[:, 0] - self._previous[:, 0]).max()

@@ -257,7 +257,8 @@ class FailoverTimeline(SwarmComponent):
 
         Tasks that the event ended, and tasks on failed or drained nodes, do not count.
         """
-        service, ended = self.store.services[service_name], record.ended_tasks
+        service = self.store.services[service_name]
+        ended = record.ended_tasks
         if service.spec.is_job and record.waits_for_job_completion:
             return self.store.is_job_complete(service)
         lost_nodes = (record.failed_nodes | record.drained_nodes) - record.nodes_returned

@@ -68,7 +68,8 @@ class LinkMonitor:
         self._longest_delay_ps_and_group = 0, 0
         # The bytes that each link has sent: in total, and in the latest interval.
         self._sent_bytes, self._recent_bytes = np.zeros((2, len(self._links)), np.int64)
-        self._counted_at_ps, self._recent_interval_ps = env.now_ps, self._tick_ps
+        self._counted_at_ps = env.now_ps
+        self._recent_interval_ps = self._tick_ps
         env.process(self._run())
 
     def get_received_bps(self, node: int) -> float:
@@ -79,7 +80,8 @@ class LinkMonitor:
 
     def list_warnings(self) -> Iterator[Message]:
         """Yield a warning if congestion delayed control messages by a ping timeout or more."""
-        (delay_ps, group), constants = self._longest_delay_ps_and_group, self.constants
+        (delay_ps, group) = self._longest_delay_ps_and_group
+        constants = self.constants
         if delay_ps >= constants.probe_timeout_ps:
             yield message(
                 "swarm.control_traffic_delayed",
@@ -107,13 +109,16 @@ class LinkMonitor:
 
     def _count_sent_bytes(self, sent_bytes: Int64Array) -> None:
         now_ps = self.env.now_ps
-        self._recent_bytes, self._sent_bytes = sent_bytes - self._sent_bytes, sent_bytes
-        self._recent_interval_ps, self._counted_at_ps = now_ps - self._counted_at_ps, now_ps
+        self._recent_bytes = sent_bytes - self._sent_bytes
+        self._sent_bytes = sent_bytes
+        self._recent_interval_ps = now_ps - self._counted_at_ps
+        self._counted_at_ps = now_ps
         self.on_rates_measured()
 
     def _update_congestion(self, samples: Int64Array, *, has_backlog: bool) -> None:
         # The worst link of a group counts, because a connection stays on one link.
-        worst, step_ps = samples, self.constants.queue_delay_step_ps
+        worst = samples
+        step_ps = self.constants.queue_delay_step_ps
         if not self._has_one_link_per_group:
             worst = np.zeros((len(self._delay_ps), 3), np.int64)
             worst[self._nonempty_groups] = np.maximum.reduceat(

@@ -28,7 +28,8 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
 
     The outcomes are in the order in which the faults and operations began.
     """
-    is_settled, outcomes = _has_no_upcoming_swarm_changes(swarm), []
+    is_settled = _has_no_upcoming_swarm_changes(swarm)
+    outcomes = []
     for record in swarm.failovers.records:
         incomplete = _list_incomplete_services(swarm, record)
         is_leaderless = record.took_down_leader and swarm.raft.leader_with_quorum is None
@@ -72,7 +73,8 @@ def _list_incomplete_services(swarm: SwarmCluster, record: FailoverRecord) -> li
 def _find_blockers(
     swarm: SwarmCluster, record: FailoverRecord, services: Sequence[str]
 ) -> dict[str, Cause]:
-    explain, last_id = swarm.blockers.explain_missing_tasks, record.max_task_id_before_fault
+    explain = swarm.blockers.explain_missing_tasks
+    last_id = record.max_task_id_before_fault
     return {name: cause for name in services if (cause := explain(name, record.at_ps, last_id))}
 
 
@@ -95,7 +97,8 @@ def collect_final_services(
 
 def _has_returning_node(swarm: SwarmCluster) -> bool:
     """Return whether a healthy node is marked as down only until its agent has reconnected."""
-    leader, underlay = swarm.raft.leader_with_quorum, swarm.underlay
+    leader = swarm.raft.leader_with_quorum
+    underlay = swarm.underlay
     return leader is not None and any(
         node.state == "down"
         and underlay.is_daemon_active_in_swarm(index)
@@ -174,7 +177,8 @@ def _explain_health_check_kills(swarm: SwarmCluster, record: FailoverRecord) -> 
     Only kills up to the start of the next fault or operation count. Returns None if there are none.
     """
     later_ps = (each.at_ps for each in swarm.failovers.records if each.at_ps > record.at_ps)
-    until_ps, kills = min(later_ps, default=swarm.env.now_ps), swarm.blockers.health_check_kills
+    until_ps = min(later_ps, default=swarm.env.now_ps)
+    kills = swarm.blockers.health_check_kills
     return next((kill.cause for kill in kills if record.at_ps <= kill.at_ps <= until_ps), None)
 
 
@@ -274,7 +278,8 @@ def _is_service_missing_replicas(swarm: SwarmCluster, record: FailoverRecord, na
         and not _has_unreachable_node(swarm, record.failed_nodes)
     ):
         return False
-    service, serving = swarm.store.services[name], _list_serving_nodes(swarm, name)
+    service = swarm.store.services[name]
+    serving = _list_serving_nodes(swarm, name)
     if service.spec.is_job:
         return not swarm.store.is_job_complete(service) and len(serving) < service.job_concurrency
     if service.spec.is_global:
@@ -319,7 +324,9 @@ def _has_no_upcoming_swarm_changes(swarm: SwarmCluster) -> bool:
 
     Such a change could come from a fault, an operation, the autoscaler or a task that exits.
     """
-    scenario, now_ps, boot_ps = swarm.scenario, swarm.env.now_ps, swarm.constants.boot_ps
+    scenario = swarm.scenario
+    now_ps = swarm.env.now_ps
+    boot_ps = swarm.constants.boot_ps
     return not (
         any(
             fault.random is not None

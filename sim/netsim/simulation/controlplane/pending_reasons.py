@@ -139,7 +139,8 @@ class MissingTaskCauseTracker(SwarmComponent):
 
         Returns None if a majority of them is connected, even if they are still electing a leader.
         """
-        peers, manager = self.raft.peers, self.raft.find_best_connected_peer()
+        peers = self.raft.peers
+        manager = self.raft.find_best_connected_peer()
         connected = 0 if manager is None else self.raft.count_connected_peers(manager)
         if connected >= self.raft.quorum_size:
             return None
@@ -190,7 +191,9 @@ class MissingTaskCauseTracker(SwarmComponent):
 
     def _explain_unschedulable(self, task: StoredTask) -> Cause | None:
         """Return why no node can take a pending task, or None if some node can."""
-        ranking, spec, nodes = self.store.ranking, task.spec, self.store.nodes
+        ranking = self.store.ranking
+        spec = task.spec
+        nodes = self.store.nodes
         allowed = ranking.eligible_nodes(spec) if task.node is None else [ranking.nodes[task.node]]
         available = [node for node in allowed if nodes[node.index].accepts_tasks]
         fixed_node = None if task.node is None else allowed[0].name

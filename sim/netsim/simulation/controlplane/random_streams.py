@@ -67,7 +67,8 @@ class SwarmRandomStreams:
         `entity` (such as a node name) and `purpose` (such as "start") select the random stream.
         """
         log_variance = math.log1p(cv * cv)
-        u, v = self.uniform(entity, purpose), self.uniform(entity, purpose)
+        u = self.uniform(entity, purpose)
+        v = self.uniform(entity, purpose)
         normal = math.sqrt(-2.0 * math.log(u)) * math.cos(2.0 * math.pi * v)  # Box-Muller
         return mean * math.exp(math.sqrt(log_variance) * normal - log_variance / 2)
 

@@ -75,15 +75,20 @@ def get_fabric_impairment(links, src, dst, port):
 
     `port` tells the flows between two nodes apart. Their gossip datagrams are all one flow.
     """
-    probability, delay_ps, count = 1.0, 0, links.fabric.spine_count
+    probability = 1.0
+    delay_ps = 0
+    count = links.fabric.spine_count
     if not links.fabric.has_faulty_links:
         return probability, delay_ps
-    racks, sites, masks = links.rack_ids, links.site_ids, links.unused_spine_masks
+    racks = links.rack_ids
+    sites = links.site_ids
+    masks = links.unused_spine_masks
     flow_hash = hash_pair(hash_hosts(links.fabric.hash_key, src, dst), port)
     spine = select_parallel_link(flow_hash, max(1, count), masks[racks[src]] | masks[racks[dst]])
     for direction in range(2):
         node = src if direction == DIRECTION_TX else dst
-        uplink, wan_link = racks[node] * count + spine, len(masks) * count + sites[node]
+        uplink = racks[node] * count + spine
+        wan_link = len(masks) * count + sites[node]
         if racks[src] != racks[dst]:
             probability *= 1 - links.fabric_loss_rate[direction, uplink]
             delay_ps += links.fabric_delay_ps[direction, uplink]
@@ -174,7 +179,8 @@ def get_delivery_probability(links, src, dst, port):
     probability *= (1 - links.loss_rate[DIRECTION_TX, src]) * (
         1 - links.loss_rate[DIRECTION_RX, dst]
     )
-    layers, drop_rate = links.layers, links.queue_drop_rate
+    layers = links.layers
+    drop_rate = links.queue_drop_rate
     for layer in range(len(layers)):
         if (
             layers[layer, TOPOLOGY_LAYER_ZONE_COLUMN, src]

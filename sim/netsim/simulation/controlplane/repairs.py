@@ -68,9 +68,11 @@ def _list_task_repairs(
     """Yield the steps from the loss of each task of a service until its successor was ready."""
     now_ps = swarm.env.now_ps
     lost_ps = {task: task.times.lost_ps for task in tasks}
-    chains, previous = {}, dict[int, StoredTask]()
+    chains = {}
+    previous = dict[int, StoredTask]()
     for task in tasks:
-        old, previous[task.slot] = previous.get(task.slot), task
+        old = previous.get(task.slot)
+        previous[task.slot] = task
         if (since_ps := task.times.created_ps) is None:
             continue  # It has run since the start.
         if old and old.times.scaled_down_ps is not None:
@@ -93,7 +95,8 @@ def _list_task_repairs(
         for task in tasks
         if (ready_ps := _get_ready_ps(task)) is not None
     ]
-    starts_ps, ends_ps = sorted(each[0] for each in serving), sorted(each[1] for each in serving)
+    starts_ps = sorted(each[0] for each in serving)
+    ends_ps = sorted(each[1] for each in serving)
     group = next((each for each in swarm.replica_sets if service in each.spec.members), None)
     for task, steps in chains.items():
         end_ps = steps[-1].end_ps if steps else now_ps
@@ -129,7 +132,8 @@ def _trace_loss(
             ]
     ends: list[_StepEnd] = [("detection", replaced_ps, None)]
     if (exit_ps := old.times.stopped_ps) is not None:
-        shutdown_ps, is_killed = old.spec.image.shutdown_time, old.times.was_killed
+        shutdown_ps = old.spec.image.shutdown_time
+        is_killed = old.times.was_killed
         key = "stop_grace_period" if is_killed else "image.shutdown_time"
         # Swarm's own pause before SIGTERM is the larger part of a quick stop.
         stop_ps = old.spec.stop_grace_period if is_killed else shutdown_ps or 0
@@ -142,7 +146,8 @@ def _trace_loss(
 
 def _list_start_steps(task: StoredTask) -> list[_StepEnd]:
     """Return the steps from a task's creation until it is ready."""
-    times, prefix = task.times, f"services.{task.service}"
+    times = task.times
+    prefix = f"services.{task.service}"
     steps: list[_StepEnd] = [
         ("scheduling", times.assigned_ps, f"{prefix}.placement"),
         ("image_pull", times.pulled_ps, f"{prefix}.image.size"),

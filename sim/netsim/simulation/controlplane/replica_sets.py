@@ -102,7 +102,8 @@ class ReplicaSet(SwarmComponent):
 
     def _has_quorum(self, task: StoredTask) -> bool:
         """Return whether a database task reaches enough voting members to be the primary."""
-        underlay, node = self.underlay, task.node
+        underlay = self.underlay
+        node = task.node
         assert node is not None
         if not self._voter_count:  # Unnamed voters are where most of the swarm is.
             largest = np.bincount(underlay.partition_side, underlay.powered).argmax()
@@ -198,7 +199,8 @@ class ReplicaSet(SwarmComponent):
         return next((task for task in tasks if has_vip and task.name == old.name), None)
 
     def _set_primary(self, task: StoredTask) -> None:
-        self.primary, self._failover = task, self.spec.failover
+        self.primary = task
+        self._failover = self.spec.failover
         self._has_stepped_down, self._has_changed_primary, self._was_stopped = False, True, False
         self._direct_clients_to_primary()
 
@@ -211,7 +213,8 @@ class ReplicaSet(SwarmComponent):
         self._announced_at_ps = self.env.now_ps + delay_ps
         keys = ("failover", "failover_after_exit", "switchover")
         key = next(key for key in keys if getattr(self.spec, key) is self._failover)
-        now_ps, prefix = self.env.now_ps, f"replica_sets.{self.name}"
+        now_ps = self.env.now_ps
+        prefix = f"replica_sets.{self.name}"
         steps = (
             RecoveryStep("election", since_ps, now_ps, f"{prefix}.{key}"),
             RecoveryStep("reconnection", now_ps, now_ps + delay_ps, f"{prefix}.announcement"),

@@ -53,7 +53,8 @@ def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
 
     The keys are field names of `RunRecord`.
     """
-    outcomes, events = evaluate_recovery_outcomes(swarm), collect_failovers(swarm)
+    outcomes = evaluate_recovery_outcomes(swarm)
+    events = collect_failovers(swarm)
     crashes = (x for x in events if x["kind"] == "crash" and x.get("node_back_s") is None)
     return {
         "timeline": list(swarm.timeline),

@@ -117,14 +117,17 @@ class SwarmCluster(SwarmComponent):
 
     def _register_initial_service_tasks(self, name: str) -> None:
         """Add a service to the store, with its initial tasks already running."""
-        spec, placed = self.scenario.services[name], self.model.services.get(name, [])
+        spec = self.scenario.services[name]
+        placed = self.model.services.get(name, [])
         replicas = len(placed) if spec.is_global else spec.replicas
         service = self.store.services[name] = StoredService(name, spec, replicas)
         tasks = []
         for initial in placed:
             node = initial.node.index
             task = self.store.add_task(service, node if spec.is_global else initial.slot)
-            task.node, task.state, task.started_at_ps = node, TaskState.RUNNING, self.env.now_ps
+            task.node = node
+            task.state = TaskState.RUNNING
+            task.started_at_ps = self.env.now_ps
             task.is_published_as_backend = task.has_service_binding
             self.store.nodes[node].tasks.add(task)
             tasks.append(task)
@@ -137,7 +140,8 @@ class SwarmCluster(SwarmComponent):
             self.scheduler.adopt_initial_tasks(tasks)
             self.agents.adopt_initial_tasks(tasks)
         if spec.is_job:
-            service.job.active_tasks, service.job.highest_used_slot = set(tasks), len(tasks)
+            service.job.active_tasks = set(tasks)
+            service.job.highest_used_slot = len(tasks)
         elif not spec.is_global:
             for task_name in self.model.tasks_without_address:
                 service_name, _, slot = task_name.rpartition(".")
@@ -202,8 +206,10 @@ class SwarmCluster(SwarmComponent):
 
     def on_node_ready(self, node: int) -> None:
         """Mark a node Ready after it has registered, and reconcile its tasks with its agent."""
-        stored, final_states = self.store.nodes[node], self.agents.final_states
-        was_down, stored.state = stored.state == "down", "ready"
+        stored = self.store.nodes[node]
+        final_states = self.agents.final_states
+        was_down = stored.state == "down"
+        stored.state = "ready"
         if was_down:
             self.log("node ready", self.underlay.names[node])
             self.failovers.on_node_ready(node)
@@ -330,7 +336,8 @@ class SwarmCluster(SwarmComponent):
 
     def poll_failover_recovery(self) -> SimpyProcessGenerator:
         """Check periodically whether the swarm has recovered from each fault and operation."""
-        start_ps, interval_ps = self.env.now_ps, self.constants.gossip_interval_ps
+        start_ps = self.env.now_ps
+        interval_ps = self.constants.gossip_interval_ps
         while True:
             if self.failovers.has_unrecovered_failovers():
                 has_primaries = all(each.has_primary for each in self.replica_sets)

@@ -87,11 +87,14 @@ class TcpDelayModel:
 
     def _draw_timeouts_ps(self, purpose: str, rto_ps: int, *path: int) -> int:
         """Draw the timeouts until a packet has passed `path`, which is one way or a round trip."""
-        underlay, pair, now_ps = self.underlay, frozenset(path), self.env.now_ps
+        underlay = self.underlay
+        pair = frozenset(path)
+        now_ps = self.env.now_ps
         if self._given_up_at_ps.get(pair, NEVER_PS) <= now_ps:
             self._replace_connection(pair)
         losses = (underlay.get_loss_rate(*hop, 1 + self._ports[pair]) for hop in pairwise(path))
-        loss_rate, delay_ps = 1 - math.prod(1 - each for each in losses), 0
+        loss_rate = 1 - math.prod(1 - each for each in losses)
+        delay_ps = 0
         if not loss_rate or len(pair) == 1:
             return 0
         if loss_rate == 1:
@@ -101,7 +104,8 @@ class TcpDelayModel:
             and not now_ps < underlay.reroute_at_ps <= now_ps + delay_ps
             and self.rng.uniform(underlay.names[path[0]], f"{purpose} loss") < loss_rate
         ):
-            delay_ps, rto_ps = delay_ps + rto_ps, 2 * rto_ps
+            delay_ps = delay_ps + rto_ps
+            rto_ps = 2 * rto_ps
         return delay_ps
 
     def _replace_connection(self, pair: frozenset[int]) -> None:

@@ -77,7 +77,8 @@ class Underlay:
         self.rate_limit_bps = np.zeros((2, count), np.int64)
         self.rate_limit_end_ps = np.full((2, count), NEVER_PS)
         shape = 2, len(list_fabric_links(model.scenario))
-        self.fabric_loss_rate, self.fabric_delay_ps = np.zeros(shape), np.zeros(shape, np.int64)
+        self.fabric_loss_rate = np.zeros(shape)
+        self.fabric_delay_ps = np.zeros(shape, np.int64)
         self.unused_spine_masks = np.zeros(len(nodes_by_rack(model)) or 1, np.int64)
         self.reroute_at_ps = -NEVER_PS
         self.is_rack_cut_off = np.zeros(count, np.bool_)

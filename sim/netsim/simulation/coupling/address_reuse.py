@@ -97,10 +97,8 @@ class ReusedAddressTracker(SwarmComponent):
         for key in added.addresses.items():
             if self.model.networks[key[0]].driver.scope != "swarm":
                 continue
-            previous, self._latest_task_by_address[key] = (
-                self._latest_task_by_address.get(key),
-                task,
-            )
+            previous = self._latest_task_by_address.get(key)
+            self._latest_task_by_address[key] = task
             if previous is not None and (
                 key in self._leases or self._may_address_be_in_use(previous)
             ):
@@ -153,7 +151,8 @@ class ReusedAddressTracker(SwarmComponent):
     def _on_backend_change(self, kind: CommandKind, task: StoredTask, nodes: Int64Array) -> None:
         name = self.channel.task_names[task]
         leases = self._find_leases(name) if self._leases else {}
-        is_addition, addresses = kind == CommandKind.BACKEND_ADD, self._get_addresses(name)
+        is_addition = kind == CommandKind.BACKEND_ADD
+        addresses = self._get_addresses(name)
         for network in addresses if leases and is_addition else [""]:
             if network not in leases:
                 self._send_backend_change(kind, task, nodes, network)
@@ -164,7 +163,8 @@ class ReusedAddressTracker(SwarmComponent):
     def _send_backend_change(
         self, kind: CommandKind, task: StoredTask, nodes: Int64Array, network: str
     ) -> None:
-        name, weight = self.channel.task_names[task], int(kind == CommandKind.BACKEND_ADD)
+        name = self.channel.task_names[task]
+        weight = int(kind == CommandKind.BACKEND_ADD)
         self.channel.send(
             DataPlaneCommand(kind, name, self.env.now_ps, weight, nodes, network=network)
         )
@@ -174,7 +174,8 @@ class ReusedAddressTracker(SwarmComponent):
 
         `key` is the network name and the address.
         """
-        network, leases = key[0], self._leases[key]
+        network = key[0]
+        leases = self._leases[key]
         *earlier, current = leases
         hosts = np.full(len(self.model.nodes), NO_NODE)  # Where each node forwards the address.
         is_listed: dict[str, Bools] = {}  # By service and node.
@@ -220,7 +221,8 @@ class ReusedAddressTracker(SwarmComponent):
         This applies to traffic from the nodes in the mask `is_affected`. If `holder` is None,
         nothing answers.
         """
-        holder_id, names = NO_TASK_ID if holder is None else holder.id, self.channel.task_names
+        holder_id = NO_TASK_ID if holder is None else holder.id
+        names = self.channel.task_names
         nodes = np.flatnonzero(is_affected & (lease.answering_task_id_by_node != holder_id))
         if not len(nodes):
             return
@@ -230,7 +232,8 @@ class ReusedAddressTracker(SwarmComponent):
         )
         groups: tuple[tuple[str, ...], ...] = ()
         if holder is not None and holder.service == lease.task.service:
-            kind, groups = ReusedIpAddressOwner.TASK, ((names[holder],),)
+            kind = ReusedIpAddressOwner.TASK
+            groups = ((names[holder],),)
         self.channel.send(
             DataPlaneCommand(
                 CommandKind.ADDRESS_REUSED,

@@ -48,7 +48,8 @@ class CauseRefiner:
 
     def refine(self, history: TaskHistory, failure: NamedFailure) -> Cause:
         """Return the cause of a failure, with the reason behind it if that is known."""
-        cause, life = failure.cause, history.lives[failure.task]
+        cause = failure.cause
+        life = history.lives[failure.task]
         if cause.code == CauseCode.BLOCKED:
             return self._find_rule(failure.nodes) or cause
         if cause.code == CauseCode.NO_BACKEND:

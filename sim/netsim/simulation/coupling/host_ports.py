@@ -127,7 +127,8 @@ class ExternalHostPortRouter(SwarmComponent):
         self.checks.resume_checks(port.target)
 
     def _update_host_port_backends(self, key: tuple[str, str]) -> None:
-        port, now_ps = self._ports[key], self.env.now_ps
+        port = self._ports[key]
+        now_ps = self.env.now_ps
         for name in port.listed:
             self.channel.send(DataPlaneCommand(CommandKind.HOST_PORT_REMOVE, name, now_ps))
         port.listed = [port.owner] if port.target.is_in_rotation else []

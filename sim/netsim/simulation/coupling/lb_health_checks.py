@@ -124,7 +124,8 @@ class LoadBalancerHealthChecks(SwarmComponent):
 
     def _reaches_task(self, name: str, service: str) -> bool:
         """Return whether the backend that a node picks answers. The load makes that pick random."""
-        node, swarm = self.underlay.index[name], self._swarm
+        node = self.underlay.index[name]
+        swarm = self._swarm
         tasks = self.store.services[service].tasks
         backends = [task for task in tasks if swarm.views.is_scheduled_to(node, task)]
         chosen = self.rng.choice(name, "checked task", backends) if backends else None
@@ -142,18 +143,22 @@ class LoadBalancerHealthChecks(SwarmComponent):
         return self.rng.derive_stream_key(node, "load balancer check phase")
 
     def _run_checks(self, target: HealthCheckTarget, service: str = "") -> SimpyProcessGenerator:
-        check, failures, since_ps = self._check, 0, self.env.now_ps
+        check = self._check
+        failures = 0
+        since_ps = self.env.now_ps
         assert check is not None
         # A check sees changes made at the same instant.
         delay_ps = (self.draw_phase_ps(target.node) - self.env.now_ps) % check.interval
         while True:
             yield self.env.timeout_ps(delay_ps, AFTER_OTHER_EVENTS)
-            passes, delay_ps = self._would_pass_health_check(target), check.interval
+            passes = self._would_pass_health_check(target)
+            delay_ps = check.interval
             passes = passes and (not service or self._reaches_task(target.node, service))
             if passes == target.is_healthy:
                 if not service:
                     break
-                failures, since_ps = 0, self.env.now_ps
+                failures = 0
+                since_ps = self.env.now_ps
                 continue
             failures += 1
             if passes or failures == check.failures:

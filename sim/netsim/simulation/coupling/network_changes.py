@@ -98,7 +98,8 @@ class ClientNetworkSelector(SwarmComponent):
                         self.channel.send(command)
 
     def _find_all_network_choices(self) -> None:
-        self._is_active, self._tasks_by_name = True, {}
+        self._is_active = True
+        self._tasks_by_name = {}
         senders = [load.from_ for load in self.scenario.workloads.values()]
         self._add_network_choices(self.channel.task_names, [*self.model.containers, *senders])
 
@@ -148,7 +149,8 @@ class ClientNetworkSelector(SwarmComponent):
             self._find_all_network_choices()
 
     def _on_attachment(self, command: DataPlaneCommand) -> None:
-        name, before = command.subject, self._attached[command.subject]
+        name = command.subject
+        before = self._attached[command.subject]
         if command.network not in self.model.tasks[name].networks:
             add_container_network(self.model, name, command.network)
             self._find_all_network_choices()

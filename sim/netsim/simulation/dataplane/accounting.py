@@ -36,8 +36,10 @@ class Accounting:
 
     def __init__(self, memory: DataPlaneMemory, redelivery: Redelivery) -> None:
         self._redelivery = redelivery
-        scenario, self._memory = memory.topology.scenario, memory
-        end_ps, events = scenario.duration, (*scenario.faults, *scenario.operations)
+        scenario = memory.topology.scenario
+        self._memory = memory
+        end_ps = scenario.duration
+        events = (*scenario.faults, *scenario.operations)
         last_ps = max((event.at for event in events if 0 < event.at < end_ps), default=0)
         times_ps = {
             since_ps + (until_ps - since_ps) * step // READINGS_PER_PERIOD
@@ -70,7 +72,9 @@ class Accounting:
         """Return the account of each place. There are none until the warm-up has ended."""
         if not self._readings:
             return {}
-        run, times_ps, stacks = self._memory.run, np.array(list(self._readings)), []
+        run = self._memory.run
+        times_ps = np.array(list(self._readings))
+        stacks = []
         for readings, rows in zip(
             zip(*self._readings.values(), strict=True),
             (run.clients.rows, run.servers.rows, run.message_queues.rows),
@@ -98,9 +102,11 @@ class Accounting:
 
     def collect_connection_usage(self) -> dict[Place, ConnectionUsage]:
         """Return how each workload and call has used its connections."""
-        memory, usage = self._memory, {}
+        memory = self._memory
+        usage = {}
         clients = memory.view_table("clients", tables.ClientRow)
-        opened, delayed = clients["socket"]["opened_connection_count"], clients["socket"]["delayed"]
+        opened = clients["socket"]["opened_connection_count"]
+        delayed = clients["socket"]["delayed"]
         client_rows = takewhile(lambda each: each[1] == 0, self._iter_rows())
         places = ((place, row) for place, _, row in client_rows)
         for place, rows in group_by_key(places).items():
@@ -116,8 +122,10 @@ class Accounting:
 
     def _iter_rows(self) -> Iterator[tuple[Place, int, int]]:
         """Yield each place with the position of its table in a reading, and one of its rows."""
-        builder, topology = self._memory.builder, self._memory.topology
-        scenario, places = topology.scenario, dict[SimulatedClient | None, Place]()
+        builder = self._memory.builder
+        topology = self._memory.topology
+        scenario = topology.scenario
+        places = dict[SimulatedClient | None, Place]()
         for client, row in builder.client_ids.items():
             if client.like in places:
                 yield places[client.like], 0, row
@@ -136,7 +144,9 @@ class Accounting:
 
     def _read_clients(self) -> Int64Array:
         rows = self._memory.view_table("clients", tables.ClientRow)
-        started, ended, failed = rows["started_count"], rows["ended_count"], rows["failed_count"]
+        started = rows["started_count"]
+        ended = rows["ended_count"]
+        failed = rows["failed_count"]
         is_full = rows["pool"]["waiting_attempts"]["head"] != NULL_ROW_INDEX
         at_limits = rows["proxy"]["waiting_count"]
         surplus = started - ended - at_limits - rows["pool"]["max_connections"]
@@ -156,12 +166,14 @@ class Accounting:
 
     def read_queues(self) -> Int64Array:
         """Return the current totals of `Account`, with a column for each queue at each broker."""
-        memory, run = self._memory, self._memory.run
+        memory = self._memory
+        run = self._memory.run
         totals = np.zeros((len(Account._fields) - 1, run.message_queues.rows), np.int64)
         unacked_by_queue = self._redelivery.count_unacked_messages()
         for key, row in memory.builder.queue_ids.items():
             queue = run.message_queues[row]
-            waiting, taken = queue.depth, unacked_by_queue.get(row, 0)
+            waiting = queue.depth
+            taken = unacked_by_queue.get(row, 0)
             failed = queue.failed_count + queue.dropped_count + queue.lost_count
             for delivery in memory.topology.deliveries[key]:
                 client = run.clients[memory.builder.client_ids[delivery]]

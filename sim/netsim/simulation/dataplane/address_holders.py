@@ -22,8 +22,10 @@ def _apply_address_reuse(plane: DataPlaneState, command: DataPlaneCommand) -> No
 
     Cached routes to the old task are invalidated on the nodes where the change is in effect.
     """
-    memory, nodes = plane.memory, plane.get_command_target_nodes(command)
-    builder, kind = memory.builder, ReusedIpAddressOwner(command.value)
+    memory = plane.memory
+    nodes = plane.get_command_target_nodes(command)
+    builder = memory.builder
+    kind = ReusedIpAddressOwner(command.value)
     holder_name = command.groups[0][0] if kind == ReusedIpAddressOwner.TASK else command.subject
     holders = builder.address_holders.setdefault((command.network, command.subject), {})
     holders |= dict.fromkeys(nodes, (holder_name, kind))
@@ -55,10 +57,8 @@ def invalidate_cached_routes(
         nodes: Only connections that start at or enter through these nodes are affected.
     """
     client, network = memory.builder.client_and_network_by_reach[reach_id]
-    reach, number = (
-        client.get_reachability(network),
-        client.get_backends(network).numbers.get(address[1]),
-    )
+    reach = client.get_reachability(network)
+    number = client.get_backends(network).numbers.get(address[1])
     if reach.network == address[0] and number is not None:
         for ingress_node_index, node in enumerate(reach.entry_nodes or (client.node,)):
             if node in nodes:

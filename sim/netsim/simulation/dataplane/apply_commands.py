@@ -97,7 +97,8 @@ def _restart_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 @register_handler(CommandKind.TASK_STOPPING)
 def _drain_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Stop accepting connections after the stop signal, and begin to close the open ones."""
-    memory, drain = plane.memory, Drain(command.value)
+    memory = plane.memory
+    drain = Drain(command.value)
     server_id = memory.builder.server_ids[command.subject]
     if has_exited(memory.run.servers[server_id].process_epoch):
         return
@@ -114,7 +115,8 @@ def _drain_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 def _degrade_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Set a task's rate of errors and its extra delay, and close or reopen its port."""
     assert command.degradation is not None
-    memory, state = plane.memory, command.degradation
+    memory = plane.memory
+    state = command.degradation
     host_id = memory.builder.external_host_ids.get(command.subject)
     server = (
         get_server_row(memory, command.subject)
@@ -122,7 +124,8 @@ def _degrade_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
         else memory.run.external_hosts[host_id]
     )
     server.error_probability = round(state.errors * PROBABILITY_FIXED_POINT_SCALE)
-    server.fault_delay_ps, server.is_refusing = Ps(min(state.delay_ps, MAX_WAIT_PS)), state.refuses
+    server.fault_delay_ps = Ps(min(state.delay_ps, MAX_WAIT_PS))
+    server.is_refusing = state.refuses
     if state.refuses and not getattr(server, "is_unreachable", False):
         target = memory.builder.encode_destination_name_as_int(command.subject)
         memory.call_handler_until_done(
@@ -137,8 +140,10 @@ def _end_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 
     Responses that the task has already written to a socket are still sent.
     """
-    memory, task = plane.memory, command.subject
-    server, exited_task = memory.builder.server_ids[task], memory.topology.servers[task]
+    memory = plane.memory
+    task = command.subject
+    server = memory.builder.server_ids[task]
+    exited_task = memory.topology.servers[task]
     row = get_server_row(memory, task)
     row.is_using_startup_cpu = 0
     if has_exited(row.process_epoch):
@@ -200,7 +205,8 @@ def _remove_replica_from_workloads(plane: DataPlaneState, command: DataPlaneComm
 @register_handler(CommandKind.NODE_DOWN)
 def _power_off_node(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Cut a node's power: drop its packets, end its tasks and take its links down."""
-    memory, node = plane.memory, command.subject
+    memory = plane.memory
+    node = command.subject
     row = memory.builder.node_ids[node]
     if node in plane.link_conditions.down_nodes:
         return
@@ -219,7 +225,8 @@ def _power_off_node(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 @register_handler(CommandKind.NODE_UP)
 def _boot_node(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Boot a node with empty conntrack and IPVS connection tables."""
-    memory, node = plane.memory, command.subject
+    memory = plane.memory
+    node = command.subject
     plane.link_conditions.down_nodes.discard(node)
     state = memory.topology.flow_tables
     memory.call(handlers.break_connections_through_node, state.node_ids[node])
@@ -237,7 +244,8 @@ def _set_cpu_steal(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     CPU work that is already running on the node is rescheduled for the new speed.
     """
     memory, node = plane.memory, get_node_row(plane.memory, command.subject)
-    before, after = node.cpu_steal_ppm, validate_cpu_steal(command)
+    before = node.cpu_steal_ppm
+    after = validate_cpu_steal(command)
     node.cpu_steal_ppm = plane.link_conditions.cpu_steal_ppm[command.subject] = after
     if before != after:
         memory.reserve_rows_to_reschedule_events()
@@ -262,7 +270,8 @@ def _set_external_lb_rotation(plane: DataPlaneState, command: DataPlaneCommand) 
 @register_handler(CommandKind.DAEMON_STATE)
 def _set_daemon_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Let a node's embedded DNS server and routing mesh follow the state of its dockerd."""
-    node, state = get_node_row(plane.memory, command.subject), DaemonState(command.value)
+    node = get_node_row(plane.memory, command.subject)
+    state = DaemonState(command.value)
     node.is_daemon_dead = not state.is_running
     if not state.has_routing_mesh:
         node.mesh_reopened_at_ps, plane.memory.run.external_lb.has_any_mesh_closed = NEVER, 1
@@ -354,7 +363,8 @@ def _set_link_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 
     If the rate changes, the packets that are queued on the link get new departure times.
     """
-    memory, conditions = plane.memory, plane.link_conditions
+    memory = plane.memory
+    conditions = plane.link_conditions
     owners = conditions.wan_ports if command.subject in conditions.wan_ports else {command.subject}
     links = [
         memory.builder.link_ids[name]
@@ -395,7 +405,8 @@ def _set_active_bond_cables(plane: DataPlaneState, command: DataPlaneCommand) ->
 @register_handler(CommandKind.UNUSED_SPINES)
 def _set_unused_spines(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Set which spines the flows from and to a rack avoid."""
-    memory, links = plane.memory, []
+    memory = plane.memory
+    links = []
     for group in iter_link_groups(plane.topology.model):
         if group.kind == "rack":
             links.append(memory.run.links[memory.builder.link_ids[group.names[0]]])
@@ -409,10 +420,8 @@ def _set_unused_spines(plane: DataPlaneState, command: DataPlaneCommand) -> None
 def _update_link_rate(plane: DataPlaneState, resource: str) -> tables.LinkTransmitQueue:
     """Store a link's currently available bit rate in its table row, and return that row."""
     link = plane.memory.run.links[plane.memory.builder.link_ids[resource]]
-    link.rate_bps, link.byte_transmit_ps = (
-        plane.link_conditions.get_available_bps(resource) or 0,
-        Ps(0),
-    )
+    link.rate_bps = plane.link_conditions.get_available_bps(resource) or 0
+    link.byte_transmit_ps = Ps(0)
     return link
 
 
@@ -421,7 +430,8 @@ def sync_link_conditions_to_tables(plane: DataPlaneState, changed_node: str | No
 
     `changed_node` limits the work to the links of one node.
     """
-    memory, conditions = plane.memory, plane.link_conditions
+    memory = plane.memory
+    conditions = plane.link_conditions
     if changed_node is None:
         masks = encode_drop_rules_as_node_masks(conditions.drop_rules, len(conditions.nodes))
         for name, as_sender, as_receiver in zip(conditions.nodes, *masks, strict=True):
@@ -440,10 +450,8 @@ def sync_link_conditions_to_tables(plane: DataPlaneState, changed_node: str | No
         link.is_down = (
             node in conditions.down_nodes or not state.up or cable in conditions.unplugged_cables
         )
-        link.loss_probability, link.fault_delay_ps = (
-            round(state.loss * PROBABILITY_FIXED_POINT_SCALE),
-            Ps(state.delay_ps),
-        )
+        link.loss_probability = round(state.loss * PROBABILITY_FIXED_POINT_SCALE)
+        link.fault_delay_ps = Ps(state.delay_ps)
         link.has_partition_or_drop_rules = (
             is_switch_port and node in conditions.nodes and has_filter
         )

@@ -58,7 +58,8 @@ def _collect_mesh_bytes(memory: DataPlaneMemory) -> dict[tuple[str, str], int]:
     """Return the traffic through the tunnel of the ingress network, by node and direction."""
     # Compiled code appends hops, so `free` is the number of rows in use.
     rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
-    hops, nodes = rows.ravel().view(tables.HopRow.DTYPE), list(memory.builder.node_ids)
+    hops = rows.ravel().view(tables.HopRow.DTYPE)
+    nodes = list(memory.builder.node_ids)
     wire_bytes = hops["passed_payload_bytes"] + hops["passed_packet_count"] * OVERLAY_HEADER_BYTES
     totals: Counter[tuple[str, str]] = Counter()
     for stage_id, keys in memory.builder.route_tables.device_counters.items():
@@ -78,7 +79,8 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
     records = {name: QueueRecord() for name in memory.topology.scenario.queues}
     duration = memory.run.duration_ps
     for (name, _), number in memory.builder.queue_ids.items():
-        row, record = memory.run.message_queues[QueueId(number)], records[name]
+        row = memory.run.message_queues[QueueId(number)]
+        record = records[name]
         waits = []
         for sent_ps, _, _ in memory.list_queue_entries(row.messages.head):
             waits.append(max(0, duration - max(sent_ps, 0)))
@@ -103,9 +105,11 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
         meters: If True, return one entry per service instead. Such an entry, called a meter,
             stores the service's response times as its waiting times.
     """
-    run, by_name = memory.run, memory.topology.resources.by_name
+    run = memory.run
+    by_name = memory.topology.resources.by_name
     resources = [each for each in by_name.values() if (each.kind == "meter") == meters]
-    count, ids = len(resources), np.array([resource.row_id for resource in resources], np.int64)
+    count = len(resources)
+    ids = np.array([resource.row_id for resource in resources], np.int64)
     if not meters:  # A meter has no work in progress.
         memory.call(update_utilization_counters_to_now)
     rows = memory.view_table("resources", tables.ResourceCounters).take(ids)
@@ -146,7 +150,8 @@ def _collect_wait_histograms(
 
     Each row holds a resource ID, a bucket index and a count. Empty buckets are left out.
     """
-    waits, histograms = [np.zeros((0, 3), np.int32)], memory.histograms.reshape(-1, BUCKET_COUNT)
+    waits = [np.zeros((0, 3), np.int32)]
+    histograms = memory.histograms.reshape(-1, BUCKET_COUNT)
     for first in range(0, len(resource_ids), HISTOGRAMS_PER_SCAN_BATCH):
         batch_ids = resource_ids[first : first + HISTOGRAMS_PER_SCAN_BATCH]
         counts = histograms[batch_ids]
@@ -216,7 +221,8 @@ def _record_unfinished_requests(memory: DataPlaneMemory) -> dict[int, Int64Array
     Only requests that started in the measured period are counted. Returns their ages in
     picoseconds, by the row of their workload or route.
     """
-    requests, table = memory.run.requests, memory.view_table("requests", tables.RequestRow)
+    requests = memory.run.requests
+    table = memory.view_table("requests", tables.RequestRow)
     if requests.left == requests.rows:
         return {}
     used = np.ones(len(table), bool)

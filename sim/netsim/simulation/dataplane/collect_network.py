@@ -99,7 +99,8 @@ def _view_connection_routes(memory: DataPlaneMemory) -> Any:
 
 def _group_servers(memory: DataPlaneMemory) -> dict[str, Int64Array]:
     """Return the server IDs of each service. Its tasks have one latency meter in common."""
-    names, servers = list(memory.builder.server_ids), memory.topology.servers
+    names = list(memory.builder.server_ids)
+    servers = memory.topology.servers
     ids = np.fromiter(memory.builder.server_ids.values(), np.int64)
     meters = memory.view_table("servers", tables.ServerRow)["latency_counters_id"][ids]
     return {servers[names[at[0]]].task.endpoint: ids[at] for at in _group_positions(meters)}
@@ -137,7 +138,8 @@ def _find_overlay_after_stages(memory: DataPlaneMemory) -> Int64Array:
 
 def _follow_routes(memory: DataPlaneMemory) -> Iterator[Int64Array]:
     """Walk along all used routes at once, and yield the fields of `_Crossings` at each step."""
-    hops, routes = _view_used_rows(memory, "hops", tables.HopRow), _view_connection_routes(memory)
+    hops = _view_used_rows(memory, "hops", tables.HopRow)
+    routes = _view_connection_routes(memory)
     cells = _view_used_rows(memory, "routes", tables.RouteRow).view(np.int64)
     overlay_by_stage = _find_overlay_after_stages(memory)
     for direction, name in enumerate(_DIRECTIONS):
@@ -151,7 +153,8 @@ def _follow_routes(memory: DataPlaneMemory) -> Iterator[Int64Array]:
         overlays, senders = np.full((2, len(rows)), -1)
         for step in range(-1, counts.max(initial=0)):  # The sender's hop is stored last.
             ids = cells[starts + tables.RouteRow.WIDTH + step % (counts + 1)]
-            contexts, places = hops["context"][ids], hops["link_or_node_id"][ids]
+            contexts = hops["context"][ids]
+            places = hops["link_or_node_id"][ids]
             is_cpu = np.isin(contexts, CPU_CONTEXTS)
             overlays[is_cpu & (places != senders)] = -1
             found = overlay_by_stage[hops["first_stage_id"][ids]]
@@ -167,7 +170,8 @@ def _identify_servers(
     memory: DataPlaneMemory, server_ids: dict[str, Int64Array]
 ) -> tuple[list[str], Int64Array]:
     """Return the names of services and hosts, and the position of each connection route's."""
-    scenario, routes = memory.topology.scenario, _view_connection_routes(memory)
+    scenario = memory.topology.scenario
+    routes = _view_connection_routes(memory)
     # The last element of each array serves the rows that have no such ID.
     by_server = np.full(memory.run.servers.rows + 1, -1)
     by_host = np.full(memory.run.external_hosts.rows + 1, -1)
@@ -190,7 +194,8 @@ def _rank_link_users(
     sums = _sum_by_columns(crossings.wire_bytes, crossings.links, *users)
     sums = sums[:, np.lexsort((-sums[-1], sums[0]))]
     ranks = np.arange(sums.shape[1]) - np.searchsorted(sums[0], sums[0])
-    links, networks = list(memory.builder.link_ids), [*memory.topology.model.networks, ""]
+    links = list(memory.builder.link_ids)
+    networks = [*memory.topology.model.networks, ""]
     return group_by_key(
         (links[link], (servers[server], _DIRECTIONS[direction], networks[overlay], size))
         for link, server, direction, overlay, size in sums.T[ranks < MAX_USERS_PER_LINK].tolist()
@@ -201,7 +206,8 @@ def _sum_traffic_between_zones(
     memory: DataPlaneMemory, crossings: _Crossings
 ) -> dict[tuple[str | None, str | None], int]:
     """Add up the traffic on the last link before each node, and before the outside."""
-    model, link_ids = memory.topology.model, memory.builder.link_ids
+    model = memory.topology.model
+    link_ids = memory.builder.link_ids
     zones = {name: model.switch.zone_of(node) for name, node in model.nodes.items()}
     names = [None, *dict.fromkeys(zones.values())]
     zone_by_node = np.array([*map(names.index, zones.values()), 0])
@@ -221,7 +227,8 @@ def _sum_device_traffic(memory: DataPlaneMemory) -> dict[tuple[str, str, str], D
     totals: dict[tuple[str, str, str], Int64Array] = defaultdict(lambda: np.zeros(shape, np.int64))
     all_stages = _view_used_rows(memory, "stages", tables.StageRow)
     for same in map(hops.take, _group_positions(hops["first_stage_id"])):
-        packets, payload_bytes = same["passed_packet_count"], same["passed_payload_bytes"]
+        packets = same["passed_packet_count"]
+        payload_bytes = same["passed_payload_bytes"]
         first = int(same["first_stage_id"][0])
         stages = all_stages[first : first + same["stage_count"][0]]
         for key in memory.builder.route_tables.device_counters[first]:

@@ -26,7 +26,8 @@ def collect_endpoint_records(
     """
     servers = memory.view_table("servers", tables.ServerRow)
     quotas = memory.view_table("cpu_quotas", tables.CpuQuota)[list(_THROTTLING_COUNTERS)].tolist()
-    cpu_ps, quota_ids = servers["cpu_ps"].tolist(), servers["quota_id"].tolist()
+    cpu_ps = servers["cpu_ps"].tolist()
+    quota_ids = servers["quota_id"].tolist()
     accepted = servers["accepted_connection_count"].tolist()
     wakeup_ps = servers["total_wakeup_cpu_ps"].tolist()
     fallbacks = servers["failed_optional_call_count"].tolist()
@@ -37,7 +38,8 @@ def collect_endpoint_records(
     checks_by_task = dict(zip(memory.builder.health_check_ids, checks.tolist(), strict=True))
     records: dict[str, EndpointRecord] = {}
     for name, server in memory.topology.servers.items():
-        row, endpoint = memory.builder.server_ids[name], server.task.endpoint
+        row = memory.builder.server_ids[name]
+        endpoint = server.task.endpoint
         if endpoint not in records:
             meter = meters[server.latency_meter.name]
             records[endpoint] = EndpointRecord(meter.wait_sum_ps, meter.wait_histogram, {})

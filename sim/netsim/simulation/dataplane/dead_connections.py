@@ -20,13 +20,16 @@ def count_dead_connections(memory: DataPlaneMemory) -> dict[str, int]:
     Connections that their pool will not use again at the current load are left out: those that
     exceed its idle timeout, and those of a pool that prefers some of its connections.
     """
-    run, rows = memory.run, memory.view_table("connections", ConnectionRow)
+    run = memory.run
+    rows = memory.view_table("connections", ConnectionRow)
     is_idle = (rows["app"]["attempt_id"] == NULL_ROW_INDEX) & (rows["app"]["carries_session"] == 0)
     idle = np.flatnonzero((rows["reference_count"] > 0) & (rows["is_closed"] == 0) & is_idle)
-    clients, client_ids = memory.view_table("clients", ClientRow), rows["app"]["client_id"][idle]
+    clients = memory.view_table("clients", ClientRow)
+    client_ids = rows["app"]["client_id"][idle]
     is_dead = rows["server_socket_state"][idle] >= ServerSocketState.RESET
 
-    reaches, pool = memory.view_table("reaches", Reach)[rows["reach_id"][idle]], clients["pool"]
+    reaches = memory.view_table("reaches", Reach)[rows["reach_id"][idle]]
+    pool = clients["pool"]
     uses_mesh = reaches["ingress_node_count"] > 0
     offsets = reaches["ingress_node_list_offset"] + rows["ingress_node_index"][idle]
     entry_nodes = memory.cells[run.int_lists.first + offsets[uses_mesh]]

@@ -86,7 +86,9 @@ class DataPlaneCounters:
             network: The Docker network's name, or "" for all networks.
             direction: "inbound" or "outbound" as seen from the container, or "" for both.
         """
-        memory, packets, size_bytes = self._memory, 0, 0
+        memory = self._memory
+        packets = 0
+        size_bytes = 0
         hops = self._select_hops(memory.builder.node_ids[node])
         columns = ["first_stage_id", "passed_packet_count", "passed_payload_bytes"]
         for first_stage_id, count, payload_bytes in hops[columns].tolist():
@@ -102,13 +104,15 @@ class DataPlaneCounters:
         run = self._memory.run
         link = run.links[self._memory.builder.link_ids[resource]]
         row = run.resources[link.resource_counters_id]
-        packets, size_bytes = row.sent_packet_count, row.sent_bytes
+        packets = row.sent_packet_count
+        size_bytes = row.sent_bytes
         newest = link.busy_until_ps, link.newest_skb_bytes, link.newest_skb_packet_count
         queued = [*self._memory.list_queue_entries(link.older_queued_skbs.head), newest]
         # The row counts an skb when it is queued. Each one starts when its predecessor has left.
         for (start_ps, _, _), (_, skb_bytes, skb_packets) in pairwise(queued):
             if start_ps > run.now_ps and 0 <= start_ps < run.duration_ps:
-                packets, size_bytes = packets - skb_packets, size_bytes - skb_bytes
+                packets = packets - skb_packets
+                size_bytes = size_bytes - skb_bytes
         delay_s = max(0, link.busy_until_ps - run.now_ps) / PS_PER_S
         delay_s += 8 * link.qdisc_bytes / (link.rate_bps or math.inf)
         return LinkCounters(packets, size_bytes, row.drop_count_after_warmup, delay_s)
@@ -123,7 +127,8 @@ class DataPlaneCounters:
 
     def read_cpu(self, node: str) -> CpuCounters:
         """Return the counters of the node's cores, including the work that is in progress."""
-        run, node_id = self._memory.run, self._memory.builder.node_ids[node]
+        run = self._memory.run
+        node_id = self._memory.builder.node_ids[node]
         cores = [get_core(run, node_id, index) for index in range(run.nodes[node_id].core_count)]
         elapsed_ps = min(max(0, run.now_ps), run.duration_ps)
         busy_ps: int = sum(run.resources[core.resource_counters_id].busy_ps for core in cores)
@@ -145,15 +150,15 @@ class DataPlaneCounters:
 
     def read_ipvs_connections_by_task(self, node: str) -> dict[str, int]:
         """Count the open connections that have an active entry in the node's IPVS, by task."""
-        memory, flow_tables = self._memory, self._memory.topology.flow_tables
-        rows, cells = (
-            memory.view_table("connections", tables.ConnectionRow),
-            flow_tables.table.memory,
-        )
+        memory = self._memory
+        flow_tables = self._memory.topology.flow_tables
+        rows = memory.view_table("connections", tables.ConnectionRow)
+        cells = flow_tables.table.memory
         rows = rows[
             (rows["reference_count"] > 0) & (rows["is_closed"] == 0) & (rows["flow_id"] >= 0)
         ]
-        flow_ids, fields = rows["flow_id"], TrackedFlow.PLACES
+        flow_ids = rows["flow_id"]
+        fields = TrackedFlow.PLACES
         has_backend = cells[flow_ids + fields["dest_id"]] != NULL_ROW_INDEX
         active = np.flatnonzero(has_backend & (cells[flow_ids + fields["active"]] == 1))
         balancer_ids = cells[flow_ids[active] + fields["balancer_id"]]

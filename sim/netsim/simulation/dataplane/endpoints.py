@@ -91,7 +91,8 @@ def copy_new_clients_to_tables(plane: DataPlaneState) -> None:
     memory.copy_builder_changes_to_tables()
     for row in range(first_row, memory.run.reaches.rows):
         client, network = memory.builder.client_and_network_by_reach[row]
-        target, missing = client.target.host, plane.missing_endpoint_state
+        target = client.target.host
+        missing = plane.missing_endpoint_state
         flags = missing.get((client.source, network, ""), 0)
         if target != client.source:
             flags |= missing.get((target, network, client.node), 0)
@@ -134,7 +135,8 @@ def _apply_network_connect_or_disconnect(plane: DataPlaneState, command: DataPla
 
     After a disconnect, the container's open connections on that network stall.
     """
-    model, is_detached = plane.topology.model, command.kind == CommandKind.NETWORK_DISCONNECT
+    model = plane.topology.model
+    is_detached = command.kind == CommandKind.NETWORK_DISCONNECT
     _remember_network_attachment_change(
         plane, command, [""], DisconnectFlag.CLIENT_ENDPOINT, is_missing=is_detached
     )
@@ -155,7 +157,8 @@ def _switch_client_network(plane: DataPlaneState, command: DataPlaneCommand) -> 
 
     If the client finds the target through DNS, the switch takes effect at its next lookup.
     """
-    builder, new = plane.memory.builder, command.network
+    builder = plane.memory.builder
+    new = command.network
     for client in builder.client_ids:
         if client.source != command.subject or str(client.target) not in command.groups[0]:
             continue

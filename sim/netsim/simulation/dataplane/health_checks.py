@@ -33,4 +33,6 @@ def _start_checks(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 def _stop_checks(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Stop the Docker health checks of the task that a command names, including one in progress."""
     check = plane.memory.run.health_checks[plane.memory.builder.health_check_ids[command.subject]]
-    check.step, check.timer_at_ps, check.worker_id = HealthCheckStep.STOPPED, NEVER, NULL_ROW_INDEX
+    check.step = HealthCheckStep.STOPPED
+    check.timer_at_ps = NEVER
+    check.worker_id = NULL_ROW_INDEX

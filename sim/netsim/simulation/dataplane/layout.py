@@ -54,14 +54,17 @@ PARENT_TABLE_BY_SIDE_TABLE = {
     f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")
 } | {"request_failures": "requests"}
 #: Free rows use memory too, so a table with more rows than this grows by only a part of its size.
-MAX_ROWS_TO_DOUBLE, LARGE_TABLE_GROWTH_DIVISOR = 1 << 15, 8
+MAX_ROWS_TO_DOUBLE = 1 << 15
+LARGE_TABLE_GROWTH_DIVISOR = 8
 FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: The initial capacity of each route table in cells: the minimum, and the amount per node.
-MIN_ROUTE_TABLE_CAPACITY_INTS, ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 16, 1 << 11
+MIN_ROUTE_TABLE_CAPACITY_INTS = 1 << 16
+ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 11
 #: The amount per node for `routes`, which has several rows for each pair of nodes in use.
 ROUTE_INTS_RESERVED_PER_NODE = 3 << 12
 #: The initial number of route cache entries: the minimum, and the amount per node.
-MIN_ROUTE_CACHE_ENTRIES, ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 12, 1 << 8
+MIN_ROUTE_CACHE_ENTRIES = 1 << 12
+ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 8
 #: Nodes with many tasks use more routes, and growing a route table copies it. These tables are
 #: therefore sized as if no node had more than this many tasks, for up to this many nodes.
 TASKS_PER_NODE_FOR_ROUTE_TABLES, MAX_NODES_ASSUMED_FOR_ROUTE_TABLES = 4, 511
@@ -70,7 +73,8 @@ TASKS_PER_NODE_FOR_ROUTE_TABLES, MAX_NODES_ASSUMED_FOR_ROUTE_TABLES = 4, 511
 MAX_TASKS_FOR_COMPACT_TABLES = 100
 #: The largest gap after a compact table, and the spare space at the end of the array. That space
 #: needs no memory until it is used.
-MAX_COMPACT_TABLE_GAP_INTS, SPARE_INTS_AFTER_COMPACT_TABLES = 1 << 12, 1 << 23
+MAX_COMPACT_TABLE_GAP_INTS = 1 << 12
+SPARE_INTS_AFTER_COMPACT_TABLES = 1 << 23
 #: The spare space after larger tables at the start of a run, as a multiple of their size.
 SPARE_SPACE_FACTOR = 2
 #: Stands in the builder's tables for a row that compiled code has created.
@@ -259,7 +263,8 @@ class TableLayout:
         tables that are more than half full.
         """
         self._pad_builder_route_tables()
-        used_cells, contents = self.used_cells, self._get_builder_rows_by_table()
+        used_cells = self.used_cells
+        contents = self._get_builder_rows_by_table()
         counts = self._count_required_rows(contents)
         self.used_cells = {
             name: counts[name] * width for name, width in INTS_PER_ROW_BY_TABLE.items()
@@ -272,20 +277,20 @@ class TableLayout:
         ]:
             self._move_tables(outgrown, used_cells)
         for name, width in INTS_PER_ROW_BY_TABLE.items():
-            old_cells, size = used_cells.get(name, 0), self.used_cells[name]
+            old_cells = used_cells.get(name, 0)
+            size = self.used_cells[name]
             if size == used_cells.get(name) and name not in self.route_tables:
                 continue
             table = getattr(self.run, name)
-            table.rows, table.width = counts[name], width
+            table.rows = counts[name]
+            table.width = width
             if name in contents and size > old_cells:  # The builder has added rows.
                 view_table_rows_as_numpy(self.cells, table, old_cells // width, table.rows).ravel()[
                     :
                 ] = _flatten_rows(contents[name][old_cells // width :])
             if name in self.route_tables:
-                table.free, table.left = (
-                    table.rows,
-                    self.capacity_cells[name] // width - table.rows,
-                )
+                table.free = table.rows
+                table.left = self.capacity_cells[name] // width - table.rows
         for name, link_offset in FREE_LIST_LINK_OFFSET_BY_TABLE.items():
             self._extend_free_list(
                 name, link_offset, used_cells.get(name, 0) // INTS_PER_ROW_BY_TABLE[name]
@@ -312,7 +317,8 @@ class TableLayout:
         If they do not fit there, all tables move to a new array. `used_cells` gives the number of
         integers that each table occupies at its old place.
         """
-        old, header = self.cells, tables.RunState.WIDTH
+        old = self.cells
+        header = tables.RunState.WIDTH
         is_compact = not used_cells and len(self.topology.servers) <= MAX_TASKS_FOR_COMPACT_TABLES
         capacity = partial(self._compute_table_capacity_ints, is_compact=is_compact)
         if self._first_unused_cell + sum(map(capacity, names)) > len(old):
@@ -326,7 +332,8 @@ class TableLayout:
         run = tables.view_memory_as_run_state(self.cells)
         old_route_cache = old[run.route_cache.first :][: used_cells.get("route_cache", 0)]
         for name in names:
-            table, size = getattr(run, name), used_cells.get(name, 0)
+            table = getattr(run, name)
+            size = used_cells.get(name, 0)
             old_first, table.first = table.first, self._first_unused_cell
             self.capacity_cells[name] = capacity(name)
             self._first_unused_cell += self.capacity_cells[name]
@@ -337,11 +344,9 @@ class TableLayout:
         self.run = tables.view_memory_as_run_state(self.cells)
         if len(old_route_cache) != self.capacity_cells["route_cache"]:
             table = self.run.route_cache
-            table.rows, table.width, table.left = (
-                self.route_cache_size,
-                tables.RouteCacheEntry.WIDTH,
-                self.route_cache_size // 2,
-            )
+            table.rows = self.route_cache_size
+            table.width = tables.RouteCacheEntry.WIDTH
+            table.left = self.route_cache_size // 2
             if len(old_route_cache):
                 self.call(route_cache.rehash_route_cache, old_route_cache)
                 release_pages(old_route_cache)
@@ -419,7 +424,8 @@ class TableLayout:
     def _copy_new_routes(self) -> None:
         """Copy routes newly built in Python into the route tables, growing them if needed."""
         for name, table in self.route_tables.items():
-            rows, width = getattr(self.run, name), table.row_class.WIDTH
+            rows = getattr(self.run, name)
+            width = table.row_class.WIDTH
             new = table.rows[rows.free :]
             if len(new) > rows.left:
                 self._resize_tables()

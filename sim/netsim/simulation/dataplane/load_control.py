@@ -38,8 +38,10 @@ class LoadControl:
         """
         if workload in self._rates and self._rates[workload].rates_per_s[-1] == rate_per_s:
             return  # Each step copies all steps since the previous arrival, so avoid needless ones.
-        memory, workload_id = self.memory, self.workload_ids[workload]
-        row, rate = memory.run.workloads[WorkloadId(workload_id)], self.workloads[workload].rate
+        memory = self.memory
+        workload_id = self.workload_ids[workload]
+        row = memory.run.workloads[WorkloadId(workload_id)]
+        rate = self.workloads[workload].rate
         assert rate is not None
         old = self._rates.get(workload) or PiecewiseLinearRate.from_points(
             rate.points, row.start_ps
@@ -62,11 +64,10 @@ class LoadControl:
         A new user starts with a think time. The oldest users leave first, after their current
         request.
         """
-        memory, workload_id = self.memory, self.workload_ids[workload]
-        row, next_index = (
-            memory.run.workloads[WorkloadId(workload_id)],
-            self._next_user_index[workload],
-        )
+        memory = self.memory
+        workload_id = self.workload_ids[workload]
+        row = memory.run.workloads[WorkloadId(workload_id)]
+        next_index = self._next_user_index[workload]
         row.first_active_user_index = max(row.first_active_user_index, next_index - users)
         self._next_user_index[workload] = row.first_active_user_index + users
         for user_index in range(next_index, self._next_user_index[workload]):

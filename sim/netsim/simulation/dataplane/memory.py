@@ -229,7 +229,8 @@ class DataPlaneMemory(TableLayout):
             if status == LoopStatus.DONE:
                 return True
             if self.run.now_ps != now_ps:
-                now_ps, deadline_s = self.run.now_ps, time.thread_time() + watchdog.MAX_STALL_S
+                now_ps = self.run.now_ps
+                deadline_s = time.thread_time() + watchdog.MAX_STALL_S
             if status == LoopStatus.STALLED or time.thread_time() > deadline_s:
                 raise StalledSimulationError(now_ps)
             if status == LoopStatus.NEEDS_PACKET_ROUTES_BUILT:

@@ -23,7 +23,9 @@ def _change_primary(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     New connections go to the new primary, or are refused while there is none. The old primary
     resets its connections. Clients with `on_promotion: close` switch only at the announcement.
     """
-    memory, topology, name = plane.memory, plane.topology, command.groups[0][0]
+    memory = plane.memory
+    topology = plane.topology
+    name = command.groups[0][0]
     primary = command.subject if command.value else None
     previous, topology.primaries[name] = topology.primaries[name], primary
     if previous not in (None, primary):  # A demoted primary closes its connections.
@@ -53,7 +55,8 @@ def _point_client_at_primary(
     """
     if client.primary == primary:
         return
-    memory, client.primary = plane.memory, primary
+    memory = plane.memory
+    client.primary = primary
     pool_id = memory.builder.client_ids[client]
     old_id = memory.run.clients[pool_id].resolver.next_reach_id
     if primary is None:

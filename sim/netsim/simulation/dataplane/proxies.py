@@ -23,7 +23,8 @@ def collect_limit_records(memory: DataPlaneMemory) -> list[CallLimitRecord]:
     """Return the counters of each task's limits."""
     records = []
     for (task, limit), limit_id in memory.builder.limit_ids.items():
-        row, caller = memory.run.call_limits[limit_id], memory.topology.servers[task].task.endpoint
+        row = memory.run.call_limits[limit_id]
+        caller = memory.topology.servers[task].task.endpoint
         records.append(
             CallLimitRecord(caller, limit, row.call_count, row.delayed_count, row.rejected_count)
         )

@@ -66,7 +66,8 @@ uniform: Callable[[int, int], float] = entry_point(_uniform)
 @entry_point
 def sample_normal(key: int, index: int) -> float:
     """Return the standard normal value number `index` of a stream (Box-Muller)."""
-    u, v = uniform(key, 2 * index), uniform(key, 2 * index + 1)
+    u = uniform(key, 2 * index)
+    v = uniform(key, 2 * index + 1)
     return math.sqrt(-2.0 * math.log(u)) * math.cos(2.0 * math.pi * v)
 
 

@@ -60,7 +60,9 @@ class Redelivery:
     """Tracks the messages of dead consumers, and returns them to their queues when they are due."""
 
     def __init__(self, memory: DataPlaneMemory, commands: PendingCommands) -> None:
-        self._commands, self._memory, self._topology = commands, memory, memory.topology
+        self._commands = commands
+        self._memory = memory
+        self._topology = memory.topology
         self._dead: list[_DeadConsumer] = []
         self._interruptions: list[JobInterruption] = []
         #: By delivering client: jobs that are reported as lost while the broker waits for them.
@@ -212,7 +214,8 @@ class Redelivery:
         for dead in [each for each in self._dead if each.client is client]:
             self._record_lost_messages(client, (each for _, each in dead.expiring))
             self._dead.remove(dead)
-        consumer, queue = client.target.name, self._topology.get_consumer_queue_spec(client)
+        consumer = client.target.name
+        queue = self._topology.get_consumer_queue_spec(client)
         is_direct = self._topology.scenario.services[queue.at].endpoint_mode == "dnsrr"
         if is_silent and is_direct and self._is_listening(consumer):
             delay_ps = None
@@ -231,7 +234,8 @@ class Redelivery:
         to the queue, at once or after a timeout. `is_silent` is True if the consumer's connection
         was not closed, as after a power failure.
         """
-        queue, now_ps = self._topology.get_consumer_queue_spec(client), self._memory.run.now_ps
+        queue = self._topology.get_consumer_queue_spec(client)
+        now_ps = self._memory.run.now_ps
         running, held = self._list_jobs_in_progress(client)
         if (rule := queue.redeliver) is None:
             if is_silent and now_ps >= 0:
@@ -261,10 +265,8 @@ class Redelivery:
             # The broker goes on filling the consumer's window until it closes the connection.
             row = self._memory.run.clients[self._get_id(client)]
             window = queue.prefetch + client.max_connections * (queue.ack == "late")
-            row.delivery.free_consumer_workers, row.delivery.free_prefetch_slots = (
-                0,
-                window - len(held),
-            )
+            row.delivery.free_consumer_workers = 0
+            row.delivery.free_prefetch_slots = window - len(held)
             row.delivery.is_consumer_presumed_alive = 1
             expiring.append((self._compute_ack_deadline_ps(client, rule, now_ps), None))
         if expiring:
@@ -292,7 +294,8 @@ class Redelivery:
 
     def _pop_prefetched_messages(self, client: SimulatedClient) -> list[UnackedMessage]:
         """Remove and return the messages that the consumer of the pool `client` has prefetched."""
-        memory, client_id = self._memory, self._get_id(client)
+        memory = self._memory
+        client_id = self._get_id(client)
         messages = memory.list_queue_entries(
             memory.run.clients[client_id].delivery.prefetched_messages.head
         )
@@ -350,7 +353,8 @@ class Redelivery:
         That is the time of the next scan (sweep) for expired messages by the broker or another
         consumer. Return `expiry_ps` if no scan is needed, or `NEVER` if no task can run one.
         """
-        rule, broker = dead.rule, dead.client.source
+        rule = dead.rule
+        broker = dead.client.source
         if not rule.sweep and not rule.sweep_chance:
             return expiry_ps
         if rule.from_ == "disconnect":

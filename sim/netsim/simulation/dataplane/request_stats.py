@@ -113,11 +113,10 @@ class RequestAggregator:
         self.names = list(names)
         self.deadlines_ps = np.array([deadlines_ps.get(x, NO_DEADLINE) for x in names], np.int64)
         self.duration_ps = duration_ps
-        self.slice_ps, self.outage_ps = (
-            choose_time_slice_ps(duration_ps),
-            choose_outage_bucket_ps(duration_ps),
-        )
-        count, slices = len(self.names), -(-duration_ps // self.slice_ps)
+        self.slice_ps = choose_time_slice_ps(duration_ps)
+        self.outage_ps = choose_outage_bucket_ps(duration_ps)
+        count = len(self.names)
+        slices = -(-duration_ps // self.slice_ps)
         self.outcomes = np.zeros((count, slices, len(REQUEST_OUTCOMES) + 1), np.int64)
         self.finished = np.zeros((count, slices, 3), np.int64)
         self.latency = np.zeros((count, slices, 3), np.int64)
@@ -213,7 +212,8 @@ def _extrapolate_latency_breakdowns(sums_ps: Float64Array, used: Int64Array) -> 
     place, and returned without the last column. Only the `used` rows, which have requests, are
     read, because reading the others would make the kernel map their pages.
     """
-    known_ps, unknown_ps = sums_ps[:, :-1], sums_ps[:, -1]
+    known_ps = sums_ps[:, :-1]
+    unknown_ps = sums_ps[:, -1]
     buckets = used[unknown_ps[used] != 0]
     if not len(buckets):
         return known_ps
@@ -268,8 +268,10 @@ def aggregate_requests(
             a late response.
     """
     for i in range(requests.shape[0]):
-        workload, outcome = requests[i, COLUMN_WORKLOAD_ID], requests[i, COLUMN_OUTCOME]
-        start_ps, finish_ps = requests[i, COLUMN_START_PS], requests[i, COLUMN_FINISH_PS]
+        workload = requests[i, COLUMN_WORKLOAD_ID]
+        outcome = requests[i, COLUMN_OUTCOME]
+        start_ps = requests[i, COLUMN_START_PS]
+        finish_ps = requests[i, COLUMN_FINISH_PS]
         if start_ps < 0 or start_ps >= duration_ps:
             continue
         start_slice = start_ps // slice_width_ps

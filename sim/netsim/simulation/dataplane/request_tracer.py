@@ -90,7 +90,8 @@ class RequestTracer:
 
     def _start_trace_if_sampled(self, attempt: Any) -> AttemptTrace | None:
         """Create the trace of a request attempt, or return None if the attempt is not sampled."""
-        memory, topology = self._memory, self._memory.topology
+        memory = self._memory
+        topology = self._memory.topology
         if attempt.kind != AttemptKind.REQUEST or attempt.request_id == NULL_ROW_INDEX:
             return None
         request = memory.run.requests[attempt.request_id]
@@ -136,7 +137,8 @@ class RequestTracer:
         `worker_wait_ps` is a wait for a worker thread that the attempt has not recorded yet.
         """
         run = self._memory.run
-        row, key = run.attempt_breakdowns[attempt_id], run.attempts[attempt_id].entity_key
+        row = run.attempt_breakdowns[attempt_id]
+        key = run.attempts[attempt_id].entity_key
         current = [int(row[column]) for column in range(len(LATENCY_COMPONENTS))]
         current[LatencyComponent.QUEUE_WORKERS] += worker_wait_ps
         previous = self._breakdowns_ps.get(key) or [0] * len(current)
@@ -145,11 +147,13 @@ class RequestTracer:
         return {name: now - before for name, now, before in columns if now > before}
 
     def _on_worker_start(self, trace: AttemptTrace, attempt_id: AttemptId, _worker_id: int) -> None:
-        run, server_ids = self._memory.run, self._memory.builder.server_ids
+        run = self._memory.run
+        server_ids = self._memory.builder.server_ids
         if len(self._task_names) != len(server_ids):
             self._task_names = {index: name for name, index in server_ids.items()}
         task = self._task_names.get(get_server_id(run, attempt_id), "")
-        trace.server, trace.server_start_ps = self._locate(task) or trace.server, run.now_ps
+        trace.server = self._locate(task) or trace.server
+        trace.server_start_ps = run.now_ps
         wait_ps = run.now_ps - run.attempts[attempt_id].latency_recorded_until_ps
         trace.request_breakdown_ps = self._take_latency_since_last_phase(attempt_id, wait_ps)
 
@@ -180,6 +184,7 @@ class RequestTracer:
     def _on_client_finished_attempt(
         self, trace: AttemptTrace, attempt_id: AttemptId, outcome: int
     ) -> None:
-        trace.end_ps, trace.outcome = self._memory.run.now_ps, REQUEST_OUTCOMES[outcome]
+        trace.end_ps = self._memory.run.now_ps
+        trace.outcome = REQUEST_OUTCOMES[outcome]
         if trace.server_end_ps is not None:
             trace.response_breakdown_ps = self._take_latency_since_last_phase(attempt_id)

@@ -78,10 +78,8 @@ def collect_session_records(memory: DataPlaneMemory) -> dict[str, SessionRecord]
     """
     records = {}
     for group_id, name in enumerate(sorted(memory.topology.scenario.sessions)):
-        group, rows = (
-            memory.run.session_groups[SessionGroupId(group_id)],
-            memory.view_table("sessions", SessionRow),
-        )
+        group = memory.run.session_groups[SessionGroupId(group_id)]
+        rows = memory.view_table("sessions", SessionRow)
         rows = rows[rows["group_id"] == group_id]
         # A session that still waits for its first response has not been served since its start.
         down = rows[(rows["state"] != SessionState.OPEN) & (rows["attempt_count"] > 0)]
@@ -120,7 +118,8 @@ def _count_connections(memory: DataPlaneMemory, rows: np.ndarray) -> dict[str, i
     while (entry_ids := entry_ids[entry_ids >= 0]).size:
         counts.update(server_ids[conn_id] for conn_id in entries["first"][entry_ids].tolist())
         entry_ids = entries["next_id"][entry_ids]
-    servers, ids = memory.topology.servers, memory.builder.server_ids
+    servers = memory.topology.servers
+    ids = memory.builder.server_ids
     used = {server.task.endpoint for name, server in servers.items() if counts[ids[name]]}
     return {
         name: counts[ids[name]]

@@ -96,19 +96,23 @@ class _PoolGroup:
         if not self.lasting.any():
             return [self]
         core = copy(self)
-        core.sizes, core.lasting, core.is_permanent = self.lasting, 0 * self.lasting, True
+        core.sizes = self.lasting
+        core.lasting = 0 * self.lasting
+        core.is_permanent = True
         self.sizes = self.sizes - self.lasting
         return [core, self]
 
 
 def install_steady_state(memory: DataPlaneMemory) -> list[Message]:
     """Fill the tables of a run that has not begun, unless it starts cold. Return any warnings."""
-    model, scenario = memory.topology.initial_model, memory.topology.scenario
+    model = memory.topology.initial_model
+    scenario = memory.topology.scenario
     # Only packets show which connections get past a firewall, or a fault that precedes all load.
     is_broken = scenario.undisturbed_ps <= -scenario.warmup_ps or list_permanent_drop_rules(model)
     if scenario.start == "cold" or is_broken or not scenario.load:
         return []
-    past, renewing = _Past(memory), []
+    past = _Past(memory)
+    renewing = []
     memory.view_table("clients", ClientRow)["socket"]["opened_connection_count"] = FIRST_PAST_NUMBER
     for _, batch in groupby(_iter_groups(memory), key=lambda each: each.load.flow.source):
         groups = [part for each in batch for part in past.size_pools(each).split()]
@@ -139,7 +143,8 @@ def _iter_groups(memory: DataPlaneMemory) -> Iterator[_PoolGroup]:
     groups.sort(key=lambda each: each.load.flow.source)
     for caller in dict.fromkeys(x.flow.source for path, x in loads.items() if path[0] != "load"):
         servers = [topology.servers[task.name] for task in model.tasks_of(caller)]
-        spec, base = servers[0].task.spec, topology.scenario.get_endpoint_path(caller)
+        spec = servers[0].task.spec
+        base = topology.scenario.get_endpoint_path(caller)
         paths = [path for path, _ in iter_calls(spec)]
         for pool in group_calls_by_pool(spec):
             if calls := [loads[key] for path in pool if (key := (*base, *path)) in loads]:
@@ -154,7 +159,8 @@ def _iter_groups(memory: DataPlaneMemory) -> Iterator[_PoolGroup]:
 
 def _can_connect(scenario: Scenario, flow: Flow) -> bool:
     """Return False if the connect timeout may be too short for a pool ever to have opened."""
-    wan, target = scenario.fabric.wan, flow.client.to.name
+    wan = scenario.fabric.wan
+    target = flow.client.to.name
     rtt_ps = 2 * wan.latency if wan else 0
     if flow.source == OUTSIDE_ENDPOINT:
         rtt_ps += scenario.outside.rtt
@@ -216,17 +222,18 @@ class _Past:
 
     def size_pools(self, group: _PoolGroup) -> _PoolGroup:
         """Fill in the arrays of a group. A task that gets more requests makes more calls."""
-        load, first, weights = group.load, group.clients[0], np.ones(len(group.clients))
+        load = group.load
+        first = group.clients[0]
+        weights = np.ones(len(group.clients))
         group.client_ids = np.array([self.memory.builder.client_ids[x] for x in group.clients])
         if load.flow.key_path[0] != "load":
             served = self.rps_by_server[self._get_server_ids([x.source for x in group.clients])]
             weights = served.clip(0) if served.max() > 0 else weights
         group.rps = load.rps * weights / weights.sum()
-        model, scenario = self.topology.initial_model, self.topology.scenario
-        policy, task = (
-            get_effective_policy(scenario, first.spec),
-            model.tasks.get(load.flow.stops[-1][0]),
-        )
+        model = self.topology.initial_model
+        scenario = self.topology.scenario
+        policy = get_effective_policy(scenario, first.spec)
+        task = model.tasks.get(load.flow.stops[-1][0])
         self._draw_sizes(group, policy, load.response_time_s)
         is_renewed = group.connects_per_s.sum() * UPTIME_S > group.sizes.sum()
         is_updated = task and task.endpoint in scenario.just_updated
@@ -244,17 +251,17 @@ class _Past:
 
     def _draw_sizes(self, group: _PoolGroup, policy: ConnectionPolicy, time_s: float) -> None:
         """Set the sizes of pools whose requests take `time_s`, and how they replace connections."""
-        load, first, rps, limit = (
-            group.load,
-            group.clients[0],
-            group.rps,
-            group.clients[0].max_connections,
-        )
-        sizes, overflow = np.full(len(rps), limit * (policy.kind == "pool")), 0.0
+        load = group.load
+        first = group.clients[0]
+        rps = group.rps
+        limit = group.clients[0].max_connections
+        sizes = np.full(len(rps), limit * (policy.kind == "pool"))
+        overflow = 0.0
         expiries = (rps * (sizes > rps.clip(1e-12) * (policy.idle or math.inf) / PS_PER_S))[:, None]
         if first.opens_on_demand and policy.kind == "pool":
             row = self.memory.run.clients[self.memory.builder.client_ids[first]]
-            max_idle, most = row.pool.max_idle_connections, int(min(limit, load.max_concurrency))
+            max_idle = row.pool.max_idle_connections
+            most = int(min(limit, load.max_concurrency))
             if load.is_regular:
                 most = min(most, int(rps.max() * time_s) + 1)
             sizes = pools.sample_pool_sizes(policy, rps, time_s, most, self.rng)
@@ -268,7 +275,8 @@ class _Past:
             sizes = np.maximum(sizes, policy.min_size * (sizes > 0)).clip(max=min(limit, max_idle))
             overflow = pools.estimate_overflow_share(float(rps.mean()) * time_s, max_idle, most)
         replaced = pools.estimate_connects_per_s(policy, rps, sizes, overflow)
-        group.sizes, group.connects_per_s = sizes, np.maximum(replaced, expiries.sum(axis=1))
+        group.sizes = sizes
+        group.connects_per_s = np.maximum(replaced, expiries.sum(axis=1))
         # In the other orders, connections change places, so each is the spare one at some time.
         keeps_first = policy.order == "first_free" and not (policy.requests or policy.max_age)
         lasting = (expiries.cumsum(axis=1) * UPTIME_S < 1).sum(axis=1)
@@ -288,7 +296,9 @@ class _Past:
         if not (parts := [self._draw_open_connections(x) for x in groups if x.sizes.any()]):
             return np.zeros(0, np.int64)
         rows, opened_s = map(np.concatenate, zip(*parts, strict=True))
-        rows["at_ps"], rows["entry_count"], order = at_ps, 1, opened_s.argsort(kind="stable")
+        rows["at_ps"] = at_ps
+        rows["entry_count"] = 1
+        order = opened_s.argsort(kind="stable")
         rows[order] = self._replay(rows, order)
         longest_idle_first = (-rows["idle_ps"]).argsort(kind="stable")
         self.memory.call(return_to_pools, _pack(rows, longest_idle_first), len(rows))
@@ -297,11 +307,16 @@ class _Past:
 
     def _draw_open_connections(self, group: _PoolGroup) -> tuple[_Rows, Float64Array]:
         """Return a group's open connections, and when they were opened relative to others."""
-        policy, (owners, index) = group.clients[0].spec.connection, _enumerate_items(group.sizes)
-        rows, sizes = np.zeros(len(owners), PastConnection.DTYPE), group.sizes[owners]
-        rows["client_id"], rows["number"], rows["is_open"] = group.client_ids[owners], index + 1, 1
+        policy = group.clients[0].spec.connection
+        (owners, index) = _enumerate_items(group.sizes)
+        rows = np.zeros(len(owners), PastConnection.DTYPE)
+        sizes = group.sizes[owners]
+        rows["client_id"] = group.client_ids[owners]
+        rows["number"] = index + 1
+        rows["is_open"] = 1
         rows["number"] += group.lasting[owners]
-        place, gap_s = index + self.rng.random(len(owners)), 1 / group.rps[owners]
+        place = index + self.rng.random(len(owners))
+        gap_s = 1 / group.rps[owners]
         # Responses overtake each other, so the order of use is unrelated to that of opening.
         turn = place[(owners + self.rng.random(len(owners))).argsort()]
         rows["idle_ps"] = (turn * gap_s).clip(max=UPTIME_S) * PS_PER_S
@@ -321,7 +336,8 @@ class _Past:
 
     def advance_round_robins(self, groups: Sequence[_PoolGroup]) -> None:
         """Move the round robins that these pools pass to where many connections have left them."""
-        model, tables = self.topology.model, self.topology.flow_tables
+        model = self.topology.model
+        tables = self.topology.flow_tables
         aligned = find_target_that_stays_aligned(model, (x.load.flow for x in groups))
         counts: dict[int, int] = {}
         for group in groups:
@@ -330,7 +346,8 @@ class _Past:
             period = sum(list_weights(model, group.load.flow.stops[-1]))
             balancers: dict[int, None] = {}
             for x, opened in zip(group.clients, self._draw_connection_totals(group), strict=True):
-                reach, backends = x.get_reachability(x.networks[0]), x.get_backends(x.networks[0])
+                reach = x.get_reachability(x.networks[0])
+                backends = x.get_backends(x.networks[0])
                 for node in (reach.entry_nodes or (x.node,)) if reach.balancer else ():
                     balancer_id = tables.get_or_create_ipvs_service_id(node, backends, reach)
                     counts[balancer_id] = (counts.get(balancer_id, 0) + opened) % period
@@ -350,7 +367,8 @@ class _Past:
         They are a Poisson process, except that a limit on the requests of a connection is regular.
         With that alone, nodes with the same load therefore stay aligned.
         """
-        total, uses = group.connects_per_s * UPTIME_S, group.clients[0].spec.connection.requests
+        total = group.connects_per_s * UPTIME_S
+        uses = group.clients[0].spec.connection.requests
         regular = np.minimum(total, group.rps * UPTIME_S / (uses or math.inf))
         variance = total - regular + regular / (uses or 1)
         return [round(each) for each in self.rng.normal(total, np.sqrt(variance)).tolist()]
@@ -385,14 +403,18 @@ class _Past:
             return 0.0
         share = min(1.0, MAX_CLOSED_CONNECTIONS / float(expected.sum()))
         steps = math.ceil(share * expected.sum() / BATCH_SIZE)
-        step_ps, due = self.hold_ps // steps, self.rng.random(len(expected))
+        step_ps = self.hold_ps // steps
+        due = self.rng.random(len(expected))
         per_step = share * expected / steps
         is_regular = np.repeat([x.load.is_regular for x in groups], lengths)
         for step in range(steps):
-            done, phase, due = due.astype(np.int64), due % 1, due + per_step
+            done = due.astype(np.int64)
+            phase = due % 1
+            due = due + per_step
             owners, index = _enumerate_items(due.astype(np.int64) - done)
             rows = np.zeros(len(owners), PastConnection.DTYPE)
-            rows["client_id"], rows["request_count"] = client_ids[owners], 1
+            rows["client_id"] = client_ids[owners]
+            rows["request_count"] = 1
             rows["entry_count"] = entry_counts[owners]
             rows["number"] = 1 + (done[owners] + index) % hosts[owners]
             # Ports come free in the rhythm in which they were taken, which sets the search time.

@@ -103,7 +103,8 @@ class RunCache:
                 self._prune()
 
     def _prune(self) -> None:
-        files, total_bytes = {}, 0
+        files = {}
+        total_bytes = 0
         for file in self.folder.glob("*/*"):
             with suppress(OSError):  # Another command has just deleted or renamed it.
                 files[file] = file.stat()

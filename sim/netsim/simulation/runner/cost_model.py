@@ -120,9 +120,11 @@ def estimate_run_time_and_memory(size: CountsByWorkUnit, engine: str) -> RunTime
 
     setup_items = (*SETUP_WORK_UNIT_NAMES, *CONTROL_PLANE_WORK_UNIT_NAMES)
     traffic_items = TRAFFIC_WORK_UNIT_NAMES if engine in ("fast", "checked", "reference") else ()
-    setup_s, simulation_s = total(setup_items, "s"), total(traffic_items, "s")
+    setup_s = total(setup_items, "s")
+    simulation_s = total(traffic_items, "s")
     if engine == "swarm":
-        setup_s, simulation_s = 0.0, total(CONTROL_PLANE_WORK_UNIT_NAMES, "s")
+        setup_s = 0.0
+        simulation_s = total(CONTROL_PLANE_WORK_UNIT_NAMES, "s")
     elif engine == "reference":
         simulation_s = size["event"] * unit_costs["interpreted_event_s"]
     return RunTimeAndMemoryEstimate(

@@ -82,7 +82,8 @@ def select_and_compile_engine(
     Raises:
         EngineError: The engine is unknown, cannot run the scenario or needs too much memory.
     """
-    scenario, size = model.scenario, estimate_workload_size(model)
+    scenario = model.scenario
+    size = estimate_workload_size(model)
     is_slow = (
         estimate_run_time_and_memory(size, "fast").total_time_s(runs) > AUTO_ENGINE_TIME_LIMIT_S
     )

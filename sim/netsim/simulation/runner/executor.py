@@ -61,7 +61,8 @@ class Executor:
         self, jobs: int = 1, dask_address: str | None = None, call_time_s: float = 0.0
     ) -> None:
         self._cluster = Cluster(dask_address, pause) if dask_address else None
-        self.jobs, self.call_time_s = self._cluster.width if self._cluster else jobs, call_time_s
+        self.jobs = self._cluster.width if self._cluster else jobs
+        self.call_time_s = call_time_s
         # Each worker is a pool of its own, so that one that dies does not end the other calls.
         self._idle: list[ProcessPool] = []
         self._busy: dict[ProcessPool, Future[Any]] = {}
@@ -94,7 +95,8 @@ class Executor:
         Calls can be nested. Items start in order, and earlier ones get a free worker first, or
         later ones with `prefers_last`. An exception ends the others.
         """
-        waiting, results = deque(enumerate(items)), dict[int, Value]()
+        waiting = deque(enumerate(items))
+        results = dict[int, Value]()
         if self.jobs == 1 or len(waiting) < 2:
             return [function(item) for _, item in waiting]
 
@@ -148,7 +150,8 @@ class Executor:
         is_alone = not isinstance(getcurrent(), _Coroutine)
         is_small = self.call_time_s < MIN_WORKER_CALL_S and self._local_s < MAX_LOCAL_S
         if here and (is_alone or is_small):
-            started_s, value = time.process_time(), here()
+            started_s = time.process_time()
+            value = here()
             self._local_s += time.process_time() - started_s
             return value
         for _ in range(MAX_WORKER_DEATHS_PER_CALL):

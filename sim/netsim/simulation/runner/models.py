@@ -31,7 +31,8 @@ class ModelCache:
 
     def add(self, model: Model) -> Model:
         """Keep a model, let it share the packet routes of equal hardware, and return it."""
-        blank, kept = dict.fromkeys(KEYS_THAT_KEEP_ROUTES), self._models
+        blank = dict.fromkeys(KEYS_THAT_KEEP_ROUTES)
+        kept = self._models
         for other in kept:
             if vars(other.scenario) | blank == vars(model.scenario) | blank:
                 model = replace(model, packet_routes=other.packet_routes)

@@ -29,7 +29,8 @@ def sample_request_traces(model: Model, result: ResultData) -> list[RequestTrace
     Raises:
         KeyboardInterrupt: Ctrl-C was pressed.
     """
-    manifest, load = result.manifest, model.scenario.load
+    manifest = result.manifest
+    load = model.scenario.load
     names = [name for name, spec in load.items() if not spec.bulk and not spec.datagram]
     sent = sum(result.workload_metrics[name].sent for name in names) / manifest.runs
     if not sent:

@@ -71,13 +71,15 @@ def estimate_workload_size(model: Model) -> CountsByWorkUnit:
         task=len(model.tasks),
     )
     if scenario.workloads:
-        counts["dataplane"], counts["simulated_second"] = 1, _compute_simulated_time_s(scenario)
+        counts["dataplane"] = 1
+        counts["simulated_second"] = _compute_simulated_time_s(scenario)
         counts["resource"] = len(model.tasks) + sum(
             node.cores + node.rx_queues + 2 for node in model.nodes.values()
         )
     for load in scenario.load.values():
         rate = _estimate_request_rate(model, load)
-        requests, events = rate * _compute_simulated_time_s(scenario), 0.0
+        requests = rate * _compute_simulated_time_s(scenario)
+        events = 0.0
         for calls in _list_endpoint_pair_traffic(scenario, load, requests):
             events += calls.request_count * _count_events_per_request(model, calls)
             _add_counts(counts, connections := _count_connections(model, calls))
@@ -198,7 +200,8 @@ def _estimate_control_plane_work_counts(model: Model, started: float) -> CountsB
     `started` is the number of tasks that start during the run. The result is empty if no task ever
     starts or stops.
     """
-    scenario, nodes = model.scenario, len(model.nodes)
+    scenario = model.scenario
+    nodes = len(model.nodes)
     if not scenario.has_task_changes:
         return {}
     changes = len(scenario.faults) + len(scenario.operations)
@@ -218,7 +221,9 @@ def _count_started_tasks(model: Model) -> CountsByWorkUnit:
     A fault that does not take a node down is assumed to restart one task. These restarts are
     counted under the key "".
     """
-    scenario, started, emptied_nodes = model.scenario, defaultdict[str, float](float), 0
+    scenario = model.scenario
+    started = defaultdict[str, float](float)
+    emptied_nodes = 0
     for fault in scenario.faults:
         if target := fault.downed_nodes_target:
             emptied_nodes += len(find_nodes_targeted_by_fault(model, target)) or 1

@@ -15,7 +15,9 @@ def generate_tcp_cases(
     seed: int, cases_per_scheduler: int, schedulers: tuple[str, ...] = SCHEDULERS
 ) -> list[dict]:
     """Generate random TCP cases that open and close connections and change destinations."""
-    rng, cases, port = random.Random(seed), [], 20000
+    rng = random.Random(seed)
+    cases = []
+    port = 20000
     for scheduler in schedulers:
         for k in range(cases_per_scheduler):
             numbers = rng.sample(range(1, 9), rng.randint(2, 6))
@@ -29,13 +31,17 @@ def generate_tcp_cases(
                 case["flags"] = choices[k % len(choices)]
             elif rng.random() < 0.3:
                 case["u"] = rng.randint(2, 6)
-            present, ops, opened, open_connections = set(numbers), [], 0, []
+            present = set(numbers)
+            ops = []
+            opened = 0
+            open_connections = []
             for _ in range(70):
                 roll = rng.random()
                 if roll < 0.64 or not open_connections:
                     ops.append(["open", opened, rng.randint(1, 24), port])
                     open_connections.append(opened)
-                    opened, port = opened + 1, port + 1 if port < 60000 else 20000
+                    opened = opened + 1
+                    port = port + 1 if port < 60000 else 20000
                 elif roll < 0.84:
                     ops.append(
                         ["close", open_connections.pop(rng.randrange(len(open_connections)))]
@@ -74,16 +80,22 @@ def generate_persistence_cases(seed: int, count: int) -> list[dict]:
 
     No wait ends close to the expiry of a template, so timing jitter does not change the result.
     """
-    rng, cases, port = random.Random(seed), [], 20000
+    rng = random.Random(seed)
+    cases = []
+    port = 20000
     for k in range(count):
         numbers = rng.sample(range(1, 9), 4)
-        ops, opened, open_connections, waits = [], 0, [], 0
+        ops = []
+        opened = 0
+        open_connections = []
+        waits = 0
         while len(ops) < 36:
             roll = rng.random()
             if roll < 0.5 or not open_connections:
                 ops.append(["open", opened, rng.randint(1, 12), port])
                 open_connections.append(opened)
-                opened, port = opened + 1, port + 1
+                opened = opened + 1
+                port = port + 1
             elif roll < 0.68:
                 ops.append(["close", open_connections.pop(rng.randrange(len(open_connections)))])
             elif roll < 0.8 and waits < 6:
@@ -108,10 +120,15 @@ def generate_persistence_cases(seed: int, count: int) -> list[dict]:
 
 def generate_port_reuse_cases(seed: int, count: int) -> list[dict]:
     """Generate cases that reuse source ports whose IPVS entry is still in TIME_WAIT."""
-    rng, cases, port = random.Random(seed), [], 30000
+    rng = random.Random(seed)
+    cases = []
+    port = 30000
     for k in range(count):
         numbers = rng.sample(range(1, 9), 4)
-        ops, opened, open_connections, closed_ports = [], 0, [], []
+        ops = []
+        opened = 0
+        open_connections = []
+        closed_ports = []
         for _ in range(50):
             roll = rng.random()
             if closed_ports and roll < 0.3:
@@ -122,7 +139,8 @@ def generate_port_reuse_cases(seed: int, count: int) -> list[dict]:
             elif roll < 0.55 or not open_connections:
                 ops.append(["open", opened, rng.randint(1, 24), port])
                 open_connections.append((opened, *ops[-1][2:]))
-                opened, port = opened + 1, port + 1
+                opened = opened + 1
+                port = port + 1
             elif roll < 0.85:
                 conn, source, used = open_connections.pop(rng.randrange(len(open_connections)))
                 ops.append(["hang_up", conn])

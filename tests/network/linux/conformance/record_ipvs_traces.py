@@ -132,7 +132,8 @@ def read_destination_counters() -> dict[int, list[int]]:
 
 def record_trace(case: dict, subnet: str, servers: TcpBackends) -> dict:
     """Run a case with destinations in the given /24, and return it with the kernel's results."""
-    service, kind = f"{VIP}:{PORT}", "-u" if case.get("udp") else "-t"
+    service = f"{VIP}:{PORT}"
+    kind = "-u" if case.get("udp") else "-t"
     run_command("ipvsadm", "-C")
     for name, value in {**DEFAULT_SYSCTLS, **case.get("sysctls", {})}.items():
         (SYSCTL_DIR / name).write_text(str(value))
@@ -150,7 +151,8 @@ def record_trace(case: dict, subnet: str, servers: TcpBackends) -> dict:
         edit("-a", number, "-m", "-w", str(weight), *upper)
     conns: dict[int, socket.socket] = {}
     results: list[Any] = []
-    start_s, times = time.monotonic(), []
+    start_s = time.monotonic()
+    times = []
     for verb, *operands in case["ops"]:
         times.append(round(time.monotonic() - start_s, 3))
         result: Any = None

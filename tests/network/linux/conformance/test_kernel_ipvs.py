@@ -102,7 +102,8 @@ def test_fresh_traces_are_reproduced(tmp_path: Path) -> None:
     TimeoutError, depending on the machine's load, where netsim chooses destination 3.
     """
     seed = int(os.environ.get("NETSIM_SEED", 20_001))
-    cases, traces = tmp_path / "cases.json", tmp_path / "traces.json"
+    cases = tmp_path / "cases.json"
+    traces = tmp_path / "traces.json"
     settings = generate_persistence_cases(seed, 2) + generate_port_reuse_cases(seed, 4)
     cases.write_text(
         json.dumps(generate_tcp_cases(seed, 2) + generate_udp_cases(seed, 1) + settings)

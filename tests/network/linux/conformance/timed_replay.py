@@ -168,7 +168,8 @@ class IpvsTraceReplayerWithClock:
         return None
 
     def _open_connection(self, conn: Any, source: int, port: int) -> int | None:
-        call, now_ps = self.table.call, self.now_ps
+        call = self.table.call
+        now_ps = self.now_ps
         address = parse_trace_address(self.trace["src_ip"], src=source)
         flow_id = call(steps.begin_connection, source, 1, address, self.balancer, port, 1, now_ps)
         if flow_id < 0:
@@ -188,7 +189,8 @@ class IpvsTraceReplayerWithClock:
         The client network and the backend are given as the last octet of their address.
         """
         self.table.advance_balancer(self.balancer, self.now_ps)
-        memory, rows = self.table.memory, []
+        memory = self.table.memory
+        rows = []
         template_id = y.balancer_at(memory, self.balancer).templates.head
         while template_id >= 0:
             template = y.persistence_template_at(memory, template_id)

@@ -34,7 +34,8 @@ def list_chosen_backends(
 ) -> list[int]:
     """Apply the steps to a round-robin service and return the backend of each new connection."""
     backend_count = len(order)
-    stepper, backends = ConntrackStepper(1), []
+    stepper = ConntrackStepper(1)
+    backends = []
     weights = [1] * backend_count + [-1] * LATER_BACKEND_COUNT
     dests = backend_count if is_lazy else list(enumerate(weights))
     # A last round reaches the drained backends, which have reserved a record until then.
@@ -64,10 +65,13 @@ def list_chosen_backends(
             stepper.schedule_backend_change(balancer, number % len(weights), action, weight, now)
     if is_lazy:  # Check that the records of applied changes return to the free list.
         stepper.advance_balancer(balancer, len(steps) + 1)
-        free_records, row = 0, stepper.tables.first_free_record_id
-        cells, next_offset = memoryview(stepper.memory), layout.RecordWithDueTime.PLACES["next"]
+        free_records = 0
+        row = stepper.tables.first_free_record_id
+        cells = memoryview(stepper.memory)
+        next_offset = layout.RecordWithDueTime.PLACES["next"]
         while row >= 0:
-            free_records, row = free_records + 1, cells[row + next_offset]
+            free_records = free_records + 1
+            row = cells[row + next_offset]
         assert (
             stepper.tables.free_record_count
             == free_records

@@ -123,7 +123,8 @@ def test_plugin_distributes_connections_identically_in_both_engines(
     results: dict[tuple[str, str], dict[str, Any]], name: str
 ) -> None:
     """The newest destination is web.3, and the oldest is web.1."""
-    fast, reference = results[name, "fast"], results[name, "reference"]
+    fast = results[name, "fast"]
+    reference = results[name, "reference"]
     assert fast["samples"] == reference["samples"]
     assert compute_backend_shares(fast) == pytest.approx([2 / 3, 0, 1 / 3], abs=0.01)
 

@@ -148,7 +148,8 @@ def test_first_connections_to_new_container_wait_for_syn_retransmission(
     scenario = load_scenario_text(text, tmp_path)
     model = build_model(scenario)
     log = simulate(scenario, model, seed, 0, keep_requests=True).workloads["users"].log
-    starts_s, latencies_s = log.start_ps / PS_PER_S, (log.finish_ps - log.start_ps) / PS_PER_S
+    starts_s = log.start_ps / PS_PER_S
+    latencies_s = (log.finish_ps - log.start_ps) / PS_PER_S
     outcomes = [REQUEST_OUTCOMES[int(outcome)] for outcome in log.outcome]
     early = [outcome for outcome, at in zip(outcomes, starts_s, strict=True) if at < 1.9]
     assert early

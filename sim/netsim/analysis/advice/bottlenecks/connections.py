@@ -73,7 +73,8 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
         demand = in_use_ps / len(trial.records) / trial.records[0].duration_ps / pool.size
         demand /= pool.streams
         if demand < SATURATED_UTILIZATION:  # More load fills it only once it has stopped growing.
-            demand, pool = demand * (pool.size / pool.max_size), pool.replace(pool=pool.max_size)
+            demand = demand * (pool.size / pool.max_size)
+            pool = pool.replace(pool=pool.max_size)
         description = message("bottleneck.workload_pool", workload=name, size=pool.size)
         candidate = _build_pool_bottleneck_candidate([("load", name)], pool, description, demand)
         yield dataclasses.replace(candidate, is_on_load_generator=True)
@@ -114,9 +115,12 @@ def _build_pool_bottleneck_candidate(
     calls: list[PathTuple], pool: ConnectionPolicy, description: Message, demand: float
 ) -> BottleneckCandidate:
     """Build the candidate for the pool of some calls, which need `demand` times its size."""
-    client, key, size = str(calls[0][1]), "pool", pool.size
+    client = str(calls[0][1])
+    key = "pool"
+    size = pool.size
     if pool.streams > 1:  # More connections would also change which tasks get the requests.
-        key, size = "streams", pool.streams
+        key = "streams"
+        size = pool.streams
         description = message("bottleneck.streams", client=client, streams=size)
     plenty = min(MAX_POOL_SIZE, max(1000, size * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
     relief = {(*path, "connection", key): plenty for path in calls}
@@ -186,7 +190,8 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
         tasks = trial.model.tasks_of(name)
         if not tasks or (cap := find_connection_cap(trial.model, tasks[0])) is None:
             continue
-        old, needed = cap.connections, demands.get(name, 0.0)
+        old = cap.connections
+        needed = demands.get(name, 0.0)
         if cap.cause_code == "open_files":
             key = ("ulimits", "nofile")
             description = message("bottleneck.open_files", service=name, connections=old)

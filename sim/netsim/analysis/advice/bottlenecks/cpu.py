@@ -35,7 +35,8 @@ def find_node_cpu_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCa
     for nodes in peers.values():
         cpus = {node.cpu_resource_name: node for node in nodes}
         busiest = trial.metrics.resources.measure_busiest(cpus)
-        node, used = cpus[busiest.name], busiest.mean
+        node = cpus[busiest.name]
+        used = busiest.mean
         if 0 < used < 1:  # With SMT, the second half of the threads adds less than the first.
             machine = (node.physical_machine_core_count, node.speed_with_busy_smt_sibling or 1.0)
             used = compute_smt_throughput(used, *machine) / compute_smt_throughput(1, *machine)
@@ -69,7 +70,8 @@ def _build_hypervisor_cpu_bottleneck(
     trial: TrialMeasurements, node: SwarmNode, utilization: float
 ) -> BottleneckCandidate:
     name = node.machine
-    path, cores = ("hypervisors", name, "cores"), trial.scenario.hypervisors[name].cores
+    path = ("hypervisors", name, "cores")
+    cores = trial.scenario.hypervisors[name].cores
     return BottleneckCandidate(
         "cpu",
         name,
@@ -160,7 +162,8 @@ def _list_service_tasks_on_node(
 def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield a bottleneck candidate for each service's CPU limit, based on its busiest task."""
     for name, service in trial.scenario.services.items():
-        cpus, tasks = service.resources.limits.cpus, trial.model.services.get(name, [])
+        cpus = service.resources.limits.cpus
+        tasks = trial.model.services.get(name, [])
         if cpus is None or not tasks or name not in trial.records[0].endpoints:
             continue
         rates = [trial.get_task_rps(task.name) for task in tasks]

@@ -64,7 +64,8 @@ def _split_latency_s(trial: TrialMeasurements, workload: str, statistic: str) ->
 
 def find_delay_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield what can be behind each largest delay: the WAN, slow start or an external service."""
-    scenario, rank = trial.scenario, PLACEHOLDER_UTILIZATION_FOR_RANKING
+    scenario = trial.scenario
+    rank = PLACEHOLDER_UTILIZATION_FOR_RANKING
     relief: dict[PathTuple, Any]
     for delay in list_largest_delays(trial):
         awaited = sorted(list_awaited_endpoints(scenario, delay.workload))

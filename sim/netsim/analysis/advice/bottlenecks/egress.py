@@ -17,7 +17,8 @@ from netsim.scenario.schema.external import MAX_GATEWAY_PORTS
 
 def find_gateway_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield the NAT gateway's ports, and its idle timeout if connections exceed it."""
-    scenario, model = trial.scenario, trial.metrics.measured_model
+    scenario = trial.scenario
+    model = trial.metrics.measured_model
     if (gateway := scenario.outside.nat_gateway) is None:
         return
     path = ("outside", "nat_gateway", "ports_per_node" if gateway.ports_per_node else "ports")
@@ -34,7 +35,8 @@ def find_gateway_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
             calls=[limit.key_path],
         )
     idle = {x.key_path for x in egress.check_gateway_idle_timeout(model) if x.usage > 1}
-    failed, pools = trial.list_places("gateway_timeout"), egress.iter_internet_pools(model)
+    failed = trial.list_places("gateway_timeout")
+    pools = egress.iter_internet_pools(model)
     if callers := {
         x.key_path: x.source for x, _, to in pools if to in failed or x.key_path in idle
     }:

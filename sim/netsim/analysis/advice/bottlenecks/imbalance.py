@@ -51,7 +51,8 @@ def find_node_hot_spot(trial: TrialMeasurements, group: str) -> NodeHotSpot | No
     tasks = [task for task in trial.model.tasks.values() if task.node.group == group]
     if trial.scenario.has_planned_events or len({task.node.name for task in tasks}) < 2:
         return None
-    used_ps, fair_ps = Counter[str](), Counter[str]()
+    used_ps = Counter[str]()
+    fair_ps = Counter[str]()
     for run in trial.records:
         cpu_ps = {k: x.cpu_ps for each in run.endpoints.values() for k, x in each.tasks.items()}
         by_node = sum_by_key((task.node.name, cpu_ps.get(task.name, 0)) for task in tasks)

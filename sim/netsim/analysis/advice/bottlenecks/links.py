@@ -36,7 +36,9 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             for name in (*node.tx_queue_names_per_link, *node.switch_port_names_per_link)
         }
         busiest = trial.metrics.resources.measure_busiest(owners)
-        utilization, resource, node = busiest.mean, busiest.name, nodes[0]
+        utilization = busiest.mean
+        resource = busiest.name
+        node = nodes[0]
         if not utilization:
             continue
         path: PathTuple = ("nodes", group, "nic", "rate")
@@ -93,7 +95,8 @@ def list_fabric_rates_bps(scenario: Scenario) -> dict[PathTuple, int]:
 
 def find_buffer_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield the buffers that bursts overflow: those of switch ports and of UDP sockets."""
-    fabric, resources = trial.scenario.fabric, trial.metrics.resources
+    fabric = trial.scenario.fabric
+    resources = trial.metrics.resources
     rank, factor = PLACEHOLDER_UTILIZATION_FOR_RANKING, SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
     dropping = [name for name in resources.list_by_kind("switch") if resources.count_drops(name)]
     # No buffer is enough for a link that is always busy.
@@ -123,7 +126,8 @@ def find_cloud_baseline_rate_bottlenecks(trial: TrialMeasurements) -> Iterator[B
     """
     busiest: dict[str, tuple[float, str]] = {}
     for credit in compute_nic_burst_credit_metrics(trial.model, trial.records):
-        ratio, node = credit.baseline_ratio.value or 0.0, trial.model.nodes.get(credit.node)
+        ratio = credit.baseline_ratio.value or 0.0
+        node = trial.model.nodes.get(credit.node)
         if node is not None and ratio > busiest.get(node.group, (0.0, ""))[0]:
             busiest[node.group] = ratio, node.name
     for group, (ratio, name) in busiest.items():

@@ -19,7 +19,8 @@ def find_memory_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
     Only services whose requests use memory are considered.
     """
     for name, service in trial.scenario.services.items():
-        limit_bytes, memory = service.resources.limits.memory, service.memory
+        limit_bytes = service.resources.limits.memory
+        memory = service.memory
         if limit_bytes is None or not memory.per_request:
             continue
         mean = _measure_concurrent_requests(trial, name)

@@ -77,7 +77,8 @@ def rank_timeouts(scenario: Scenario, clients: Mapping[PathTuple, ClientSpec]) -
 
 def find_late_response_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield IPVS's idle timeout as a candidate if a client may wait longer for a response."""
-    idle_ps, idle_s = load_conntrack_timeouts_ps()["idle"], get_proposed("tcp_keepalive_time_s")
+    idle_ps = load_conntrack_timeouts_ps()["idle"]
+    idle_s = get_proposed("tcp_keepalive_time_s")
     servers = {
         trial.model.tasks[flow.stops[-1][0]].endpoint
         for flow in list_flows(trial.model)
@@ -128,7 +129,8 @@ def find_retry_storm_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
 def _build_timeout_bottleneck_candidate(
     path: PathTuple, timeout_ps: int, callee: str | None
 ) -> BottleneckCandidate:
-    client, old_s = str(path[1]), timeout_ps / PS_PER_S
+    client = str(path[1])
+    old_s = timeout_ps / PS_PER_S
     description = message("bottleneck.timeout", client=client, callee=callee, timeout_s=old_s)
     relief = {path: timeout_ps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK**2}
     return BottleneckCandidate(

@@ -30,7 +30,8 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
     """
     unhealthy = list_unhealthy_services(trial.records)
     for name, spec in trial.scenario.endpoints.items():
-        utilization, workers = _measure_busiest_task(trial, name, "workers"), spec.work.workers
+        utilization = _measure_busiest_task(trial, name, "workers")
+        workers = spec.work.workers
         if not utilization and name in unhealthy:  # The pools of replacements are not recorded.
             pools = {f"{task.name}/workers" for task in trial.model.tasks_of(name)}
             demands = (

@@ -40,7 +40,8 @@ def propose_retries_until_restarted(scenario: Scenario, where: str) -> Iterator[
     """
     if where not in scenario.services or can_scale(scenario, where):
         return
-    callers, changes = list_callers_of(scenario, where), []
+    callers = list_callers_of(scenario, where)
+    changes = []
     if paths := [(*path, "retries") for path, each in callers if not each.retries.max]:
         names = list(dict.fromkeys(path[1] for path in paths))
         changes.append(
@@ -138,7 +139,8 @@ def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
 
 def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose ever longer values for the tightest timeout on the way to a slow service."""
-    scenario, calls = cause.scenario, dict(cause.calls)
+    scenario = cause.scenario
+    calls = dict(cause.calls)
     waiting = [] if cause.bottleneck and cause.bottleneck.calls else list(calls)
     for path in waiting:  # The callers of a caller wait for the same response.
         further = {k: x for k, x in list_callers_of(scenario, str(path[1])) if k not in calls}
@@ -146,12 +148,14 @@ def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
         waiting.extend(further)
     timeouts_ps = {path: each.timeout for path, each in calls.items() if each.timeout}
     for path in rank_timeouts(scenario, calls)[:1]:
-        callee, old_ps = None if path[0] == "load" else calls[path].to.label, timeouts_ps[path]
+        callee = None if path[0] == "load" else calls[path].to.label
+        old_ps = timeouts_ps[path]
         # Any less, and a short queue would make requests time out again.
         least_ps = TIMEOUT_INCREASE_FACTORS[0] * estimate_wait_ps(scenario, calls[path])
         sizes_ps = [factor * old_ps for factor in TIMEOUT_INCREASE_FACTORS]
         for new_ps in [each for each in sizes_ps if each >= least_ps][:2] or sizes_ps[-1:]:
-            old_s, new_s = old_ps / PS_PER_S, new_ps / PS_PER_S
+            old_s = old_ps / PS_PER_S
+            new_s = new_ps / PS_PER_S
             step = message(
                 "change.timeout", client=path[1], callee=callee, old_s=old_s, new_s=new_s
             )
@@ -167,10 +171,8 @@ def propose_higher_call_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     for limit, paths in group_by_key(x for x in limits if x[0].kind == cause.code).items():
         new = math.ceil(limit.size * max(2.0, cause.scale))
         if isinstance(limit, RateLimit):
-            new, burst = (
-                min(new, int(MAX_EVENT_RATE_PER_S)),
-                max(limit.burst, get_proposed("min_burst")),
-            )
+            new = min(new, int(MAX_EVENT_RATE_PER_S))
+            burst = max(limit.burst, get_proposed("min_burst"))
             values = {"rate": f"{new}/s", "burst": burst}
             step = message("change.rate_limit", service=paths[0][1], rate=new, burst=burst)
         else:  # By square-root staffing, this rarely rejects a call at a random peak.

@@ -91,7 +91,8 @@ def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterato
     other caller with a multiplexed channel, as in gRPC, gets a keepalive. Plain connection pools
     are skipped, because a timeout fixes them. If nothing calls `where`, all callers are considered.
     """
-    changes, notes = [], []
+    changes = []
+    notes = []
     for path, caller in list_callers_of(scenario, where) or iter_callers(scenario):
         if caller.client:
             changes.append(_propose_client_library_fix(path, caller, "dead_connection"))

@@ -30,7 +30,8 @@ CPU_LIMIT_STEP_CORES = 0.01
 
 def propose_limit_for_background_threads(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a CPU limit for a service whose background threads crowd out request handling."""
-    trial, service = cause.trial, cause.bottleneck and cause.bottleneck.background_service
+    trial = cause.trial
+    service = cause.bottleneck and cause.bottleneck.background_service
     if not (trial and service and (node := cause.node)):
         return
     tasks = [task for task in trial.model.tasks.values() if task.node.name == node.name]
@@ -85,7 +86,9 @@ def propose_machine(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_scaling_out(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose more replicas of a node's busiest service: on the idle nodes, then on new ones."""
-    scenario, node, name = cause.scenario, cause.node, cause.service
+    scenario = cause.scenario
+    node = cause.node
+    name = cause.service
     service = scenario.services.get(name)
     if not (node and service) or any("node.hostname" in x for x in service.placement.constraints):
         return

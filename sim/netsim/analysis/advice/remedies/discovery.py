@@ -42,7 +42,8 @@ def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange
     if service is None or service.endpoint_mode != "vip":
         return
     values: dict[PathTuple, Any] = {}
-    overrides, options = {}, service.proxy_options | {"lbswarm": "true"}
+    overrides = {}
+    options = service.proxy_options | {"lbswarm": "true"}
     for path, call in list_callers_of(scenario, where):
         is_polled = isinstance(call, CallSpec) and call.discovery and not call.to.group
         if is_polled and "lbswarm" in identify_endpoint(scenario, str(path[1])).facts.get(

@@ -20,13 +20,15 @@ def propose_safer_job_delivery(scenario: Scenario, where: str) -> Iterator[Scena
     `where` names the consuming service. The first proposal sets the options of its software, if any
     of them help. The second sets `ack` and `redeliver` on its queue.
     """
-    spec, notes = scenario.services[where], (message("jobs.caveat"),)
+    spec = scenario.services[where]
+    notes = (message("jobs.caveat"),)
     options, step = recommend_job_safety_options(scenario, where)
     if step is not None:
         path: PathTuple = ("services", where, "software_options")
         overrides = {f"services.{where}.software_options.{k}": v for k, v in options.items()}
         yield ScenarioChange({path: spec.software_options | options}, overrides, (step,), notes)
-    queue, after = spec.consume or "", f"{get_proposed('redelivery_timeout_s')}s"
+    queue = spec.consume or ""
+    after = f"{get_proposed('redelivery_timeout_s')}s"
     rule = RedeliverySpec.model_validate({"after": after})
     yield ScenarioChange(
         {("queues", queue, "ack"): "late", ("queues", queue, "redeliver"): rule},

@@ -68,7 +68,8 @@ def propose_routing_mesh(scenario: Scenario, where: str) -> Iterator[ScenarioCha
 def propose_faster_nic(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose the slowest standard NIC that is fast enough."""
     if node := cause.node:
-        old_bps, path = node.nic.rate, ("nodes", node.group, "nic")
+        old_bps = node.nic.rate
+        path = ("nodes", node.group, "nic")
         enough = (x for x in STANDARD_LINK_RATES_BPS if x >= old_bps * max(cause.scale, 1.5))
         new_bps = next(enough, STANDARD_LINK_RATES_BPS[-1])
         step = message("change.nic_rate", group=node.group, old_bps=old_bps, new_bps=new_bps)
@@ -77,7 +78,8 @@ def propose_faster_nic(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_more_edge_nodes(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose more workers in a group whose nodes each take a share of the outside clients."""
-    scenario, group = cause.scenario, cause.node.group if cause.node else ""
+    scenario = cause.scenario
+    group = cause.node.group if cause.node else ""
     is_edge = any(
         spec.is_global
         and any(port.mode == "host" for port in spec.ports)
@@ -130,7 +132,8 @@ def propose_fitting_mtu(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose an MTU that fits the physical network, for all networks that exceed it."""
     changes = []
     for packet in iter_largest_packet_per_network(cause.model):
-        name, mtu = packet.network.name, largest_fitting_mtu(packet)
+        name = packet.network.name
+        mtu = largest_fitting_mtu(packet)
         if packet.is_oversize and name in cause.scenario.networks:
             step = message("change.mtu", network=name, mtu=mtu)
             changes.append(
@@ -151,7 +154,8 @@ def propose_repairs(cause: Diagnosis) -> Iterator[ScenarioChange]:
 def propose_more_gateway_ports(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a multiple of the NAT gateway's ports."""
     if gateway := cause.scenario.outside.nat_gateway:
-        key, old = "ports_per_node" if gateway.ports_per_node else "ports", gateway.port_count
+        key = "ports_per_node" if gateway.ports_per_node else "ports"
+        old = gateway.port_count
         new = min(MAX_GATEWAY_PORTS, old * max(2, math.ceil(cause.scale)))
         step = message("change.gateway_ports", old=old, new=new, per_node=key != "ports")
         yield ScenarioChange.from_keys_and_value([("outside", "nat_gateway", key)], new, step)
@@ -159,7 +163,8 @@ def propose_more_gateway_ports(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_higher_quota(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a higher limit on the connections or requests of an external service."""
-    spec, path = cause.scenario.external.get(cause.where), ("external", cause.where)
+    spec = cause.scenario.external.get(cause.where)
+    path = ("external", cause.where)
     values: dict[PathTuple, Any] = {}
     if spec and spec.connections and cause.code == "connections":
         new = math.ceil(spec.connections * max(2, cause.scale))

@@ -29,7 +29,8 @@ def propose_start_interval(scenario: Scenario, where: str) -> Iterator[ScenarioC
 
 def propose_check_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose frequent health checks at all times, for engines without `start_interval`."""
-    period_s, path = get_proposed("healthcheck_interval_s"), ("services", where, "healthcheck")
+    period_s = get_proposed("healthcheck_interval_s")
+    path = ("services", where, "healthcheck")
     check = scenario.services[where].enabled_healthcheck
     if check and check.interval > period_s * PS_PER_S:
         # A slow start must have as much time as before.

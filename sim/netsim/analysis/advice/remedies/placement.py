@@ -47,10 +47,12 @@ def propose_fewer_constraints(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_leaving_managers(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose moving the replicas of the busiest service from a manager to the workers."""
-    model, spec = cause.model, cause.scenario.services.get(cause.service)
+    model = cause.model
+    spec = cause.scenario.services.get(cause.service)
     if not (spec and cause.node and cause.node.role == "manager") or spec.is_global:
         return
-    old, wanted = spec.placement.constraints, "node.role == worker"
+    old = spec.placement.constraints
+    wanted = "node.role == worker"
     new = [*(text for text in old if not text.startswith("node.role")), wanted]
     # A proxy gets its backends from the Docker API.
     is_proxy = any(call.discovery for _, call in iter_calls(spec))
@@ -86,7 +88,8 @@ def propose_same_site(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_spread(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose spreading a service over the zones if one of them has most of its tasks."""
-    spec, tasks = cause.scenario.services.get(cause.service), cause.model.tasks_of(cause.service)
+    spec = cause.scenario.services.get(cause.service)
+    tasks = cause.model.tasks_of(cause.service)
     if (
         spec
         and cause.scenario.faults
@@ -120,10 +123,8 @@ def propose_more_entry_nodes(cause: Diagnosis) -> Iterator[ScenarioChange]:
     serving = {task.node.group for port in model.ports for task in model.tasks_of(port.endpoint)}
     for groups in sorted({model.nodes[name].group for name in old}), sorted(serving):
         if any(node.group in groups and name not in old for name, node in model.nodes.items()):
-            path, step = (
-                ("outside", "load_balancer", "nodes"),
-                message("change.entry_nodes", groups=groups),
-            )
+            path = ("outside", "load_balancer", "nodes")
+            step = message("change.entry_nodes", groups=groups)
             yield from propose_settings(cause.scenario, {path: groups}, step)
 
 
@@ -132,7 +133,8 @@ def propose_balancer_algorithm(cause: Diagnosis) -> Iterator[ScenarioChange]:
     is_biased = cause.scenario.outside.load_balancer.algorithm in ("first", "source-hash")
     aligned = find_aligned_entry(cause.model) if cause.trial else None
     if is_biased or (aligned and (cause.node or cause.where in (aligned.client.to.name, "fabric"))):
-        path, step = ("outside", "load_balancer", "algorithm"), message("change.balancer_algorithm")
+        path = ("outside", "load_balancer", "algorithm")
+        step = message("change.balancer_algorithm")
         note = (
             message(
                 "change.aligned_entry",

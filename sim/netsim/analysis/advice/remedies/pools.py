@@ -55,7 +55,8 @@ def propose_larger_pool(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_smaller_pools(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a pool size with which the full pools of all callers fit a server's limit."""
-    model, server = cause.model, cause.service
+    model = cause.model
+    server = cause.service
     caps = (find_connection_cap(model, task) for task in model.tasks_of(server))
     cap = cause.scenario.external.get(server) or next(caps, None)
     if not (cap and cap.connections):
@@ -123,7 +124,8 @@ def _keep_connections(
     scenario: Scenario, path: PathTuple, client: ClientSpec
 ) -> Iterator[ScenarioChange]:
     """Propose removing whatever makes a call or workload close its connections early."""
-    old, is_workload = client.connection, path[0] == "load"
+    old = client.connection
+    is_workload = path[0] == "load"
     size = get_proposed("pool_size" if is_workload else "idle_connections")
     values: dict[str, Any] = {} if old.pool else {"pool": size}
     if old.requests and old.requests < get_proposed("requests_per_connection"):
@@ -147,7 +149,9 @@ def _keep_connections(
 
 def propose_tcp_keepalive(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose TCP keepalive probes before IPVS or the NAT gateway forgets an idle connection."""
-    scenario, names, seconds = cause.scenario, cause.services, get_proposed("tcp_keepalive_time_s")
+    scenario = cause.scenario
+    names = cause.services
+    seconds = get_proposed("tcp_keepalive_time_s")
     if cause.code == "gateway_timeout" and (gateway := scenario.outside.nat_gateway):
         names = list(dict.fromkeys(str(path[1]) for path in cause.calls))
         seconds = max(1, (gateway.idle_timeout or 0) // PS_PER_S // 2)

@@ -20,7 +20,8 @@ def propose_faster_failover(scenario: Scenario, where: str) -> Iterator[Scenario
         return
     options = {key: str(value) for key, value in fix["options"].items()}
     changed = spec.model_copy(update={"software_options": spec.software_options | options})
-    faster, path = apply_replica_set_preset(changed), ("replica_sets", where)
+    faster = apply_replica_set_preset(changed)
+    path = ("replica_sets", where)
     if faster.failover and spec.failover and faster.failover.mean < spec.failover.mean:
         yield ScenarioChange(
             {path: faster},

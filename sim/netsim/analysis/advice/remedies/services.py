@@ -42,7 +42,8 @@ ASSUMED_FAILOVER_S = 30
 
 def propose_more_replicas(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose enough replicas for the demand, and then the same with room for them."""
-    name, service = cause.service, cause.scenario.services.get(cause.service)
+    name = cause.service
+    service = cause.scenario.services.get(cause.service)
     if service is None or service.is_global or cause.throttles_bursts:
         return
     if scaled := list_scaled_counts(cause.scenario, name):
@@ -53,7 +54,8 @@ def propose_more_replicas(cause: Diagnosis) -> Iterator[ScenarioChange]:
         return
     replicas = max(service.replicas + 1, math.ceil(service.replicas * cause.scale))
     yield (change := change_replicas(name, service.replicas, replicas))
-    reserved, tasks = service.resources.reservations, cause.model.tasks_of(name)
+    reserved = service.resources.reservations
+    tasks = cause.model.tasks_of(name)
     if service.resources.limits.memory or reserved.memory or reserved.cpus:
         used_nodes = len({task.node.name for task in tasks})
         added = math.ceil(used_nodes * (replicas / max(1, len(tasks)) - 1))
@@ -82,13 +84,15 @@ def propose_more_processes(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose more processes for a service whose threads cannot use further cores."""
     scenario, spec = cause.scenario, cause.scenario.endpoints.get(cause.service)
     if spec and (old := spec.work.threads):
-        change, scale = change_processes(scenario, cause.service, cause.scale), 1 + 1 / old
+        change = change_processes(scenario, cause.service, cause.scale)
+        scale = 1 + 1 / old
         yield add_memory_for_processes(scenario, cause.service, change, max(cause.scale, scale))
 
 
 def propose_longer_backlog(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose the usual length for a shorter accept queue."""
-    service, new = scenario.services.get(where), get_proposed("backlog")
+    service = scenario.services.get(where)
+    new = get_proposed("backlog")
     if service and (old := service.work.backlog) < new:
         step = message("change.backlog", service=where, old=old, new=new)
         yield ScenarioChange.from_keys_and_value(
@@ -117,15 +121,18 @@ def propose_unlimited_restarts(scenario: Scenario, where: str) -> Iterator[Scena
 
 def propose_more_connections(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a limit on connections or files that fits the full pools of old and new tasks."""
-    model, name = cause.model, cause.service
+    model = cause.model
+    name = cause.service
     for task in model.tasks_of(name)[:1]:
         if cap := find_connection_cap(model, task):
             needed = open_connections_per_task(model, are_pools_full=True).get(name, 0.0)
             new = max(2 * cap.connections, math.ceil(needed / TARGET_UTILIZATION))
-            key, new = ("work", "connections"), min(MAX_POOL_SIZE, new)
+            key = ("work", "connections")
+            new = min(MAX_POOL_SIZE, new)
             step = message("change.connections", service=name, old=cap.connections, new=new)
             if cap.cause_code == "open_files":
-                key, new = ("ulimits", "nofile"), max(new, get_proposed("open_files"))
+                key = ("ulimits", "nofile")
+                new = max(new, get_proposed("open_files"))
                 step = message("change.open_files", service=name, new=new)
             path = (*cause.scenario.get_endpoint_path(name), *key)
             yield ScenarioChange.from_keys_and_value([path], new, step)
@@ -166,7 +173,8 @@ def propose_standby(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
         and not find_replica_set_of(scenario, where)
     ):
         return
-    standby, name = f"{where}-standby", f"{where}-cluster"
+    standby = f"{where}-standby"
+    name = f"{where}-cluster"
     nodes = [task.node for task in build_model(scenario).tasks_of(where)]
     placement = {
         "constraints": [f"node.hostname != {node.hostname or node.name}" for node in nodes]

@@ -16,7 +16,8 @@ from netsim.scenario.schema.root import Scenario
 def propose_faster_pings(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose pings with which the clients of the workload `where` notice a dead server sooner."""
     yield from _propose_client_options(scenario, where, "dead_sessions")
-    interval_s, timeout_s = get_proposed("ping_interval_s"), get_proposed("ping_timeout_s")
+    interval_s = get_proposed("ping_interval_s")
+    timeout_s = get_proposed("ping_timeout_s")
     change = ScenarioChange.from_keys_and_value(
         [("load", where, "connection", "keepalive")],
         KeepaliveSpec.model_validate({"interval": f"{interval_s}s", "timeout": f"{timeout_s}s"}),
@@ -37,10 +38,8 @@ def propose_unlimited_reconnects(scenario: Scenario, where: str) -> Iterator[Sce
 def propose_reconnect_jitter(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a longer, random wait before the clients of the workload `where` reconnect."""
     yield from _propose_client_options(scenario, where, "reconnect_storm")
-    delay_s, path = (
-        get_proposed("max_reconnect_delay_s"),
-        ("load", where, "connection", "reconnect"),
-    )
+    delay_s = get_proposed("max_reconnect_delay_s")
+    path = ("load", where, "connection", "reconnect")
     delay = ReconnectSpec.model_validate({"delay": {"uniform": {"high": f"{delay_s}s"}}}).delay
     old = scenario.sessions[where].connection.reconnect or ReconnectSpec()
     change = ScenarioChange(

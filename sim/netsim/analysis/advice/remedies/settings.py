@@ -22,7 +22,9 @@ from netsim.scenario.writing import format_flow_yaml
 
 def propose_from_table(code: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Yield the change with this code for all that a cause concerns, unless it is already made."""
-    kind, values, shown = load_change_catalog()[code], dict[PathTuple, Any](), dict[str, Any]()
+    kind = load_change_catalog()[code]
+    values = dict[PathTuple, Any]()
+    shown = dict[str, Any]()
     for path, spec in _list_owners(cause, str(kind.scope)).items():
         applies = all(_read(spec, key) for key in kind.requires)
         if applies and not any(_read(spec, key) for key in kind.unless):

@@ -79,7 +79,8 @@ def _get_checked_function(function: Any) -> CompiledFunction:
 
 @cache
 def _load_checked_unit(unit: LazilyCompiledFunction) -> int:
-    function, arg_types = _get_checked_function(unit.code), (*unit.job.arg_types, CALLER_FRAME_TYPE)
+    function = _get_checked_function(unit.code)
+    arg_types = (*unit.job.arg_types, CALLER_FRAME_TYPE)
     return load_or_compile(unit.job._replace(function=function, arg_types=arg_types))
 
 
@@ -147,7 +148,8 @@ class BoundsCheckingRunner:
         """
         self._state.root_address = get_address(root or 0)
         for name in names:
-            table, flags = getattr(root, name), self._free_flags_by_table.get(name, ())
+            table = getattr(root, name)
+            flags = self._free_flags_by_table.get(name, ())
             if (missing_cells := table.rows * table.width - len(flags)) > 0:
                 flags = np.concatenate([flags, np.ones(missing_cells)]).astype(np.int32)
                 self._free_flags_by_table[name] = flags
@@ -156,7 +158,8 @@ class BoundsCheckingRunner:
                 extent.name_address = ctypes.addressof(_get_c_string(name))
 
     def _create_error(self) -> CheckError:
-        state, stack = self._state, []
+        state = self._state
+        stack = []
         for line, name_address in self._traceback[: state.frame_count].tolist():
             module, function = ctypes.string_at(name_address).decode().split()
             file = getattr(sys.modules.get(module), "__file__", module)

@@ -68,7 +68,8 @@ class BoundsCheckingEmitter(FunctionEmitter):
     def emit_string(self, text: str) -> IrValue:
         """Declare a constant C string in the LLVM module, and return its address as an IR value."""
         escaped = "".join(f"\\{byte:02X}" for byte in text.encode())
-        name, kind = f"@s.{text.encode().hex()}", f"[{len(text.encode()) + 1} x i8]"
+        name = f"@s.{text.encode().hex()}"
+        kind = f"[{len(text.encode()) + 1} x i8]"
         self.declarations.add(f'{name} = private constant {kind} c"{escaped}\\00"')
         return self.to_address(name)
 
@@ -102,7 +103,8 @@ class BoundsCheckingEmitter(FunctionEmitter):
 
     def emit_error_if(self, instruction: str, violation: Violation) -> None:
         """Emit code that records the error `violation` if the LLVM `instruction` gives true."""
-        wrong_label, end_label = self.new_label(), self.new_label()
+        wrong_label = self.new_label()
+        end_label = self.new_label()
         self.branch(self.emit(instruction), wrong_label, end_label)
         self.start_block(wrong_label)
         self.emit_runtime_check_call(runtime.report, violation, self.describe_expression(), 0, -1)
@@ -264,7 +266,8 @@ class BoundsCheckingEmitter(FunctionEmitter):
     def emit_comparison(self, op: type, a: IrValue, b: IrValue) -> str:
         """Emit a comparison, with a check that int-to-float rounding does not decide it."""
         if FLOAT in (a.kind, b.kind) and {a.kind, b.kind} & {INT, UINT}:
-            x, y = self.cast(a, FLOAT), self.cast(b, FLOAT)
+            x = self.cast(a, FLOAT)
+            y = self.cast(b, FLOAT)
             is_equal = self.emit(f"fcmp oeq double {x.text}, {y.text}")
             is_large = self.emit_abs_comparison("oge", x, MAX_EXACT_FLOAT_INTEGER)
             self.emit_error_if(f"and i1 {is_equal}, {is_large}", Violation.LOSS_OF_PRECISION)
@@ -284,7 +287,8 @@ class BoundsCheckingEmitter(FunctionEmitter):
 
     def emit_abs_comparison(self, predicate: str, number: IrValue, limit: float) -> str:
         """Emit a comparison of a float's absolute value with `limit`, using an `fcmp` predicate."""
-        magnitude, bound = self.emit_intrinsic(abs, [number]), make_constant(float(limit))
+        magnitude = self.emit_intrinsic(abs, [number])
+        bound = make_constant(float(limit))
         return self.emit(f"fcmp {predicate} double {magnitude.text}, {bound.text}")
 
     def emit_binary_op(self, op: type, a: IrValue, b: IrValue) -> IrValue:

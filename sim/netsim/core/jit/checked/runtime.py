@@ -113,17 +113,21 @@ def report(frame: Frame, kind: int, name: int, index: int, size: int) -> None:
         return
     checker = checker_at(frame.checker_address)
     checker.violation, checker.name_address, checker.index, checker.size = kind, name, index, size
-    traceback, count = int64_view_at(checker.traceback_address), 0
+    traceback = int64_view_at(checker.traceback_address)
+    count = 0
     while frame.caller_address and count < MAX_TRACEBACK_FRAMES:
-        traceback[2 * count], traceback[2 * count + 1] = frame.line, frame.function_name_address
-        frame, count = frame_at(frame.caller_address), count + 1
+        traceback[2 * count] = frame.line
+        traceback[2 * count + 1] = frame.function_name_address
+        frame = frame_at(frame.caller_address)
+        count = count + 1
     checker.frame_count = count
 
 
 def _report_table_row_violation(
     frame: Frame, kind: int, extent: MemoryExtent, offset_bytes: int
 ) -> None:
-    row, rows = offset_bytes // extent.row_bytes, extent.size_bytes // extent.row_bytes
+    row = offset_bytes // extent.row_bytes
+    rows = extent.size_bytes // extent.row_bytes
     report(frame, kind, extent.name_address, row, rows)
 
 
@@ -144,11 +148,13 @@ def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
     to a freed record is not an error. After any failed check, the result points to a scratch
     buffer, so that memory is not damaged.
     """
-    checker, tag = checker_at(frame.checker_address), _get_pointer_tag(pointer)
+    checker = checker_at(frame.checker_address)
+    tag = _get_pointer_tag(pointer)
     address = pointer - (tag << POINTER_TAG_SHIFT_BITS)
     if tag:
         extent = extent_at(checker.extents_address, tag)
-        offset_bytes, flags = address - extent.start_address, extent.free_flags_address
+        offset_bytes = address - extent.start_address
+        flags = extent.free_flags_address
         if not 0 <= offset_bytes < extent.size_bytes:
             _report_table_row_violation(frame, Violation.OUT_OF_BOUNDS, extent, offset_bytes)
         elif flags and not allows_free_rows and int32_view_at(flags)[offset_bytes >> 3]:
@@ -180,18 +186,18 @@ def get_tagged_row_pointer(frame: Frame, root: int, header_offset: int, row: int
     That ID lets later accesses be bounds-checked. The table's header is `header_offset` integers
     after the address `root`, and `name` is the address of its name.
     """
-    root, tag = (
-        root - (_get_pointer_tag(root) << POINTER_TAG_SHIFT_BITS),
-        FIRST_TABLE_POINTER_TAG + header_offset,
-    )
+    root = root - (_get_pointer_tag(root) << POINTER_TAG_SHIFT_BITS)
+    tag = FIRST_TABLE_POINTER_TAG + header_offset
     checker = checker_at(frame.checker_address)
     if checker.violation:
         return checker.scratch_address
     table: Table[Any, Any] = table_at(root + 8 * header_offset)
     extent = extent_at(checker.extents_address, tag)
-    extent.start_address, extent.row_bytes = root + 8 * table.first, 8 * table.width
+    extent.start_address = root + 8 * table.first
+    extent.row_bytes = 8 * table.width
     # A table that is only appended to has valid rows up to `free`, which can exceed `rows`.
-    extent.size_bytes, extent.name_address = max(table.rows, table.free) * extent.row_bytes, name
+    extent.size_bytes = max(table.rows, table.free) * extent.row_bytes
+    extent.name_address = name
     return int(
         extent.start_address + int(_clip(row)) * extent.row_bytes + (tag << POINTER_TAG_SHIFT_BITS)
     )
@@ -216,7 +222,8 @@ def mark_row_free_or_in_use(frame: Frame, header: int, row: int, is_free: int) -
     )
     if checker.violation or not extent.free_flags_address:
         return
-    flags, width = int32_view_at(extent.free_flags_address), extent.row_bytes >> 3
+    flags = int32_view_at(extent.free_flags_address)
+    width = extent.row_bytes >> 3
     if flags[row * width] == is_free:
         kind = Violation.DOUBLE_FREE if is_free else Violation.ROW_ALREADY_IN_USE
         _report_table_row_violation(frame, kind, extent, row * extent.row_bytes)

@@ -17,7 +17,8 @@ MAX_ACK_AGGREGATION_NS = 100_000_000  # bbr_extra_acked_max_us
 SKB_PACING_TIME_NS = 976_562
 PACKETS_PER_FULL_SKB = 45  # The packets in an skb of 64 KiB.
 # A packet every 4 ns, and 1.07 s. Their product fits in 64 bits.
-MAX_DELIVERY_RATE, MAX_ACK_EPOCH_NS = 1 << 32, 1 << 30
+MAX_DELIVERY_RATE = 1 << 32
+MAX_ACK_EPOCH_NS = 1 << 30
 
 #: The value of `CongestionState.delivered_packets_at_skb_send` for an ACK that gives no rate
 #: sample.

@@ -121,7 +121,8 @@ def update_growth_rate(flow: CongestionState, now_ps: int, packets: int) -> None
 
     The kernel's function is bictcp_update.
     """
-    window, jiffy = flow.cwnd, now_ps // JIFFY_PS
+    window = flow.cwnd
+    jiffy = now_ps // JIFFY_PS
     flow.cubic.acks_toward_reno_cwnd_increment += packets
     if (
         flow.cubic.cwnd_at_last_update == window

@@ -307,7 +307,9 @@ def on_loss(
 def _start_recovery(flow: CongestionState, in_flight: int) -> None:
     """Enter loss recovery. The window is reduced only once for all packets now in flight."""
     flow.recovery_point_ps = flow.last_sent_ps + 1
-    flow.prior_cwnd, flow.prr_delivered, flow.prr_sent = flow.cwnd, 0, 0
+    flow.prior_cwnd = flow.cwnd
+    flow.prr_delivered = 0
+    flow.prr_sent = 0
     flow.recovery_cwnd = in_flight + 1
     if flow.algorithm == ALGORITHM_BBR:
         bbr.on_recovery_start(flow, in_flight)

@@ -39,7 +39,8 @@ def get_destination_id(tables: ConntrackState, balancer: IpvsBalancer, number: i
     This works only for balancers whose backend records are all allocated in advance.
     """
     # In most lists, the position of a destination is its number.
-    dest_ids, position = view_ints_at(tables, balancer.backend_id_list_offset), number
+    dest_ids = view_ints_at(tables, balancer.backend_id_list_offset)
+    position = number
     while dest_at(tables, dest_ids[position]).number != number:
         position = (position + 1) % balancer.dest_count
     return dest_ids[position]

@@ -17,7 +17,8 @@ from netsim.network.linux.conntrack.layout import (
 KEY_KIND_CLIENT_PORT, KEY_KIND_NAT_TUPLE, KEY_KIND_PERSISTENCE_TEMPLATE = 1, 2, 3
 #: A slot holds a 31-bit fingerprint of its key, which gives its home position, and a record ID.
 RECORD_ID_BITS = 32
-RECORD_ID_MASK, FINGERPRINT_MASK = (1 << RECORD_ID_BITS) - 1, (1 << 31) - 1
+RECORD_ID_MASK = (1 << RECORD_ID_BITS) - 1
+FINGERPRINT_MASK = (1 << 31) - 1
 
 
 @wraps_at_64_bits
@@ -164,7 +165,8 @@ def remove_from_hash_table(tables: ConntrackState, key: int, entry_id: int) -> N
     slots = view_ints_at(tables, tables.hash_table_offset)
     mask = tables.hash_slot_mask
     fingerprint = key >> 1 & FINGERPRINT_MASK
-    i, slot = fingerprint & mask, fingerprint << RECORD_ID_BITS | entry_id
+    i = fingerprint & mask
+    slot = fingerprint << RECORD_ID_BITS | entry_id
     while slots[i] != slot:
         if slots[i] == 0:
             return

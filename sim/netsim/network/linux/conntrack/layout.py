@@ -208,7 +208,10 @@ SERVER_NAMESPACE_INDEX, NAMESPACE_LIST_LENGTH = 4, 5
 #: The maximum number of namespaces that one flow passes. The last is the client's.
 MAX_NAMESPACES_PER_FLOW = NAMESPACE_LIST_LENGTH + 1
 #: How a flow's connection was closed. With a negative value, the client's port is free at once.
-NOT_CLOSED, CLOSED_BY_CLIENT, CLOSED_BY_SERVER, CLOSED_WITHOUT_TIME_WAIT = 1, 0, -1, -2
+NOT_CLOSED = 1
+CLOSED_BY_CLIENT = 0
+CLOSED_BY_SERVER = -1
+CLOSED_WITHOUT_TIME_WAIT = -2
 CLOSED_BY_CLIENT_WITH_REUSE = 2  # tcp_tw_reuse applies to its socket in TIME_WAIT.
 #: The number of port blocks that are cached. A client and a server with all ports in use need 442.
 PORT_BLOCK_CACHE_SIZE = 1 << 16
@@ -243,9 +246,14 @@ HANDSHAKE_STATES = (STATE_SYN_RECV, STATE_SYN_SENT, STATE_SYN_CONNTRACK_ONLY)
 UNASSURED_STATES = (*HANDSHAKE_STATES, STATE_UDP_ACTIVE)
 
 #: The results of the steps for a SYN.
-RESULT_ACCEPTED, RESULT_NO_DESTINATION, RESULT_TABLE_FULL = 0, -1, -2
-RESULT_NO_NAT_PORT, RESULT_NO_EPHEMERAL_PORT, RESULT_SYN_DELAYED = -3, -4, -5
+RESULT_ACCEPTED = 0
+RESULT_NO_DESTINATION = -1
+RESULT_TABLE_FULL = -2
+RESULT_NO_NAT_PORT = -3
+RESULT_NO_EPHEMERAL_PORT = -4
+RESULT_SYN_DELAYED = -5
 #: Further results for a datagram.
-RESULT_DESTINATION_REMOVED, RESULT_NO_CONNTRACK_ENTRY = -6, 1
+RESULT_DESTINATION_REMOVED = -6
+RESULT_NO_CONNTRACK_ENTRY = 1
 #: The value of `nat_port_pool_id` that selects the tuples of the flow's IPVS destination.
 NAT_PORT_POOL_PER_BACKEND = 1

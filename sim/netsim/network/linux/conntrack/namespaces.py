@@ -87,7 +87,8 @@ def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
     namespace = namespace_at(tables, namespace_id)
     if namespace.unassured_entry_count <= 0:
         return NULL_ROW_INDEX
-    others, none = namespace.count - namespace.unassured_entry_count, 1.0
+    others = namespace.count - namespace.unassured_entry_count
+    none = 1.0
     for _ in range(EARLY_DROP_ENTRIES_SEARCHED):
         none *= others / namespace.count
     if draw_random(tables, namespace.count) < none * (1 << 62):
@@ -117,7 +118,8 @@ def add_conntrack_entries(tables: ConntrackState, flow: TrackedFlow) -> None:
 
     The entries start as unassured, which means that a full table may evict them.
     """
-    flow.namespaces_with_entry_bitmask, flow.entry_count = 0, tables.entries_per_flow
+    flow.namespaces_with_entry_bitmask = 0
+    flow.entry_count = tables.entries_per_flow
     for i in range(MAX_NAMESPACES_PER_FLOW):
         if get_namespace_id(tables, flow.namespaces, flow.client_namespace_id, i):
             flow.namespaces_with_entry_bitmask |= 1 << i

@@ -62,7 +62,8 @@ def _compute_block_free_at_ps(
     tables: ConntrackState, client: int, server: int, port: int, first: int, end: int
 ) -> int:
     """Return when the first port of `port`'s block becomes free, within the client's range."""
-    free_at_ps, low = NEVER_PS, port // PORT_BLOCK_SPAN * PORT_BLOCK_SPAN + (port & 1)
+    free_at_ps = NEVER_PS
+    low = port // PORT_BLOCK_SPAN * PORT_BLOCK_SPAN + (port & 1)
     for other in range(low, min(low + PORT_BLOCK_SPAN, end), 2):
         if other >= first:
             flow_id = find_flow_by_port(tables, client, server, other)
@@ -85,8 +86,10 @@ def find_ephemeral_port(
     """
     cursors = view_ints_at(tables, tables.ephemeral_port_cursors_offset)
     cache = view_ints_at(tables, tables.port_block_cache_offset)
-    cursor, pair = client & tables.port_cursor_index_mask, hash_pair(client, server)
-    start, end = (hash_pair(client, 0) % ports + cursors[cursor]) % ports, first + ports
+    cursor = client & tables.port_cursor_index_mask
+    pair = hash_pair(client, server)
+    start = (hash_pair(client, 0) % ports + cursors[cursor]) % ports
+    end = first + ports
     for parity in range(2):
         i, open_block = 0, NULL_ROW_INDEX
         while i < ports - parity:

@@ -37,7 +37,8 @@ from netsim.network.linux.conntrack.timers import (
 #: it sees an entry with probability 1 - exp(-1/32). Scaled to 62 bits.
 RANDOM_DROP_SCAN_PROBABILITY = int(0.030766766 * (1 << 62))
 #: An open connection can be dropped after this idle time, if it has few packets (todrop_entry).
-RANDOM_DROP_MIN_IDLE_PS, RANDOM_DROP_MAX_PACKETS = 60 * PS_PER_S, 8
+RANDOM_DROP_MIN_IDLE_PS = 60 * PS_PER_S
+RANDOM_DROP_MAX_PACKETS = 8
 
 
 def run_gc_scan(tables: ConntrackState) -> None:

@@ -162,7 +162,8 @@ def _handle_port_reuse(tables: ConntrackState, flow: TrackedFlow, old_id: int) -
     old = tracked_flow_at(tables, old_id)
     if old.dest_id != NULL_ROW_INDEX and flow.balancer_id != NULL_ROW_INDEX:
         apply_due_destination_changes(tables, flow.balancer_id, tables.now_ps)
-        balancer, dest = balancer_at(tables, flow.balancer_id), dest_at(tables, old.dest_id)
+        balancer = balancer_at(tables, flow.balancer_id)
+        dest = dest_at(tables, old.dest_id)
         if balancer.conn_reuse_mode:
             flow.active = RESULT_SYN_DELAYED if balancer.drops_syn_with_reused_port else 0
         elif dest.flags & DEST_FLAG_AVAILABLE and (

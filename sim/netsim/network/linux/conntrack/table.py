@@ -43,7 +43,8 @@ from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 MAX_EPHEMERAL_PORT_CURSORS = 1 << 16
 INITIAL_FLOW_RECORD_COUNT = 4096
 #: Untouched pages use no memory, whereas growing the array copies all of it.
-INITIAL_TABLE_MEMORY_INTEGERS, MIN_TABLE_MEMORY_GROWTH_INTEGERS = 1 << 23, 1 << 26
+INITIAL_TABLE_MEMORY_INTEGERS = 1 << 23
+MIN_TABLE_MEMORY_GROWTH_INTEGERS = 1 << 26
 
 _FREE_RECORD_COUNT_OFFSET = layout.ConntrackState.PLACES["free_record_count"]
 
@@ -125,7 +126,9 @@ class FlowTable:
         }
         for number, timeout_ps in timeouts_ps.items():
             state = layout.flow_expiry_queue_at(self.memory, number)
-            state.timeout_ps, state.flows.head, state.flows.tail = timeout_ps, -1, -1
+            state.timeout_ps = timeout_ps
+            state.flows.head = -1
+            state.flows.tail = -1
         self._rebuild_hash_table(4 * INITIAL_FLOW_RECORD_COUNT)
         self._add_free_flow_records(INITIAL_FLOW_RECORD_COUNT)
 
@@ -155,7 +158,8 @@ class FlowTable:
             first = self._allocate_zeroed_integers(rows * layout.TrackedFlow.WIDTH)
         else:
             self.memory[first : first + rows * layout.TrackedFlow.WIDTH] = 0
-        cells, tables = self.memory[first : first + rows * layout.TrackedFlow.WIDTH], self.tables
+        cells = self.memory[first : first + rows * layout.TrackedFlow.WIDTH]
+        tables = self.tables
         after = cells.view(layout.TrackedFlow.DTYPE)["next"]
         after[:] = first + np.arange(1, rows + 1) * layout.TrackedFlow.WIDTH
         after[-1], tables.first_free_record_id = tables.first_free_record_id, first
@@ -165,7 +169,8 @@ class FlowTable:
 
     def _rebuild_hash_table(self, size: int) -> None:
         slots = self._allocate_zeroed_integers(size)
-        self.tables.hash_table_offset, self.tables.hash_slot_mask = slots, size - 1
+        self.tables.hash_table_offset = slots
+        self.tables.hash_slot_mask = size - 1
         for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
             rehash_records(self.memory, first, rows)
 
@@ -180,10 +185,8 @@ class FlowTable:
             tables = self.tables
             old = self.memory[tables.ephemeral_port_cursors_offset :][:count]
             self.memory[first : first + 2 * count] = np.tile(old, 2)
-            tables.ephemeral_port_cursors_offset, tables.port_cursor_index_mask = (
-                first,
-                2 * count - 1,
-            )
+            tables.ephemeral_port_cursors_offset = first
+            tables.port_cursor_index_mask = 2 * count - 1
 
     def add_node(self) -> int:
         """Create the record that counts a node's conntrack entries, and return its ID."""
@@ -225,7 +228,8 @@ class FlowTable:
         width = layout.TimeWaitCounter.WIDTH
         counter_id = self._allocate_zeroed_integers(width + layout.TIME_WAIT_TIME_BUCKET_COUNT)
         counter = layout.time_wait_counter_at(self.memory, counter_id)
-        counter.max_count, counter.slots_offset = max_count, counter_id + width
+        counter.max_count = max_count
+        counter.slots_offset = counter_id + width
         return counter_id
 
     def get_or_store_namespace_id_list(self, namespaces: Sequence[int]) -> int:
@@ -314,10 +318,8 @@ class FlowTable:
         for rows in (balancer.changes, balancer.templates):
             rows.head = rows.tail = -1
         if persistence is not None:
-            balancer.timeout_ps, balancer.expire_quiescent_template = (
-                persistence.time_ps,
-                persistence.quiescent,
-            )
+            balancer.timeout_ps = persistence.time_ps
+            balancer.expire_quiescent_template = persistence.quiescent
             balancer.persistence_netmask = (1 << 32) - (1 << (32 - persistence.prefix))
         if drops_entries_at_random:
             tables = self.tables
@@ -334,11 +336,14 @@ class FlowTable:
             service.initial_order_offset = order_offset
             balancer.backend_id_list_offset = NULL_ROW_INDEX
             return balancer_id
-        balancer.backend_id_list_offset, balancer.dest_count = dest_list, len(listed)
+        balancer.backend_id_list_offset = dest_list
+        balancer.dest_count = len(listed)
         numbers = np.arange(len(listed)) if order is None else np.array(order, np.int64)
         self.memory[dest_list:][: len(listed)] = dest_ids = first + numbers * Destination.WIDTH
         rows = self.memory[first : first + len(listed) * Destination.WIDTH].view(Destination.DTYPE)
-        rows["number"], rows["addr"], rows["next"] = np.arange(len(listed)), listed[:, 0], -1
+        rows["number"] = np.arange(len(listed))
+        rows["addr"] = listed[:, 0]
+        rows["next"] = -1
         start_virtual_service(self.memory, virtual_service_id, dest_ids, listed[numbers, 1])
         return balancer_id
 
@@ -363,7 +368,8 @@ class FlowTable:
         This is much faster than `add_balancer`. The original must allocate its destinations lazily.
         """
         balancer_id = self._allocate_zeroed_integers(len(records))
-        service_id, fields = balancer_id + layout.IpvsBalancer.WIDTH, layout.IpvsBalancer.PLACES
+        service_id = balancer_id + layout.IpvsBalancer.WIDTH
+        fields = layout.IpvsBalancer.PLACES
         memory = self.memory
         memory[balancer_id : self._used] = records
         memory[balancer_id + fields["random_key"]] = key
@@ -379,7 +385,8 @@ class FlowTable:
         records = np.zeros(width + _round_up_to_power_of_two(len(entries)), np.int64)
         records[width:][: len(entries)] = entries
         header = layout.balancer_at(records, 0)
-        header.virtual_service_id, header.dest_count = NULL_ROW_INDEX, len(entries)
+        header.virtual_service_id = NULL_ROW_INDEX
+        header.dest_count = len(entries)
         header.listed_count = sum(entry & STATE_MASK == LISTED for entry in entries)
         for rows in (header.changes, header.templates):
             rows.head = rows.tail = NULL_ROW_INDEX
@@ -387,7 +394,8 @@ class FlowTable:
 
     def add_address_list(self, records: Int64Array) -> int:
         """Create one of the `address_lists` from `build_address_list`, and return its ID."""
-        list_id, row = self._allocate_zeroed_integers(len(records)), layout.IpvsBalancer
+        list_id = self._allocate_zeroed_integers(len(records))
+        row = layout.IpvsBalancer
         self.memory[list_id : self._used] = records
         self.memory[list_id + row.PLACES["backend_id_list_offset"]] = list_id + row.WIDTH
         return list_id
@@ -408,7 +416,8 @@ class FlowTable:
         """
         fields = layout.IpvsBalancer.PLACES
         first = layout.balancer_at(self.memory, int(balancers[0]))
-        count, is_address_list = first.dest_count, first.virtual_service_id == NULL_ROW_INDEX
+        count = first.dest_count
+        is_address_list = first.virtual_service_id == NULL_ROW_INDEX
         if count == _round_up_to_power_of_two(count):  # The lists are full.
             self._enlarge_memory_blocks(
                 balancers + fields["backend_id_list_offset"], count, 2 * count
@@ -440,7 +449,8 @@ class FlowTable:
 
         `offset_fields` are the array positions that point to the blocks. They are updated.
         """
-        blocks, cells = self._allocate_blocks(len(offset_fields), new_size), np.arange(size)
+        blocks = self._allocate_blocks(len(offset_fields), new_size)
+        cells = np.arange(size)
         old_blocks = self.memory[offset_fields]
         self.memory[blocks[:, None] + cells] = self.memory[old_blocks[:, None] + cells]
         self.memory[offset_fields] = blocks
@@ -448,7 +458,8 @@ class FlowTable:
     def grow(self) -> None:
         """Allocate at least 25% more flow records, and enlarge the hash table if necessary."""
         self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 4))
-        size, old = self.tables.hash_slot_mask + 1, self.tables.hash_table_offset
+        size = self.tables.hash_slot_mask + 1
+        old = self.tables.hash_table_offset
         if 4 * self.record_count > size:
             self._rebuild_hash_table(2 * size)
             self._add_free_flow_records(size // layout.TrackedFlow.WIDTH, old)
@@ -477,10 +488,8 @@ class FlowTable:
             offset = self._allocate_zeroed_integers(size)
             self.memory[offset : offset + len(states)] = states
             new = virtual_service_at(self.memory, service_id)
-            new.dest_states_offset, new.backend_state_capacity = (
-                offset,
-                size * DEST_STATES_PER_INT64,
-            )
+            new.dest_states_offset = offset
+            new.backend_state_capacity = size * DEST_STATES_PER_INT64
             balancers = balancers[int((balancers == balancer_id).argmax()) + 1 :]
 
     def change_backends(

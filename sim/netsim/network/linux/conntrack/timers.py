@@ -51,7 +51,8 @@ def set_flow_state_and_start_timeout(
     tables: ConntrackState, flow_id: int, state: int, now_ps: int
 ) -> None:
     """Put a flow in a conntrack state, such as TIME_WAIT, and start that state's timeout."""
-    flow, timer_list = tracked_flow_at(tables, flow_id), flow_expiry_queue_at(tables, state)
+    flow = tracked_flow_at(tables, flow_id)
+    timer_list = flow_expiry_queue_at(tables, state)
     flow.state = state
     flow.due_ps = now_ps + timer_list.timeout_ps
     if state == STATE_TIME_WAIT:

@@ -26,7 +26,9 @@ def assign_destinations_to_hash_buckets(
 
     Each backend gets one bucket at a time. If `weighted` is true, it gets as many as its weight.
     """
-    buckets, dest_id, filled = view_scheduler_state(tables, service), service.destinations.head, 0
+    buckets = view_scheduler_state(tables, service)
+    dest_id = service.destinations.head
+    filled = 0
     for bucket in range(BUCKET_COUNT):
         buckets[bucket] = dest_id
         if dest_id != NULL_ROW_INDEX:

@@ -94,7 +94,8 @@ def get_or_create_cache_entry(
     if entry_id == NULL_ROW_INDEX:
         entry_id = _evict_oldest_entry(tables, buckets)
         entry = cache_entry_at(tables, entry_id)
-        entry.addr, entry.server_count = packet.target, 0
+        entry.addr = packet.target
+        entry.server_count = 0
         entry.next = buckets[bucket]
         buckets[bucket] = entry_id
     entry = cache_entry_at(tables, entry_id)
@@ -108,7 +109,8 @@ def _evict_oldest_entry(tables: MemoryBlockReference, buckets: IntView) -> int:
     """Evict the least recently used address from the scheduler's cache, and return its entry ID."""
     oldest_id, before_id, oldest_bucket = NULL_ROW_INDEX, NULL_ROW_INDEX, 0
     for bucket in range(BUCKET_COUNT):
-        last_id, entry_id = NULL_ROW_INDEX, buckets[bucket]
+        last_id = NULL_ROW_INDEX
+        entry_id = buckets[bucket]
         while entry_id != NULL_ROW_INDEX:
             entry = cache_entry_at(tables, entry_id)
             if (

@@ -99,10 +99,8 @@ def make_scheduler_adapter(function_name: str, scheduler_function: Any) -> Calla
         function_name,
     )
     # The code cache finds the sources that the code depends on through `__module__`.
-    adapter.__module__, adapter.__qualname__ = (
-        scheduler_function.__module__,
-        f"adapter.{function_name}",
-    )
+    adapter.__module__ = scheduler_function.__module__
+    adapter.__qualname__ = f"adapter.{function_name}"
     return adapter
 
 

@@ -18,6 +18,7 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
     while dest_id != NULL_ROW_INDEX:
         dest = dest_at(tables, dest_id)
         if dest.weight > weight and not dest.flags & DEST_FLAG_OVERLOADED:
-            best_id, weight = dest_id, dest.weight
+            best_id = dest_id
+            weight = dest.weight
         dest_id = dest.next
     return best_id

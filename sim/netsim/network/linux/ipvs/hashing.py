@@ -43,8 +43,10 @@ def hsiphash(value: int, key: int) -> int:
     Both halves of the key are `key` (lib/siphash.c, Documentation/security/siphash.rst).
     """
     k = np.uint64(key)
-    v0, v1 = np.uint64(0x736F6D6570736575) ^ k, np.uint64(0x646F72616E646F6D) ^ k
-    v2, v3 = np.uint64(0x6C7967656E657261) ^ k, np.uint64(0x7465646279746573) ^ k
+    v0 = np.uint64(0x736F6D6570736575) ^ k
+    v1 = np.uint64(0x646F72616E646F6D) ^ k
+    v2 = np.uint64(0x6C7967656E657261) ^ k
+    v3 = np.uint64(0x7465646279746573) ^ k
     block = (np.uint64(4) << np.uint64(56)) | np.uint64(value & MASK_32)
     v3 ^= block
     v0, v1, v2, v3 = _sip_round(v0, v1, v2, v3)

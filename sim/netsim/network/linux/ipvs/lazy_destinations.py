@@ -61,7 +61,8 @@ def set_state(
     # One scheduling decision can pass many drained destinations, so each reserves a record.
     was_drained = get_state(tables, service, number) == STATE_DRAINED
     conntrack_state_at(tables).free_record_count += int(was_drained) - int(state == STATE_DRAINED)
-    cells, index = view_ints_at(tables, service.dest_states_offset), number // DEST_STATES_PER_INT64
+    cells = view_ints_at(tables, service.dest_states_offset)
+    index = number // DEST_STATES_PER_INT64
     shift = 2 * (number % DEST_STATES_PER_INT64)
     cells[index] = cells[index] & ~(3 << shift) | state << shift
 

@@ -50,10 +50,8 @@ def _find_least_loaded(
         if available and is_less_loaded(
             tables, dest, compute_connection_overhead(dest), best_id, lowest_load
         ):
-            best_id, lowest_load = (
-                servers[index * MAX_CACHE_ENTRIES],
-                compute_connection_overhead(dest),
-            )
+            best_id = servers[index * MAX_CACHE_ENTRIES]
+            lowest_load = compute_connection_overhead(dest)
     return best_id
 
 
@@ -61,13 +59,17 @@ def _remove_most_loaded(
     tables: MemoryBlockReference, entry: LocalityCacheEntry, servers: IntView
 ) -> None:
     """Remove the most loaded backend with a positive weight from those cached for an address."""
-    worst, highest_load, weight = -1, 0, 0
+    worst = -1
+    highest_load = 0
+    weight = 0
     for index in range(entry.server_count - 1, -1, -1):
         dest = dest_at(tables, servers[index * MAX_CACHE_ENTRIES])
         if dest.weight > 0 and (
             worst < 0 or highest_load * dest.weight < compute_connection_overhead(dest) * weight
         ):
-            worst, highest_load, weight = index, compute_connection_overhead(dest), dest.weight
+            worst = index
+            highest_load = compute_connection_overhead(dest)
+            weight = dest.weight
     if worst >= 0:
         entry.server_count -= 1
         for index in range(worst, entry.server_count):

@@ -19,6 +19,7 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
         if accepts_new_connections(dest) and (
             best_id == NULL_ROW_INDEX or compute_connection_overhead(dest) < lowest_load
         ):
-            best_id, lowest_load = dest_id, compute_connection_overhead(dest)
+            best_id = dest_id
+            lowest_load = compute_connection_overhead(dest)
         dest_id = dest.next
     return best_id

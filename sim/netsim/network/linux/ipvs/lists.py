@@ -89,7 +89,8 @@ def find_least_loaded_destination(tables: MemoryBlockReference, service: Virtual
         if accepts_new_connections(dest) and is_less_loaded(
             tables, dest, compute_connection_overhead(dest), best_id, lowest_load
         ):
-            best_id, lowest_load = dest_id, compute_connection_overhead(dest)
+            best_id = dest_id
+            lowest_load = compute_connection_overhead(dest)
         dest_id = dest.next
     return best_id
 

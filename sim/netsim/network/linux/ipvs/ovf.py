@@ -21,6 +21,7 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
             and dest.activeconns <= dest.weight
             and dest.weight > weight
         ):
-            best_id, weight = dest_id, dest.weight
+            best_id = dest_id
+            weight = dest.weight
         dest_id = dest.next
     return best_id

@@ -46,7 +46,9 @@ def load_plugin_scheduler(name: str) -> PluginScheduler:
 
     Raises `KeyError` if no scheduler with this name is installed.
     """
-    module, compile_error, callables = load_installed_schedulers()[name], "", {}
+    module = load_installed_schedulers()[name]
+    compile_error = ""
+    callables = {}
     for function_name in dispatch.SCHEDULER_CALL_ADAPTERS:
         if hasattr(module, function_name):
             scheduler_function = getattr(module, function_name)
@@ -95,7 +97,8 @@ def init_virtual_service(
     else:
         with COMPILER_LOCK:  # If two threads loaded it, one's callbacks would be freed in use.
             addresses = load_plugin_scheduler(scheduler).function_addresses
-    service.schedule, service.changed = addresses.get("schedule", 0), addresses.get("changed", 0)
+    service.schedule = addresses.get("schedule", 0)
+    service.changed = addresses.get("changed", 0)
 
 
 def _get_function_pointer(call: Any) -> int:

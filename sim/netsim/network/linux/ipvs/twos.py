@@ -46,7 +46,8 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
         return NULL_ROW_INDEX
     first_id = pick_by_weight(tables, service, packet.random % (total + 1))
     second_id = pick_by_weight(tables, service, packet.random_2 % (total + 1))
-    first, second = dest_at(tables, first_id), dest_at(tables, second_id)
+    first = dest_at(tables, first_id)
+    second = dest_at(tables, second_id)
     return (
         second_id
         if second.weight * compute_connection_overhead(first)

@@ -51,7 +51,8 @@ def schedule(tables: MemoryBlockReference, service: VirtualService, packet: Firs
     Each pass over the list skips the backends whose weight is below a threshold, which falls from
     pass to pass.
     """
-    mark, last = cycle_position_at(tables, service.sched_data), service.last_dest_id
+    mark = cycle_position_at(tables, service.sched_data)
+    last = service.last_dest_id
     if mark.max_weight == 0:
         return NULL_ROW_INDEX
     dest_id, stop, last_pass, has_wrapped = last, _NO_SEARCH_END_BACKEND, False, False

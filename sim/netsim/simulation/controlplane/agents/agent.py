@@ -50,7 +50,8 @@ class Agents(SwarmComponent):
     ) -> None:
         super().__init__(context)
         self.tasks = tasks
-        self.allocator, self.blockers = tasks.allocator, tasks.blockers
+        self.allocator = tasks.allocator
+        self.blockers = tasks.blockers
         self.networkdb = networkdb
         self.bindings = bindings
         self.processes, self.cpus = processes, processes.cpus
@@ -210,7 +211,8 @@ class Agents(SwarmComponent):
         start after the startup.
         """
         task, node, spec = container.task, container.node, container.task.spec
-        name, on_oom_kill = self.channel.task_names[task], partial(self._on_oom_kill, task)
+        name = self.channel.task_names[task]
+        on_oom_kill = partial(self._on_oom_kill, task)
         process = container.process = MainProcess(name, node, spec)
         container.memory_accounting_entry = self.oom_killer.add_process(
             name, node, spec, on_oom_kill
@@ -280,7 +282,8 @@ class Agents(SwarmComponent):
         self.channel.record_task_event(CommandKind.TASK_EXITED, container.task)
 
     def _release_resources(self, container: TaskContainer) -> None:
-        container.is_alive, times = False, container.task.times
+        container.is_alive = False
+        times = container.task.times
         times.lost_ps = times.lost_ps or self.env.now_ps
         if container.process is not None:
             self.processes.end(container.process)
@@ -356,7 +359,8 @@ class Agents(SwarmComponent):
             yield from self.pulls.pull(node, image.name, image.size)
         self.images[node].add(image.name)
         task.times.pulled_ps = self.env.now_ps
-        cpus, host = task.spec.resources.limits.cpus, self.model.nodes[self.underlay.names[node]]
+        cpus = task.spec.resources.limits.cpus
+        host = self.model.nodes[self.underlay.names[node]]
         if cpus and is_cpu_limit_rejected(self.model, cpus, host):
             reason = message(
                 "cause.cpu_limit_rejected", limit=cpus, node=host.name, cpus=host.cores

@@ -99,7 +99,8 @@ class CpuBoundThreadScheduler(MachineCpu):
         they ask for.
         """
         self._update_remaining_work()
-        received_ps, self._measured_fraction = self.get_load().cpu_bound_threads_cpu_time_ps, None
+        received_ps = self.get_load().cpu_bound_threads_cpu_time_ps
+        self._measured_fraction = None
         if received_ps is not None and self._credited_ps:
             received = min(self._demanded_ps, received_ps)
             for job in self.jobs.values():

@@ -95,7 +95,8 @@ class FairShareResource(ABC):
         self._allocate_rates_and_set_timer()
 
     def _update_remaining_work(self) -> None:
-        elapsed_ps, self._updated_at_ps = self.env.now_ps - self._updated_at_ps, self.env.now_ps
+        elapsed_ps = self.env.now_ps - self._updated_at_ps
+        self._updated_at_ps = self.env.now_ps
         for job in self.jobs.values():
             job.remaining_work -= elapsed_ps * job.rate
             job.recent_work += elapsed_ps * job.rate

@@ -61,7 +61,8 @@ class HealthMonitor(SwarmComponent):
             return
         engine = self.context.engines[container.node]
         has_start_interval = engine.supports_healthcheck_start_interval
-        start_ps, failures = self.env.now_ps, 0
+        start_ps = self.env.now_ps
+        failures = 0
         passes_early = not task.spec.readiness_check and task.spec.image.fails_after is None
         while failures < check.retries:
             is_starting = has_start_interval and self.env.now_ps - start_ps < check.start_period

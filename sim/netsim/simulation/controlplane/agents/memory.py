@@ -62,7 +62,8 @@ def select_oom_victims(
             by_node[process.node].append(process)
     nodes = list(model.nodes.values())
     for index, processes in by_node.items():
-        node, total_bytes = nodes[index], sum(usage_bytes[process] for process in processes)
+        node = nodes[index]
+        total_bytes = sum(usage_bytes[process] for process in processes)
         for process in sorted(processes, key=lambda p: (-usage_bytes[p], -p.started_at_ps, p.name)):
             if node.memory_bytes is None or total_bytes <= node.memory_bytes:
                 break
@@ -129,7 +130,8 @@ class OomKiller(SwarmComponent):
         Each process may use an equal share of the node's free memory before that check, so the node
         cannot run out of memory unnoticed.
         """
-        plane, running = self._plane, self._running_by_node[node]
+        plane = self._plane
+        running = self._running_by_node[node]
         growing = [process for process in running if process.spec.memory.per_request]
         if plane is None or not growing or self.env.now_ps >= self.scenario.duration:
             return

@@ -59,12 +59,14 @@ class NodeCpus(SwarmComponent):
         `slowdowns` maps each busy node to the factor by which its dockerd is slowed down. Delays
         are rounded down to the resolution of queueing delays on links.
         """
-        underlay, step_ps = self.underlay, self.constants.queue_delay_step_ps
+        underlay = self.underlay
+        step_ps = self.constants.queue_delay_step_ps
         for node in nodes:
             handling_ps = round(self.constants.message_work_ps * slowdowns.get(node, 0.0))
             delay_ps = handling_ps // step_ps * step_ps
             if delay_ps != underlay.daemon_delay_ps[node]:
-                was_delayed, underlay.daemon_delay_ps[node] = underlay.has_extra_delay, delay_ps
+                was_delayed = underlay.has_extra_delay
+                underlay.daemon_delay_ps[node] = delay_ps
                 underlay.recompute_delay_and_loss_flags()
                 if not was_delayed:
                     self._on_daemon_slow()

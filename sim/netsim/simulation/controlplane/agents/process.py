@@ -87,7 +87,8 @@ class MainProcesses(SwarmComponent):
         on_listening: Callable[[], None] | None = None,
     ) -> None:
         """Begin a process's startup. Without `on_listening`, it listens only once it is ready."""
-        image, process.phase = process.spec.image, Phase.STARTING
+        image = process.spec.image
+        process.phase = Phase.STARTING
         if image.fails_after is not None:
             return
         if image.startup_time or image.startup_cpu:
@@ -102,7 +103,8 @@ class MainProcesses(SwarmComponent):
         on_ready: Callable[[], None],
         on_listening: Callable[[], None] | None,
     ) -> SimpyProcessGenerator:
-        image, start_ps = process.spec.image, self.env.now_ps
+        image = process.spec.image
+        start_ps = self.env.now_ps
         process.later_cpu_ps = image.startup_cpu
         with suppress(simpy.Interrupt):
             if on_listening is not None and (share := image.listens_after) < 1:
@@ -133,7 +135,8 @@ class MainProcesses(SwarmComponent):
 
     def predict_startup_ps(self, process: MainProcess, elapsed_ps: int) -> int:
         """Return how long a startup that began `elapsed_ps` ago takes at its current speed."""
-        idle_ps, work = estimate_startup_ps(process.spec), process.cpu_work
+        idle_ps = estimate_startup_ps(process.spec)
+        work = process.cpu_work
         if work is None:
             return max(idle_ps, elapsed_ps)
         self.cpus.busy_threads[process.node].reallocate_rates()
@@ -146,7 +149,8 @@ class MainProcesses(SwarmComponent):
         Returns:
             False if it has to be killed.
         """
-        image, kill_ps = process.spec.image, self.env.now_ps + grace_ps
+        image = process.spec.image
+        kill_ps = self.env.now_ps + grace_ps
         if image.shutdown_time is None:
             yield self.env.timeout_ps(max(1, grace_ps))
             return False
@@ -165,7 +169,8 @@ class MainProcesses(SwarmComponent):
     def _keeps_waiting(self, process: MainProcess, cut_ps: int) -> bool:
         """Return whether it waits for its clients, or for work that it cuts off at `cut_ps`."""
         image = process.spec.image
-        has_time, has_clients = self.env.now_ps <= cut_ps, image.keeps_connections != "none"
+        has_time = self.env.now_ps <= cut_ps
+        has_clients = image.keeps_connections != "none"
         if self._plane is None or not image.shutdown_time or not (has_time or has_clients):
             return False
         self._plane.advance(self.env.now_ps)  # It may lag behind.

@@ -76,7 +76,8 @@ class ImagePulls(FairShareResource):
         return max(1, round(self._get_link_bps(node) * self.constants.pull_link_fraction))
 
     def _get_available_bps(self, node: int) -> int:
-        link_bps, load_bps = self._get_link_bps(node), int(self._get_received_bps(node))
+        link_bps = self._get_link_bps(node)
+        load_bps = int(self._get_received_bps(node))
         if load_bps < link_bps * self.constants.min_link_fraction:
             return link_bps
         return max(link_bps - load_bps, self._get_min_pull_bandwidth_bps(node))

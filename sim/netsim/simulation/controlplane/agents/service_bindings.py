@@ -128,7 +128,8 @@ class ServiceBindings(SwarmComponent):
         self._queues[node].append((service, network_count))
 
     def _program_queued_service_vips(self, node: int) -> SimpyProcessGenerator:
-        queue, work_ps = self._queues[node], self.context.engines[node].service_vip_setup_cpu_ps
+        queue = self._queues[node]
+        work_ps = self.context.engines[node].service_vip_setup_cpu_ps
         while queue:
             service, network_count = queue.popleft()
             yield from self.cpus.run_dockerd_operation(node, "service", network_count * work_ps)

@@ -180,7 +180,9 @@ class StandaloneContainers(SwarmComponent):
             self.env.process(self._start(container, 0))
 
     def _on_process_start(self, container: StandaloneContainer) -> None:
-        name, node, spec = container.name, container.node, container.spec
+        name = container.name
+        node = container.node
+        spec = container.spec
         container.memory_accounting_entry = self.oom_killer.add_process(
             name, node, spec, partial(self._on_oom_kill, name)
         )
@@ -191,7 +193,8 @@ class StandaloneContainers(SwarmComponent):
         self.kill(container.name)
 
     def _start_threads(self, container: StandaloneContainer) -> None:
-        node, spec = container.node, container.spec
+        node = container.node
+        spec = container.spec
         container.busy_threads_process = self.cpus.busy_threads[node].start_threads(node, spec)
 
     def _on_oom_kill(self, name: str, reason: Message) -> None:
@@ -222,7 +225,8 @@ class StandaloneContainers(SwarmComponent):
                 self._announce_endpoint(container.name, network, attached=False)
 
     def _start(self, container: StandaloneContainer, delay_ps: int) -> SimpyProcessGenerator:
-        epoch, due_ps = container.restart_generation, self.env.now_ps + delay_ps
+        epoch = container.restart_generation
+        due_ps = self.env.now_ps + delay_ps
         yield self.env.timeout_ps(max(1, delay_ps))
         if container.restart_generation != epoch:
             return
@@ -231,7 +235,8 @@ class StandaloneContainers(SwarmComponent):
         )
         if container.restart_generation != epoch or not self.underlay.is_daemon_up(container.node):
             return
-        container.is_running, container.started_at_ps = True, self.env.now_ps
+        container.is_running = True
+        container.started_at_ps = self.env.now_ps
         self.log("started again", container.name)
         for network in container.networks_to_rejoin:
             self._announce_endpoint(container.name, network, attached=True)

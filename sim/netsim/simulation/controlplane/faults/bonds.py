@@ -40,7 +40,8 @@ class BondDrivers(SwarmComponent):
 
     def _switch_links_after_miimon_check(self, node: int) -> SimpyProcessGenerator:
         """Wait for the bonding driver's next link check, and then switch to the working links."""
-        bond, name = self.bonds[node], self.underlay.names[node]
+        bond = self.bonds[node]
+        name = self.underlay.names[node]
         yield self.env.timeout_ps(round(self.rng.uniform(name, "miimon", 0, bond.miimon)))
         links = [link for link in range(1, bond.links + 1) if link not in self.down_links[node]]
         if bond.mode == "active-backup":  # The driver keeps its active link while that works.

@@ -102,7 +102,8 @@ class NodePower(SwarmComponent):
         It disconnects from the managers, closes the routing mesh and leaves the gossip cluster at
         once, while its containers are still stopping (measured with Docker 28.5.2).
         """
-        swarm, is_reboot = self.swarm, "reboot" in self._faults[node]
+        swarm = self.swarm
+        is_reboot = "reboot" in self._faults[node]
         self._set_daemon_state(node, DaemonState.STOPPING)
         if is_reboot and swarm.vrrp is not None:
             swarm.vrrp.stop_keepalived(node)
@@ -130,7 +131,8 @@ class NodePower(SwarmComponent):
 
     def _start_daemon(self, node: int) -> SimpyProcessGenerator:
         """Start dockerd. Without live-restore, it removes what its predecessor has left behind."""
-        work, live_restore = self.swarm.cpus.run_dockerd_operation, self._has_live_restore(node)
+        work = self.swarm.cpus.run_dockerd_operation
+        live_restore = self._has_live_restore(node)
         yield from work(node, "daemon", self.constants.daemon_start_work_ps)
         self._set_daemon_state(node, DaemonState.JOINING)
         self.swarm.standalone.on_daemon_start(node, live_restore=live_restore)
@@ -182,8 +184,10 @@ class NodePower(SwarmComponent):
         Certificates are backdated, and renewed after a random fraction of their validity (SwarmKit
         ca/renewer.go). The current one is at a random point of that cycle.
         """
-        constants, name = self.constants, self.underlay.names[node]
-        validity_ps, backdate_ps = self.scenario.swarm.cert_expiry, constants.cert_backdate_ps
+        constants = self.constants
+        name = self.underlay.names[node]
+        validity_ps = self.scenario.swarm.cert_expiry
+        backdate_ps = constants.cert_backdate_ps
         fraction = self.rng.uniform(
             name, "certificate", constants.cert_renewal_min, constants.cert_renewal_max
         )
@@ -192,7 +196,8 @@ class NodePower(SwarmComponent):
         return self.env.now_ps + validity_ps - round(age_ps)
 
     def _rejoin_swarm(self, node: int, *, has_unlock_key: bool = False) -> None:
-        swarm, error = self.swarm, self._find_rejoin_error(node, has_unlock_key=has_unlock_key)
+        swarm = self.swarm
+        error = self._find_rejoin_error(node, has_unlock_key=has_unlock_key)
         self._set_daemon_state(node, DaemonState.JOINING if error else DaemonState.READY)
         if error is not None:
             self.underlay.rejoin_errors[node] = error

@@ -48,7 +48,8 @@ def resolve_task(swarm: SwarmCluster, target: Selector) -> StoredTask | None:
     A target such as `web.3` names one task. `web` and `random(web)` both select a random task of
     the service `web`.
     """
-    name, services = target.random_of or target.text, swarm.store.services
+    name = target.random_of or target.text
+    services = swarm.store.services
     if name in services:
         running = sorted(services[name].running_tasks, key=lambda task: task.id)
         return swarm.rng.choice(target.text, "target", running) if running else None

@@ -174,10 +174,8 @@ class VrrpGroup(SwarmComponent):
         self._wake_event = self.env.event()
         self._idle_since_ps: int | None = None
         master = self.instances[0]
-        master.state, master.next_advert_or_takeover_ps = (
-            VrrpState.MASTER,
-            self._draw_first_timer_expiry_ps(config.advert_int),
-        )
+        master.state = VrrpState.MASTER
+        master.next_advert_or_takeover_ps = self._draw_first_timer_expiry_ps(config.advert_int)
         self.arp_target = master.node
         self.holder: int | None = None
         self._update_vip_holder()
@@ -264,7 +262,8 @@ class VrrpGroup(SwarmComponent):
 
     def _fast_forward_timers(self) -> None:
         """Advance the VRRP timers over a stable period whose advertisements were not simulated."""
-        now_ps, idle_since_ps = self.env.now_ps, self._idle_since_ps
+        now_ps = self.env.now_ps
+        idle_since_ps = self._idle_since_ps
         if idle_since_ps is None:
             return
         self._idle_since_ps = None
@@ -355,7 +354,8 @@ class VrrpGroup(SwarmComponent):
 
     def _can_reach_raft_leader(self, node: int) -> bool:
         """Return whether a node can reach the Raft leader, so that `docker node ls` succeeds."""
-        leader, peers = self.raft.get_known_leader(node), self.raft.peers
+        leader = self.raft.get_known_leader(node)
+        peers = self.raft.peers
         if leader is None or leader not in peers or peers[leader].role != ROLE_LEADER:
             return False
         return leader == node or self.underlay.can_connect(node, leader)

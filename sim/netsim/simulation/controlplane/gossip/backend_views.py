@@ -83,11 +83,13 @@ def apply_entries_to_node_views(table, members, task_ids, nodes, is_reported, st
     removal that changes nothing.
     """
     for index in range(start, len(nodes)):
-        task_id, node = task_ids[index], nodes[index]
+        task_id = task_ids[index]
+        node = nodes[index]
         if not 0 <= task_id < len(table.latest_entry_kind):
             return index
         counts = view_ints_at(table.backend_counts_array_address[task_id], 0)
-        kind, is_missing = table.latest_entry_kind[task_id], table.is_missing_on_node[task_id, node]
+        kind = table.latest_entry_kind[task_id]
+        is_missing = table.is_missing_on_node[task_id, node]
         if kind == CommandKind.BACKEND_ADD:
             if not is_networkdb_peer(members, node, table.owner_node[task_id]) or counts[node] == 0:
                 return index
@@ -153,7 +155,8 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
         A task that is already published counts as known to all nodes.
         """
-        task_ids, service = [task.id for task in tasks], tasks[0].service
+        task_ids = [task.id for task in tasks]
+        service = tasks[0].service
         self._tasks.update(zip(task_ids, tasks, strict=True))
         if max(task_ids) >= len(self._table.needs_networkdb_entry_redelivery):
             self._table = create_backend_table(2 * max(task_ids), self._node_count, self._table)
@@ -232,7 +235,9 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
         All deliveries of the same entry must be next to each other in the arrays.
         """
-        state, start, is_reported = self.members.state, 0, np.ones(len(nodes), np.bool_)
+        state = self.members.state
+        start = 0
+        is_reported = np.ones(len(nodes), np.bool_)
         while start < len(nodes):
             end = apply_entries_to_node_views(
                 self._table, state, entry_ids, nodes, is_reported, start
@@ -255,7 +260,8 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         for callback in self.on_backend_removed if len(removals) else ():
             callback(task_ids[removals], nodes[removals])
         if self.on_backend_change:
-            nodes, first = nodes[is_reported], 0
+            nodes = nodes[is_reported]
+            first = 0
             for task_id, count in Counter(task_ids[is_reported].tolist()).items():
                 kind = self._latest_entry_kinds[task_id]
                 self._report_change(kind, task_id, nodes[first : first + count])
@@ -278,7 +284,8 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             else:
                 self._apply_endpoint_entry(entry, receivers)
             return
-        kind, task = self._latest_entry_kinds[entry_id], self._tasks[entry_id]
+        kind = self._latest_entry_kinds[entry_id]
+        task = self._tasks[entry_id]
         if kind == CommandKind.BACKEND_ADD:
             assert task.node is not None
             state = self.members.state

@@ -76,7 +76,8 @@ def create_broadcast_queues(
         packet_bytes: The space for messages in one packet.
         message_bytes: The size of one message.
     """
-    node_count, messages_per_packet = len(sent_bits) - 1, max(1, packet_bytes // message_bytes)
+    node_count = len(sent_bits) - 1
+    messages_per_packet = max(1, packet_bytes // message_bytes)
     return BroadcastQueues(
         BroadcastQueueCounters.one(message_bytes=message_bytes),
         GossipRandomGenerator.one(stream_key=rng_key),
@@ -178,7 +179,8 @@ def fill_packet_from_broadcast_queue(queues, node):
     cutoff = 0
     ties_needed = 0
     if queues.queue_length[node] > packet_size:
-        cutoff, ties_needed = queues.message_count_by_transmits_left.shape[1] - 1, packet_size
+        cutoff = queues.message_count_by_transmits_left.shape[1] - 1
+        ties_needed = packet_size
         while queues.message_count_by_transmits_left[node, cutoff] <= ties_needed:
             cutoff, ties_needed = (
                 cutoff - 1,
@@ -229,13 +231,14 @@ def remove_arrived_messages(queues, now_ps):
     """Remove the messages that have arrived by `now_ps` from the list of messages in flight."""
     count = 0
     for index in range(queues.counters.delayed_message_count):
-        old, new = queues.delayed_messages[index], queues.delayed_messages[count]
+        old = queues.delayed_messages[index]
+        new = queues.delayed_messages[count]
         if old.arrival_ps > now_ps:
-            new.arrival_ps, new.receiver, new.message_index = (
-                old.arrival_ps,
-                old.receiver,
-                old.message_index,
-            )
-            new.version, new.state, new.accuser = old.version, old.state, old.accuser
+            new.arrival_ps = old.arrival_ps
+            new.receiver = old.receiver
+            new.message_index = old.message_index
+            new.version = old.version
+            new.state = old.state
+            new.accuser = old.accuser
             count += 1
     queues.counters.delayed_message_count = count

@@ -56,7 +56,8 @@ class MembershipLoop(SwarmComponent):
             self._run_step(due_nodes)
             if is_first_step and not self.networkdb.is_running:
                 self.networkdb.run_due_bulk_syncs()
-        self.is_running, self._asleep_since_ps = False, self.env.now_ps
+        self.is_running = False
+        self._asleep_since_ps = self.env.now_ps
         self._sleep_count += 1
         self.members.drop_messages_and_connections()
         yield from self._run_periodic_syncs_while_idle(self._sleep_count)
@@ -69,7 +70,8 @@ class MembershipLoop(SwarmComponent):
         `sleep_count` is the number of the current idle period. The process exits if gossip has
         resumed since that period began.
         """
-        live, push_pull_ps = self.underlay.live, self.members.nodes["push_pull"]["next_start_ps"]
+        live = self.underlay.live
+        push_pull_ps = self.members.nodes["push_pull"]["next_start_ps"]
         while self.networkdb.attachments.has_any_node_lost_networkdb_state(live):
             due_ps = int(min(push_pull_ps[live].min(), self.networkdb.next_sync_ps[live].min()))
             yield self.env.timeout_ps(max(1, due_ps - self.env.now_ps))

@@ -52,7 +52,9 @@ def count_member_belief_rows_needed(state):
 
 def gossip_to_peers(state, node, now_ps):
     """Send a node's queued membership messages to a few random members (state.go, gossip)."""
-    config, links, rng = state.config, state.links, state.queues.rng
+    config = state.config
+    links = state.links
+    rng = state.queues.rng
     for index in range(
         views.pick_random_members(
             state, rng, node, PICK_FROM_GOSSIP_TARGETS, config.gossip_nodes, now_ps
@@ -90,7 +92,9 @@ def run_memberlist_step(state, due_nodes, now_ps):
 
     `due_nodes` are the nodes whose gossip timer fires in this step.
     """
-    queues, nodes, live = state.queues, state.nodes, state.links.live
+    queues = state.queues
+    nodes = state.nodes
+    live = state.links.live
     max_packets = len(due_nodes) * (state.config.gossip_nodes + PACKETS_PER_PROBE)
     if not broadcasts.has_room_for_messages(
         queues, count_member_belief_rows_needed(state), max_packets
@@ -184,7 +188,8 @@ class Memberlist(SwarmComponent):
 
     def __init__(self, context: SwarmContext, sent_bits: Float64Array) -> None:
         super().__init__(context)
-        constants, count = self.constants, len(self.underlay.names)
+        constants = self.constants
+        count = len(self.underlay.names)
         self.ticks = GossipTimerSchedule(
             self.env, self.rng.create_generator("ticks"), count, constants
         )
@@ -223,7 +228,8 @@ class Memberlist(SwarmComponent):
         Returns an array of `count` `MemberlistNodeState` records. `push_pull_ps` is the interval
         between a node's TCP exchanges of membership state.
         """
-        now_ps, tick_ps = self.env.now_ps, self.constants.gossip_interval_ps
+        now_ps = self.env.now_ps
+        tick_ps = self.constants.gossip_interval_ps
         nodes = views.MemberlistNodeState.array(count)
         phases = self.rng.create_generator("memberlist").random((3, count))
         ticks = (phases[0] * (self.constants.probe_interval_ps // tick_ps)).astype(np.int64)
@@ -265,7 +271,8 @@ class Memberlist(SwarmComponent):
 
     def fast_forward_timers(self, elapsed_ps: int) -> None:
         """Advance timers and health scores over an idle period whose probes were not simulated."""
-        nodes, config = self.nodes, self.state.config
+        nodes = self.nodes
+        config = self.state.config
         nodes["local_health_score"] -= np.minimum(
             nodes["local_health_score"], elapsed_ps // config.probe_interval_ps
         )
@@ -291,13 +298,17 @@ class Memberlist(SwarmComponent):
         The node considers all members alive. It also raises its incarnation number, so that its own
         announcements override older reports of its death.
         """
-        slot, local = self.allocate_belief_row_for_member(node), self.nodes[node]
+        slot = self.allocate_belief_row_for_member(node)
+        local = self.nodes[node]
         self.state.beliefs["state"][:, node] = MEMBER_ALIVE
         self.state.beliefs["incarnation"][slot, node] += 1
         self._clear_queues(node)
-        local.cluster_size, local.local_health_score, local.is_leaving = len(self.nodes), 0, 0
+        local.cluster_size = len(self.nodes)
+        local.local_health_score = 0
+        local.is_leaving = 0
         local.probe.target = NO_NODE
-        local.reconnect.next_start_ps, local.reconnect.next_stage_at_ps = self.env.now_ps, NEVER_PS
+        local.reconnect.next_start_ps = self.env.now_ps
+        local.reconnect.next_stage_at_ps = NEVER_PS
 
     def on_daemon_resume(self, node: int) -> None:
         """Let a node that was frozen receive the packets that its hypervisor has queued.
@@ -305,7 +316,8 @@ class Memberlist(SwarmComponent):
         It refutes the gossip about its death before it answers its peers' attempts to reconnect.
         They therefore relearn its networks at once, unlike after a partition (see `attachments`).
         """
-        slot, now_ps = self.allocate_belief_row_for_member(node), self.env.now_ps
+        slot = self.allocate_belief_row_for_member(node)
+        now_ps = self.env.now_ps
         beliefs = self.state.beliefs[slot]
         senders = self.underlay.find_reachable_nodes(node, TrafficKind.GOSSIP)
         for peer in np.flatnonzero(senders & (beliefs["state"] == MEMBER_DEAD)).tolist():
@@ -317,7 +329,8 @@ class Memberlist(SwarmComponent):
 
         Receivers declare the node dead without a suspicion period (memberlist.go, Leave).
         """
-        slot, local = self.allocate_belief_row_for_member(node), self.nodes[node]
+        slot = self.allocate_belief_row_for_member(node)
+        local = self.nodes[node]
         local.is_leaving, self.state.beliefs["state"][slot, node] = 1, MEMBER_DEAD
         transmits = int(self.state.retransmit_limit_by_cluster_size[local.cluster_size])
         broadcasts.set_transmits_left(self.state.queues, node, slot, transmits)

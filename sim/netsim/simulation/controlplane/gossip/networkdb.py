@@ -83,7 +83,8 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
     Unlike in memberlist, sending to all of the peers counts only once toward an update's
     retransmit limit (Moby networkdb/cluster.go, gossip).
     """
-    queues, config = table.queues, members.config
+    queues = table.queues
+    config = members.config
     size = broadcasts.fill_packet_from_broadcast_queue(queues, node)
     peer_count = views.pick_random_members(
         members, queues.rng, node, PICK_FROM_NETWORKDB_PEERS, config.gossip_nodes, now_ps
@@ -113,7 +114,9 @@ def run_networkdb_step(table, members, due_nodes, now_ps):
     Returns the number of updates that reached a node for the first time. If the queues may be too
     small for the step, it does nothing and returns `STEP_NEEDS_LARGER_ARRAYS`.
     """
-    queues, live, delivery_count = table.queues, members.links.live, 0
+    queues = table.queues
+    live = members.links.live
+    delivery_count = 0
     if not broadcasts.has_room_for_messages(
         queues, 0, len(due_nodes) * members.config.gossip_nodes
     ):
@@ -198,9 +201,11 @@ class NetworkDB(SwarmComponent):
     ) -> None:
         super().__init__(context)
         self.members = members
-        self.views, self.attachments = backends, backends.attachments
+        self.views = backends
+        self.attachments = backends.attachments
         self.traffic = traffic
-        constants, count = self.constants, len(self.underlay.names)
+        constants = self.constants
+        count = len(self.underlay.names)
         self._retransmit_limit = int(members.state.retransmit_limit_by_cluster_size[-1])
         queues = broadcasts.create_broadcast_queues(
             self.rng.derive_stream_key("networkdb", "packets"),
@@ -279,7 +284,8 @@ class NetworkDB(SwarmComponent):
 
         Room is also reserved for the packets that `due_node_count` nodes send in one step.
         """
-        table, packet_count = self.table, due_node_count * self.constants.gossip_nodes
+        table = self.table
+        packet_count = due_node_count * self.constants.gossip_nodes
         queues = broadcasts.grow_broadcast_queues(
             table.queues, table.queues.counters.message_count, packet_count
         )
@@ -315,7 +321,8 @@ class NetworkDB(SwarmComponent):
             self.views.restore_backends_of_revived_node(observer, member)
 
     def _run(self) -> SimpyProcessGenerator:
-        ticks, live = self.members.ticks, self.underlay.live
+        ticks = self.members.ticks
+        live = self.underlay.live
         while self.message_by_entry:
             yield ticks.wait_for_next_step()
             due_nodes, is_first_step = ticks.get_current_step()
@@ -348,7 +355,8 @@ class NetworkDB(SwarmComponent):
 
         In a bulk sync, a node exchanges all of its NetworkDB entries with a random peer.
         """
-        now_ps, interval_ps = self.env.now_ps, self.constants.bulk_sync_interval_ps
+        now_ps = self.env.now_ps
+        interval_ps = self.constants.bulk_sync_interval_ps
         if now_ps < self._earliest_sync_ps:
             return
         # Skip the syncs that were due while gossip was idle.
@@ -366,8 +374,10 @@ class NetworkDB(SwarmComponent):
 
     def _sync_pending_updates_with_peer(self, node: int, peer: int) -> None:
         """Synchronize two nodes, so that both have every pending update that either one had."""
-        received, entry_ids = self.table.is_received_by_node, self.table.updates["entry_id"]
-        union, differs = received[node] | received[peer], received[node] != received[peer]
+        received = self.table.is_received_by_node
+        entry_ids = self.table.updates["entry_id"]
+        union = received[node] | received[peer]
+        differs = received[node] != received[peer]
         to_deliver = entry_ids[
             union & (differs | self.views.find_entries_needing_redelivery(entry_ids))
         ]

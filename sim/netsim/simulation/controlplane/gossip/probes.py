@@ -55,14 +55,14 @@ def pick_probe_target(state, node):
     memory, and give each pair of members the same distribution of positions as a shuffle (Carter
     and Wegman, JCSS 18, 1979).
     """
-    probe, length, rng = state.nodes[node].probe, state.config.probe_round_length, state.queues.rng
+    probe = state.nodes[node].probe
+    length = state.config.probe_round_length
+    rng = state.queues.rng
     for _ in range(2 * length if state.nodes[node].cluster_size > 1 else 0):
         if probe.members_left_in_probe_round == 0:
             probe.probe_order_offset = draw_integer_below(rng, length)
-            probe.probe_order_stride, probe.members_left_in_probe_round = (
-                1 + draw_integer_below(rng, length - 1),
-                length,
-            )
+            probe.probe_order_stride = 1 + draw_integer_below(rng, length - 1)
+            probe.members_left_in_probe_round = length
         probe.members_left_in_probe_round -= 1
         member = (
             probe.probe_order_offset + probe.members_left_in_probe_round * probe.probe_order_stride
@@ -82,8 +82,10 @@ def start_probe(state, node, now_ps):
     If the reply does not arrive in time, `continue_probe` takes over. The worse the node's own
     Lifeguard health score is, the longer it waits before it suspects the member.
     """
-    local, config = state.nodes[node], state.config
-    probe, interval_ps = local.probe, config.probe_interval_ps
+    local = state.nodes[node]
+    config = state.config
+    probe = local.probe
+    interval_ps = config.probe_interval_ps
     sent_ps = max(probe.next_start_ps, now_ps - config.gossip_step_ps)
     probe.next_start_ps += ((now_ps - probe.next_start_ps) // interval_ps + 1) * interval_ps
     target = pick_probe_target(state, node)
@@ -93,14 +95,10 @@ def start_probe(state, node, now_ps):
     if rtt_ps <= config.probe_timeout_ps:
         mark_probe_successful(local)
     else:
-        probe.target, probe.ack_arrival_ps = (
-            target,
-            sent_ps + rtt_ps if rtt_ps < NEVER_PS else NEVER_PS,
-        )
-        probe.indirect_pings_at_ps, probe.next_tcp_attempt_ps = (
-            sent_ps + config.probe_timeout_ps,
-            NEVER_PS,
-        )
+        probe.target = target
+        probe.ack_arrival_ps = sent_ps + rtt_ps if rtt_ps < NEVER_PS else NEVER_PS
+        probe.indirect_pings_at_ps = sent_ps + config.probe_timeout_ps
+        probe.next_tcp_attempt_ps = NEVER_PS
         probe.deadline_ps = sent_ps + interval_ps * (local.local_health_score + 1)
 
 
@@ -113,7 +111,8 @@ def send_ping(state, node, target, now_ps):
     target of having failed, the ping carries that suspicion instead, so that the target can refute
     it.
     """
-    links, rng = state.links, state.queues.rng
+    links = state.links
+    rng = state.queues.rng
     ping_ps = (
         get_one_way_delay_ps(links, node, target)
         if draw_datagram_delivery_success(links, rng, node, target)
@@ -138,7 +137,8 @@ def mark_probe_successful(local):
 
     `local` is the node's `MemberlistNodeState`. A lower score means a healthier node.
     """
-    local.local_health_score, local.probe.target = max(0, local.local_health_score - 1), NO_NODE
+    local.local_health_score = max(0, local.local_health_score - 1)
+    local.probe.target = NO_NODE
 
 
 def continue_probe(state, node, now_ps):
@@ -151,7 +151,8 @@ def continue_probe(state, node, now_ps):
     probe, target = local.probe, local.probe.target
     if probe.indirect_pings_at_ps <= now_ps:
         probe.indirect_pings_at_ps, probe.next_tcp_attempt_ps = NEVER_PS, now_ps
-        probe.tcp_backoff_ps, probe.tcp_succeeded = state.config.redial_ps, 0
+        probe.tcp_backoff_ps = state.config.redial_ps
+        probe.tcp_succeeded = 0
         send_indirect_pings(state, node, now_ps)
     if probe.ack_arrival_ps <= min(now_ps, probe.deadline_ps):
         mark_probe_successful(local)
@@ -177,7 +178,8 @@ def continue_probe(state, node, now_ps):
 
 def draw_round_trip_success(state, src, dst):
     """Draw whether a datagram and its reply both arrive."""
-    links, rng = state.links, state.queues.rng
+    links = state.links
+    rng = state.queues.rng
     return draw_datagram_delivery_success(links, rng, src, dst) and draw_datagram_delivery_success(
         links, rng, dst, src
     )
@@ -190,7 +192,9 @@ def send_indirect_pings(state, node, now_ps):
     that do not arrive in time are counted, because they suggest that the probing node itself is at
     fault (Lifeguard). Having no member to ask counts as one missing nack.
     """
-    probe, config, links = state.nodes[node].probe, state.config, state.links
+    probe = state.nodes[node].probe
+    config = state.config
+    links = state.links
     count = pick_random_members(
         state, state.queues.rng, node, PICK_FROM_ALIVE_MEMBERS, config.indirect_checks, now_ps
     )
@@ -215,7 +219,8 @@ def try_tcp_ping(state, node, now_ps):
 
     The TCP handshake and the ping must both complete before the probe's deadline.
     """
-    probe, links = state.nodes[node].probe, state.links
+    probe = state.nodes[node].probe
+    links = state.links
     target = probe.target
     if (
         not can_connect(links, node, target)

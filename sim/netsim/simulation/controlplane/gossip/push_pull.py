@@ -36,7 +36,8 @@ def start_due_push_pull_syncs(state, node, now_ps):
     One timer makes the node try to reconnect to a member that it considers dead. Another makes it
     exchange its state with a random live member.
     """
-    local, config = state.nodes[node], state.config
+    local = state.nodes[node]
+    config = state.config
     if local.reconnect.next_start_ps <= now_ps and local.reconnect.next_stage_at_ps == NEVER_PS:
         local.reconnect.next_start_ps = now_ps + config.reconnect_interval_ps
         dial_peer(
@@ -68,7 +69,8 @@ def run_next_push_pull_stage(state, node, connection, is_reconnect, now_ps):
     `is_reconnect` is true if the node considered the peer dead. In that case a last stage waits
     while the node gossips that it has rejoined, and then requests a NetworkDB bulk sync.
     """
-    config, peer = state.config, connection.peer
+    config = state.config
+    peer = connection.peer
     connection.next_stage_at_ps = NEVER_PS
     if not can_connect(state.links, node, peer):
         if connection.stage == STAGE_DIALING:
@@ -86,7 +88,8 @@ def run_next_push_pull_stage(state, node, connection, is_reconnect, now_ps):
             connection.stage = STAGE_ANNOUNCING_JOIN
             connection.next_stage_at_ps = now_ps + int(ticks * config.gossip_interval_ps)
     elif duration_ps <= config.stream_timeout_ps:
-        connection.stage, connection.next_stage_at_ps = STAGE_STREAMING_STATE, now_ps + duration_ps
+        connection.stage = STAGE_STREAMING_STATE
+        connection.next_stage_at_ps = now_ps + duration_ps
 
 
 def schedule_redial(state, node, connection, now_ps):
@@ -100,7 +103,8 @@ def schedule_redial(state, node, connection, now_ps):
     )
     delay_ps = state.config.redial_ps if is_fixed_delay else 2 * connection.backoff_ps
     if state.links.live[node] and now_ps + delay_ps <= connection.deadline_ps:
-        connection.next_stage_at_ps, connection.backoff_ps = now_ps + delay_ps, delay_ps
+        connection.next_stage_at_ps = now_ps + delay_ps
+        connection.backoff_ps = delay_ps
 
 
 def merge_remote_state(state, node, peer, now_ps):
@@ -111,7 +115,8 @@ def merge_remote_state(state, node, peer, now_ps):
     """
     for slot in range(1, state.queues.counters.message_count):
         member = state.member_by_belief_row[slot]
-        mine, theirs = state.beliefs[slot, node], state.beliefs[slot, peer]
+        mine = state.beliefs[slot, node]
+        theirs = state.beliefs[slot, peer]
         if member == node:
             if theirs.state != MEMBER_ALIVE:
                 refute_own_failure(state, node, theirs.incarnation)

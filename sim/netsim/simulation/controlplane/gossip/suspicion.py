@@ -174,7 +174,8 @@ def refute_own_failure(state, node, incarnation):
 
     The announcement has a higher incarnation number than the report, so it overrides the report.
     """
-    belief, local = get_belief_about_member(state, node, node), state.nodes[node]
+    belief = get_belief_about_member(state, node, node)
+    local = state.nodes[node]
     if incarnation >= belief.incarnation and not local.is_leaving:
         belief.incarnation = incarnation + 1
         local.local_health_score = min(state.config.awareness_max - 1, local.local_health_score + 1)
@@ -215,7 +216,8 @@ def send_member_state_message(state, sender, receiver, slot, delay_ps, now_ps):
         delayed = add_delayed_message(
             state.queues, now_ps + delay_ps, receiver, slot, belief.incarnation
         )
-        delayed.state, delayed.accuser = belief.state, accuser
+        delayed.state = belief.state
+        delayed.accuser = accuser
 
 
 def send_packet(state, sender, receiver, header_bytes, delay_ps, now_ps):

@@ -34,10 +34,12 @@ class GossipTimerSchedule:
         constants: SwarmConstants,
     ) -> None:
         self.env = env
-        self.step_ps, self.interval_ps = constants.gossip_step_ps, constants.gossip_interval_ps
+        self.step_ps = constants.gossip_step_ps
+        self.interval_ps = constants.gossip_interval_ps
         step_count = self.interval_ps // self.step_ps
         phases = rng.random(node_count) * step_count
-        self.node_steps, order = phases.astype(np.int64), phases.argsort()
+        self.node_steps = phases.astype(np.int64)
+        order = phases.argsort()
         nodes_by_step = [order[self.node_steps[order] == step] for step in range(step_count)]
         used = [step for step, nodes in enumerate(nodes_by_step) if len(nodes)]
         self._steps = [(nodes, step == used[0]) for step, nodes in enumerate(nodes_by_step)]

@@ -50,8 +50,10 @@ class GossipTraffic(SwarmComponent):
 
     def __init__(self, context: SwarmContext) -> None:
         super().__init__(context)
-        constants, self._transmitters = self.constants, self.underlay.transmitters
-        count, rates_bps = self._transmitters.node_count, self._transmitters.rates_bps
+        constants = self.constants
+        self._transmitters = self.underlay.transmitters
+        count = self._transmitters.node_count
+        rates_bps = self._transmitters.rates_bps
         self.tables = NetworkDbSizes(self.model, constants)
         node_bps = steady_gossip_bps(self.model, constants)
         self._idle_bps = self._transmitters.compute_traffic_bps_by_link_group(node_bps, node_bps)
@@ -109,7 +111,8 @@ class GossipTraffic(SwarmComponent):
             self.env.process(self._run())
 
     def _run(self) -> SimpyProcessGenerator:
-        interval_ps, backlog_bits = self.constants.gossip_interval_ps, self._backlog_bits
+        interval_ps = self.constants.gossip_interval_ps
+        backlog_bits = self._backlog_bits
         while self.sent_bits[-1] or self._has_backlog:
             # No link carries more than the total, so a small total needs no further work.
             is_significant = (

@@ -175,7 +175,9 @@ class KvCluster(SwarmCluster):
 
         The operation fails if the key-value store cannot commit it in time.
         """
-        node, env, kv = self.model.tasks[container].node.index, self.env, self.kv_constants
+        node = self.model.tasks[container].node.index
+        env = self.env
+        kv = self.kv_constants
         verb = "connect" if attached else "disconnect"
         record = self.failovers.add_record(
             FailoverRecord(verb, container, env.now_ps, is_waiting_for_kv_store=True)
@@ -230,7 +232,8 @@ class KvCluster(SwarmCluster):
         The time depends on why the key-value store is unavailable: it may have no quorum, refuse
         connections or be unreachable.
         """
-        underlay, kv = self.underlay, self.kv_constants
+        underlay = self.underlay
+        kv = self.kv_constants
         reachable = [
             member
             for member in self.context.kv_nodes
@@ -289,7 +292,8 @@ class KvCluster(SwarmCluster):
         self._undelivered_names[node] -= 1
         if address_id is None:
             return
-        names, interval_ps = self.underlay.names, self.constants.gossip_interval_ps
+        names = self.underlay.names
+        interval_ps = self.constants.gossip_interval_ps
         rounds = max(1, math.ceil(math.log(len(names), 1 + self.constants.gossip_nodes)))
         phase_ps = round(self.rng.uniform(names[node], "peer lookup", 0, interval_ps))
         yield self.env.timeout_ps(

@@ -37,7 +37,8 @@ class OverlayAddresses(SwarmComponent):
 
     def allocate(self, container: str, network: str) -> None:
         """Give a container its static address if it has one, or else the lowest free address."""
-        owners, static = self._owners[network], get_static_address(network)
+        owners = self._owners[network]
+        static = get_static_address(network)
         if static is None:
             offset = next(offset for offset in range(len(owners) + 1) if offset not in owners)
         else:
@@ -100,7 +101,8 @@ class KvStoreWatchConnections(SwarmComponent):
 
         Each such host then tries periodically to subscribe again.
         """
-        underlay, members = self.underlay, self.context.kv_nodes
+        underlay = self.underlay
+        members = self.context.kv_nodes
         for node in set(range(len(underlay.names))) - members - set(self._resumed_events):
             if underlay.is_daemon_active_in_swarm(node) and not any(
                 underlay.can_connect(node, m) for m in members

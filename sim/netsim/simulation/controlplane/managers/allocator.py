@@ -179,7 +179,8 @@ class AddressAllocator(SwarmComponent):
 
         If each node has its own subnet, as for a bridge, `node` selects the pool.
         """
-        network, node_name = self.model.networks[network_name], ""
+        network = self.model.networks[network_name]
+        node_name = ""
         if node is not None and network.driver.has_subnet_per_node:
             node_name = self.underlay.names[node]
         key = network_name, node_name

@@ -71,7 +71,9 @@ class Autoscaler(SwarmComponent):
     ) -> SimpyProcessGenerator:
         # The first sample, at the end of the warm-up, only reads the counters.
         first_ps = self.draw_first_evaluation_ps(name, rule.interval)
-        service, cooldown_until_ps, scaling = self.store.services[name], first_ps, None
+        service = self.store.services[name]
+        cooldown_until_ps = first_ps
+        scaling = None
         metric = "workers" if rule.target.requests is None else "requests"
         previous = 0
         for at_ps in (0, *range(first_ps, self.scenario.duration, rule.interval)):
@@ -81,7 +83,9 @@ class Autoscaler(SwarmComponent):
                 for task, task_name in self.channel.task_names.items()
                 if task.service == name
             )
-            increase, previous, replicas = counter - previous, counter, service.replicas
+            increase = counter - previous
+            previous = counter
+            replicas = service.replicas
             # Like the HPA, leave a service alone that has been scaled to zero.
             if at_ps < cooldown_until_ps or not replicas or (scaling and scaling.is_alive):
                 continue

@@ -134,12 +134,14 @@ class Dispatcher(SwarmComponent):
 
         The result is empty if the agent has no session or there is no leader.
         """
-        manager, leader = self.sessions[node].manager, self.raft.leader
+        manager = self.sessions[node].manager
+        leader = self.raft.leader
         return () if manager is None or leader is None else (node, manager, leader)
 
     def is_connected(self, node: int) -> bool:
         """Return whether assignments reach a node's agent and its reports reach the leader."""
-        manager, leader = self.sessions[node].manager, self.raft.leader
+        manager = self.sessions[node].manager
+        leader = self.raft.leader
         return (
             manager is not None
             and leader is not None
@@ -170,7 +172,8 @@ class Dispatcher(SwarmComponent):
 
     def _draw_heartbeat_period_ps(self, node: int) -> int:
         jitter_ps = self.constants.heartbeat_epsilon_ps
-        low_ps, high_ps = self.period_ps - jitter_ps, self.period_ps + jitter_ps
+        low_ps = self.period_ps - jitter_ps
+        high_ps = self.period_ps + jitter_ps
         return max(
             1, round(self.rng.uniform(self.underlay.names[node], "heartbeat", low_ps, high_ps))
         )
@@ -186,7 +189,8 @@ class Dispatcher(SwarmComponent):
 
     def _send_heartbeats(self, session: AgentSession, wait_ps: int) -> SimpyProcessGenerator:
         """Send an agent's periodic heartbeats, starting after `wait_ps`. Reconnect if one fails."""
-        epoch, unreachable_since_ps = session.connection_generation, None
+        epoch = session.connection_generation
+        unreachable_since_ps = None
         while True:
             yield self.env.timeout_ps(wait_ps)
             if not self._is_session_current(session, epoch):
@@ -201,7 +205,8 @@ class Dispatcher(SwarmComponent):
                 wait_ps = period_ps
             elif unreachable_since_ps is None:
                 # TCP keeps retransmitting, so the heartbeat survives a short outage.
-                unreachable_since_ps, wait_ps = self.env.now_ps, self.constants.redial_ps
+                unreachable_since_ps = self.env.now_ps
+                wait_ps = self.constants.redial_ps
             elif self.env.now_ps - unreachable_since_ps >= self.constants.rpc_timeout_ps:
                 break
         self._reconnect(session, session.reconnect_backoff_ps)
@@ -213,7 +218,8 @@ class Dispatcher(SwarmComponent):
         """
         if self.underlay.is_ideal:
             return self._renew_heartbeat_deadline(session)
-        path, timeout_ps = self.get_path_to_leader(session.node), self.constants.rpc_timeout_ps
+        path = self.get_path_to_leader(session.node)
+        timeout_ps = self.constants.rpc_timeout_ps
         request_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("beat", *path)
         request_ps += max(0, session.blocked_until_ps - self.env.now_ps)
         if request_ps:
@@ -256,7 +262,8 @@ class Dispatcher(SwarmComponent):
 
         The attempts stop if the session's `connection_generation` no longer equals `epoch`.
         """
-        node, constants = session.node, self.constants
+        node = session.node
+        constants = self.constants
         while self._is_session_current(session, epoch):
             pause_ps = self.rng.uniform(
                 self.underlay.names[node], "backoff", 0, session.reconnect_backoff_ps
@@ -270,7 +277,8 @@ class Dispatcher(SwarmComponent):
                 return
             manager = session.manager = self._choose_manager(session)
             # SYNs go out at 0, 1 and 3 s, and the attempt times out after 5 s.
-            deadline_ps, retry_ps = self.env.now_ps + constants.rpc_timeout_ps, constants.redial_ps
+            deadline_ps = self.env.now_ps + constants.rpc_timeout_ps
+            retry_ps = constants.redial_ps
             while not self.is_connected(node) and self.env.now_ps < deadline_ps:
                 is_leaderless = self.raft.get_known_leader(manager) is None
                 if is_leaderless and self.underlay.can_connect(node, manager):

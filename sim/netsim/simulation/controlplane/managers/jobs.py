@@ -32,7 +32,8 @@ class JobOrchestrator(SwarmComponent):
     ) -> None:
         super().__init__(context)
         self.orchestrator = orchestrator
-        self.raft, self.tasks = orchestrator.raft, orchestrator.tasks
+        self.raft = orchestrator.raft
+        self.tasks = orchestrator.tasks
         self.failovers = failovers
 
     def handle_task_end(self, task: StoredTask) -> None:

@@ -21,7 +21,8 @@ class Orchestrator(SwarmComponent):
 
     def __init__(self, context: SwarmContext, tasks: TaskLifecycle) -> None:
         super().__init__(context)
-        self.raft, self.tasks = tasks.raft, tasks
+        self.raft = tasks.raft
+        self.tasks = tasks
         self.restarts = RestartSupervisor(context, tasks)
         self.raft.on_leader_change.append(self._on_leader_change)
 
@@ -48,7 +49,8 @@ class Orchestrator(SwarmComponent):
         """
         if slot not in service.tasks_by_slot or not self._is_usable(service, slot):
             return []
-        wanted, last = service.list_wanted_tasks(slot), service.tasks_by_slot[slot][-1]
+        wanted = service.list_wanted_tasks(slot)
+        last = service.tasks_by_slot[slot][-1]
         if wanted or service.update_state == "rollback_started":
             return wanted
         return [last] if self.restarts.find_forbidding_setting(last) else []
@@ -108,7 +110,8 @@ class Orchestrator(SwarmComponent):
 
 def _rank_slots(slots: Slots) -> list[int]:
     """Order slots so that the first ones are spread over the nodes, and run if possible."""
-    counts, ranks = Counter[int | None](), {}
+    counts = Counter[int | None]()
+    ranks = {}
     for slot in sorted(slots, key=lambda k: (slots[k][0].state != TaskState.RUNNING, k)):
         node = slots[slot][0].node if len(slots[slot]) == 1 else None
         counts[node] += 1

@@ -65,14 +65,16 @@ class RaftPeer:
             constants.campaign_ticks if self.role == ROLE_CANDIDATE else constants.election_ticks
         )
         jitter = self.group.rng.randrange(self.name, "election", constants.election_spread)
-        self.elapsed_ticks, self.timeout_ticks = 0, minimum + jitter
+        self.elapsed_ticks = 0
+        self.timeout_ticks = minimum + jitter
 
     def change_role(self, role: str, term: int, leader: int | None) -> None:
         """Make this manager a Raft follower, candidate or leader in the given term.
 
         `leader` is the node that it now considers the leader. A new term clears its vote.
         """
-        group, was_leader = self.group, self.role == ROLE_LEADER
+        group = self.group
+        was_leader = self.role == ROLE_LEADER
         if term != self.term:
             self.voted_for = None
         self.role, self.term, self.leader = role, term, leader
@@ -149,7 +151,8 @@ class RaftGroup(SwarmComponent):
         peer = RaftPeer(self, node)
         if (leader := self.leader_with_quorum) is not None:
             peer.leader = leader
-            peer.term, peer.last_log = self.peers[leader].term, self.peers[leader].last_log
+            peer.term = self.peers[leader].term
+            peer.last_log = self.peers[leader].last_log
         self.peers[node] = peer
         self.env.process(self._run_ticker(peer))
 
@@ -357,7 +360,9 @@ class RaftGroup(SwarmComponent):
 
     def _start_election(self, peer: RaftPeer) -> None:
         peer.change_role(ROLE_CANDIDATE, peer.term + 1, None)
-        peer.voted_for, peer.votes_granted, peer.votes_rejected = peer.node, {peer.node}, set()
+        peer.voted_for = peer.node
+        peer.votes_granted = {peer.node}
+        peer.votes_rejected = set()
         if self.quorum_size == 1:
             peer.change_role(ROLE_LEADER, peer.term, peer.node)
         else:

@@ -56,7 +56,8 @@ class RestartSupervisor(SwarmComponent):
         return "max_attempts" if attempts >= policy.max_attempts else None
 
     def _report_refusal(self, task: StoredTask, key: str) -> None:
-        value, has_exited = getattr(task.spec.restart_policy, key), task.state > TaskState.RUNNING
+        value = getattr(task.spec.restart_policy, key)
+        has_exited = task.state > TaskState.RUNNING
         setting = message("swarm.restart_policy", key=key, value=value)
         self.log("not restarted", task.name, setting)
         if has_exited:

@@ -67,7 +67,8 @@ class TaskScheduler(SwarmComponent):
         """
         if task.node is None:
             return
-        node, counts = self.ranking.nodes[task.node], task.is_runnable
+        node = self.ranking.nodes[task.node]
+        counts = task.is_runnable
         if counts != (task in self._counted_tasks):
             self._counted_tasks ^= {task}
             self.ranking.count_tasks(node, self.replicas_by_node[task.service], 1 if counts else -1)
@@ -125,7 +126,8 @@ class TaskScheduler(SwarmComponent):
             # Without placement preferences, a task changes only its own node's rank, so the other
             # tied nodes remain the best for the next task.
             if not best or ranked_for != (key, task.node) or task.spec.placement.preferences:
-                best, ranked_for = self._find_best_nodes(task, allowed[key]), (key, task.node)
+                best = self._find_best_nodes(task, allowed[key])
+                ranked_for = (key, task.node)
             if best:
                 self._assign(task, best.pop(self._pick_random_tied_node(range(len(best)))).index)
             else:
@@ -142,7 +144,8 @@ class TaskScheduler(SwarmComponent):
 
         The list is empty if no node can take the task.
         """
-        nodes, replicas = self.store.nodes, self.replicas_by_node[task.service]
+        nodes = self.store.nodes
+        replicas = self.replicas_by_node[task.service]
         candidates = allowed if task.node is None else [self.ranking.nodes[task.node]]
         available = [node for node in candidates if nodes[node.index].accepts_tasks]
         fitting = self.ranking.nodes_with_capacity(available, task.spec, replicas)
@@ -156,7 +159,8 @@ class TaskScheduler(SwarmComponent):
         )
 
     def _assign(self, task: StoredTask, node: int) -> None:
-        task.node, task.state = node, TaskState.ASSIGNED
+        task.node = node
+        task.state = TaskState.ASSIGNED
         self.store.nodes[node].tasks.add(task)
         self.update_node_reservations(task)
         attachments = len(self.allocator.balancer_addresses)
@@ -175,7 +179,8 @@ class TaskScheduler(SwarmComponent):
 
         The result maps each node's name to its number of recent failures.
         """
-        since_ps, faulty = self.env.now_ps - self.constants.failure_window_ps, {}
+        since_ps = self.env.now_ps - self.constants.failure_window_ps
+        faulty = {}
         for (node, failed_version), times_ps in service.failure_times_ps.items():
             count = sum(at_ps > since_ps for at_ps in times_ps)
             if failed_version == version and count >= self.constants.max_node_failures:

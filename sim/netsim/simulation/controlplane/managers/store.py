@@ -270,7 +270,8 @@ class SwarmStore:
     def is_outdated(self, task: StoredTask) -> bool:
         """Return whether an update must replace a task (orchestrator/task.go, IsTaskDirty)."""
         service = self.services[task.service]
-        old, new = service.revisions[task.spec_version], service.revisions[service.spec_version]
+        old = service.revisions[task.spec_version]
+        new = service.revisions[service.spec_version]
         return old.template != new.template or (
             old.spec.placement != new.spec.placement
             and all(node.index != task.node for node in self.ranking.eligible_nodes(new.spec))

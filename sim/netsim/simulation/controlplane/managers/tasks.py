@@ -38,7 +38,8 @@ class TaskLifecycle(SwarmComponent):
         super().__init__(context)
         self.sessions = sessions
         self.scheduler = scheduler
-        self.raft, self.allocator = scheduler.raft, scheduler.allocator
+        self.raft = scheduler.raft
+        self.allocator = scheduler.allocator
         self.blockers = blockers
         self.failovers = failovers
         self._on_assignment = on_assignment
@@ -68,7 +69,8 @@ class TaskLifecycle(SwarmComponent):
         task.times.created_ps = self.env.now_ps
         task.times.delayed_until_ps = self.env.now_ps + delay_ps if delay_ps else None
         if delay_ps or predecessor is not None:
-            task.desired_state, task.is_start_delayed = TaskState.READY, True
+            task.desired_state = TaskState.READY
+            task.is_start_delayed = True
             self.env.process(self._start_after_delay(task, delay_ps, predecessor))
         if self.allocator.allocate(task):
             self.scheduler.submit(task)
@@ -149,7 +151,8 @@ class TaskLifecycle(SwarmComponent):
             yield self.env.timeout_ps(self.constants.raft_tick_ps)
             if not self.underlay.is_daemon_up(node):
                 return
-        name, path = self.underlay.names[node], self.sessions.get_path_to_leader(node)
+        name = self.underlay.names[node]
+        path = self.sessions.get_path_to_leader(node)
         batch_ps = self.rng.uniform(name, "status batch", 0, self.constants.status_batch_ps)
         extra_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("report", *path)
         yield self.env.timeout_ps(max(1, round(batch_ps) + self.underlay.base_delay_ps + extra_ps))

@@ -36,7 +36,8 @@ class ServiceUpdater(SwarmComponent):
     ) -> None:
         super().__init__(context)
         self.jobs, self.orchestrator = jobs, jobs.orchestrator
-        self.raft, self.tasks = jobs.raft, jobs.tasks
+        self.raft = jobs.raft
+        self.tasks = jobs.tasks
         self.blockers = blockers
         self.failovers = failovers
 
@@ -115,7 +116,9 @@ class ServiceUpdater(SwarmComponent):
         config = service.spec.rollback_config if is_rollback else service.spec.update_config
         monitor_ps = config.monitor if config.delay < config.monitor else config.delay + PS_PER_S
         dirty_slots = [tasks for tasks in slots.values() if self._is_dirty(tasks)]
-        total, has_failed, exit_count = len(dirty_slots), False, service.exit_count
+        total = len(dirty_slots)
+        has_failed = False
+        exit_count = service.exit_count
         new_tasks: list[StoredTask] = []
 
         def should_stop() -> bool:

@@ -37,7 +37,8 @@ class ManagerWork(SwarmComponent):
         host = self.model.nodes[self.underlay.names[node]]
         cpu_s = count * get_operation_cpu_s(operation, is_leader=is_leader) / host.profile.speed
         cores = self.get_cores(node, min(host.cores, get_manager_constant("max_cores")))
-        work_ps, wait_ps = round(cpu_s * PS_PER_S), self.get_backlog_ps(node)
+        work_ps = round(cpu_s * PS_PER_S)
+        wait_ps = self.get_backlog_ps(node)
         self._busy_until_ps[node] = self.env.now_ps + wait_ps + round(work_ps / cores)
         first_ps = REPORTED_WORK_PS - self.total_ps[node] % REPORTED_WORK_PS
         for done_ps in range(first_ps, work_ps + 1, REPORTED_WORK_PS):

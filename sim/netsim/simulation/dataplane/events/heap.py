@@ -34,7 +34,8 @@ def select_earlier_entry(heap: IntView, first: int, second: int) -> int:
 
     Either result is as likely as the other, so this avoids a branch that the CPU would mispredict.
     """
-    a, b = first * INTS_PER_EVENT_HEAP_ENTRY, second * INTS_PER_EVENT_HEAP_ENTRY
+    a = first * INTS_PER_EVENT_HEAP_ENTRY
+    b = second * INTS_PER_EVENT_HEAP_ENTRY
     lead_ps = heap[b] - heap[a] - (heap[b + 1] < heap[a + 1])
     return first + ((second - first) & (lead_ps >> 63))
 
@@ -43,7 +44,8 @@ def heap_pop(run: RunState) -> None:
     """Remove the earliest entry from the heap of events."""
     heap = run.event_heap[0]
     run.event_queue.heap_size -= 1
-    index, last = 0, run.event_queue.heap_size
+    index = 0
+    last = run.event_queue.heap_size
     while index < last:  # The last entry sinks from the root. It stands in for missing children.
         child = 4 * index + 1
         left = select_earlier_entry(heap, min(child, last), min(child + 1, last))

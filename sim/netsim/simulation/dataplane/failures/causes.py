@@ -130,7 +130,8 @@ class Failure:
     @property
     def place(self) -> str:
         """The queue, link, node or task at which the request itself failed."""
-        row, server = self.row, self.call.server
+        row = self.row
+        server = self.call.server
         if row.queue_reason in (Reason.POOL, Reason.CONCURRENCY_LIMIT):
             pool = self._get_call_of(row.queue_place_id)
             return f"{pool.client.source}/pool"
@@ -140,7 +141,8 @@ class Failure:
 
     def name(self) -> NamedFailure:
         """Return the cause of the failure."""
-        row, call = self.row, self.call
+        row = self.row
+        call = self.call
         queue = None if row.queue_reason in (Reason.NONE, row.reason) else self._describe_queue()
         if self.frozen_node:
             return NamedFailure(self.workload, self._explain_cpu(), queue)
@@ -214,7 +216,8 @@ class Failure:
         )
 
     def _is_task_missing(self) -> bool:
-        reason, call = self.row.reason, self.call
+        reason = self.row.reason
+        call = self.call
         if reason in (Reason.RESET, Reason.IPVS_EXPIRED):
             is_gone = min(self.life.stopped_ps, self.life.removed_ps) < NEVER
             return is_gone or (
@@ -252,12 +255,14 @@ class Failure:
         return self._explain_outdated_caller() or self._explain_lost_task()
 
     def _explain_startup(self, spec: EndpointSpec) -> Cause:
-        service, startup_s = self.call.callee, estimate_startup_ps(spec) / PS_PER_S
+        service = self.call.callee
+        startup_s = estimate_startup_ps(spec) / PS_PER_S
         text = message("impact.not_ready", service=service, startup_s=startup_s)
         return _cause(CauseCode.NOT_READY, service, text)
 
     def _explain_lost_entry_node(self) -> Cause:
-        node, balancer = self.node, self.topology.model.outside.load_balancer
+        node = self.node
+        balancer = self.topology.model.outside.load_balancer
         is_established = self.row.connection_phase == ConnectionPhase.ESTABLISHED
         is_kept_alive = is_established and self.call.client.spec.connection.pool is not None
         if node != self.call.entry_node:
@@ -273,11 +278,9 @@ class Failure:
 
     def _explain_outdated_caller(self) -> Cause | None:
         """Return what kept a caller from using the running tasks, although Swarm knew them."""
-        life, phase, (client, caller, service, server, _) = (
-            self.life,
-            self.row.connection_phase,
-            self.call,
-        )
+        life = self.life
+        phase = self.row.connection_phase
+        (client, caller, service, server, _) = self.call
         is_removed = server is None or life.removed_ps <= self.time_ps
         if client.is_udp and server and self.row.reason == Reason.NO_BACKEND:
             text = message("impact.stale_flow", caller=caller, service=service)
@@ -294,7 +297,8 @@ class Failure:
             if not life.lost_node:
                 return None
         if not client.get_reachability(client.networks[0]).balancer or client.discovery_interval_ps:
-            interval_ps, dns = client.discovery_interval_ps, client.spec.dns
+            interval_ps = client.discovery_interval_ps
+            dns = client.spec.dns
             is_unlisted = server is None or not life.lost_node or life.unlisted_ps <= self.time_ps
             if interval_ps and self.topology.flow_tables.polls_dns(client.source):
                 is_unlisted |= is_removed
@@ -330,7 +334,8 @@ class Failure:
 
     def _explain_shortage(self) -> Cause | None:
         """Explain a wait for CPU time or a worker, which is an overload if tasks are missing."""
-        row, call = self.row, self.call
+        row = self.row
+        call = self.call
         if row.reason == Reason.CPU:
             service = call.callee if call.server and call.server.node == self.node else call.caller
             cause = self._explain_cpu()
@@ -371,7 +376,9 @@ class Failure:
 
     def _explain_network(self) -> Cause | None:
         """Explain packets that a link or a node's kernel dropped or delayed."""
-        node, link, client = self.node, self.link, self.call.client
+        node = self.node
+        link = self.link
+        client = self.call.client
         port = None if node in self.topology.model.nodes or "." not in node else link
         match self.row.reason:
             case Reason.LINK_DOWN:
@@ -441,7 +448,8 @@ class Failure:
 
     def _find_cut_off_side(self) -> tuple[str, ...]:
         """Return the smaller of the two sides of the partition that the call had to cross."""
-        ends, sides = {self.node, *self.call.nodes}, self.history.partition
+        ends = {self.node, *self.call.nodes}
+        sides = self.history.partition
         crossed = [side for side in sides if not ends.isdisjoint(side)]
         return min(crossed if len(crossed) > 1 else sides, key=len)
 
@@ -497,59 +505,49 @@ class Failure:
                     CauseCode.TASK_STOPPED, caller, message("impact.caller_exited", caller=caller)
                 )
             case Reason.LATE_RESPONSE:
-                code, text = CauseCode.IPVS_TIMEOUT, message("impact.ipvs_late", service=service)
+                code = CauseCode.IPVS_TIMEOUT
+                text = message("impact.ipvs_late", service=service)
             case Reason.RESOLVER_LIMIT:
-                code, text = (
-                    CauseCode.DNS,
-                    message("impact.resolver_limit", caller=caller, service=service),
-                )
+                code = CauseCode.DNS
+                text = message("impact.resolver_limit", caller=caller, service=service)
             case Reason.DEGRADED_TASK if service in self.topology.scenario.external:
-                code, text = (
-                    CauseCode.DEGRADED_TASK,
-                    message("impact.degraded_external", service=service),
-                )
+                code = CauseCode.DEGRADED_TASK
+                text = message("impact.degraded_external", service=service)
             case Reason.DEGRADED_TASK:
-                code, text = (
-                    CauseCode.DEGRADED_TASK,
-                    message("impact.degraded_task", task=self.task),
-                )
+                code = CauseCode.DEGRADED_TASK
+                text = message("impact.degraded_task", task=self.task)
             case Reason.DNS:
-                code, text = CauseCode.DNS, message("impact.dns", caller=caller, service=service)
+                code = CauseCode.DNS
+                text = message("impact.dns", caller=caller, service=service)
             case Reason.PORT_REUSE:
-                code, text = CauseCode.PORT_REUSE, message("impact.port_reuse", service=service)
+                code = CauseCode.PORT_REUSE
+                text = message("impact.port_reuse", service=service)
             case Reason.SLOW_SERVER | Reason.SLOW_NETWORK if (
                 service in self.topology.scenario.external
             ):
-                code, text = CauseCode.EXTERNAL, message("impact.slow_external", service=service)
+                code = CauseCode.EXTERNAL
+                text = message("impact.slow_external", service=service)
             case Reason.SLOW_SERVER:
-                code, text = CauseCode.TIMEOUT, message("impact.slow_server", service=service)
+                code = CauseCode.TIMEOUT
+                text = message("impact.slow_server", service=service)
             case Reason.SLOW_NETWORK:
-                code, text = (
-                    CauseCode.TIMEOUT,
-                    message("impact.slow_network", caller=caller, service=service),
-                )
+                code = CauseCode.TIMEOUT
+                text = message("impact.slow_network", caller=caller, service=service)
             case Reason.DISCONNECTED | Reason.PORT_CLOSED:
-                code, text = (
-                    CauseCode.UNREACHABLE,
-                    message("impact.disconnected", caller=caller, service=service),
-                )
+                code = CauseCode.UNREACHABLE
+                text = message("impact.disconnected", caller=caller, service=service)
             case Reason.RESET:
-                code, text = (
-                    CauseCode.CONNECTION_RESET,
-                    message("impact.reset", caller=caller, service=service),
-                )
+                code = CauseCode.CONNECTION_RESET
+                text = message("impact.reset", caller=caller, service=service)
             case Reason.IPVS_EXPIRED:
-                code, text = (
-                    CauseCode.CONNECTION_RESET,
-                    message("impact.ipvs_expired", caller=caller, service=service),
-                )
+                code = CauseCode.CONNECTION_RESET
+                text = message("impact.ipvs_expired", caller=caller, service=service)
             case Reason.SOCKET_BUFFER_FULL:
-                code, text = (
-                    CauseCode.RECEIVE_QUEUE,
-                    message("impact.socket_buffer", service=service),
-                )
+                code = CauseCode.RECEIVE_QUEUE
+                text = message("impact.socket_buffer", service=service)
             case Reason.QUEUE_FULL:
-                code, text = CauseCode.QUEUE_FULL, message("impact.queue_full", service=service)
+                code = CauseCode.QUEUE_FULL
+                text = message("impact.queue_full", service=service)
             case _:
                 return _cause(CauseCode.UNEXPLAINED, self.workload, message("impact.unexplained"))
         return _cause(code, service, text)

@@ -65,7 +65,8 @@ class TaskHistory:
 
     def observe(self, command: DataPlaneCommand, now_ps: int) -> None:
         """Take note of a command that is about to be applied."""
-        name, lives = command.subject, self.lives
+        name = command.subject
+        lives = self.lives
         match command.kind:
             case CommandKind.TASK_CREATED:
                 has_check = command.task and getattr(command.task.spec, "enabled_healthcheck", None)

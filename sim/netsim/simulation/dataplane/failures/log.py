@@ -37,7 +37,8 @@ class FailureLog:
 
     def __init__(self, builder: TableBuilder) -> None:
         self.history = TaskHistory(builder.topology)
-        self._names, self._stats = RowNames(builder), builder.topology.request_stats
+        self._names = RowNames(builder)
+        self._stats = builder.topology.request_stats
         self._numbers: dict[NamedFailure, int] = {}
         # Valid until the history changes.
         self._number_by_hash: dict[int, int] = {}
@@ -49,11 +50,11 @@ class FailureLog:
     def add(self, run: RunState, rows: Int64Array) -> None:
         """Count `FailureRow`s, all of which must have ended since the history last changed."""
         rows = rows[(rows[:, _START] >= 0) & (rows[:, _START] < self._stats.duration_ps)]
-        start_ps, finish_ps, outcome = rows[:, _START], rows[:, _FINISH], rows[:, _OUTCOME]
-        is_long, is_open = (
-            finish_ps - start_ps >= STALLED_REQUEST_AGE_PS,
-            outcome == IN_FLIGHT_SENTINEL,
-        )
+        start_ps = rows[:, _START]
+        finish_ps = rows[:, _FINISH]
+        outcome = rows[:, _OUTCOME]
+        is_long = finish_ps - start_ps >= STALLED_REQUEST_AGE_PS
+        is_open = outcome == IN_FLIGHT_SENTINEL
         # A request that hangs is explained by the state during most of its wait.
         numbers = self._identify(
             run, rows, np.where(is_long, (start_ps + finish_ps) // 2, start_ps)
@@ -76,7 +77,8 @@ class FailureLog:
 
     def _identify(self, run: RunState, rows: Int64Array, times_ps: Int64Array) -> Int64Array:
         """Return the number of each row's cause. Equal rows between two changes are named once."""
-        changes_ps, known = self.history.change_times_ps, self._number_by_hash
+        changes_ps = self.history.change_times_ps
+        known = self._number_by_hash
         if self._change_count != len(changes_ps):
             self._change_count = len(changes_ps)
             known.clear()
@@ -128,7 +130,8 @@ class FailureLog:
         return records
 
     def _build_sample(self, run: RunState, row: Int64Array) -> SampleRequest:
-        start_ps, hops = int(row[_START]), list[SampleHop]()
+        start_ps = int(row[_START])
+        hops = list[SampleHop]()
         failure = self._resolve(run, row, start_ps)
         cells = row[FIRST_HOP_CELL:][: CELLS_PER_HOP * row[_HOP_COUNT]].reshape(-1, CELLS_PER_HOP)
         for client_id, routes_id, began_ps, ended_ps in cells.tolist():

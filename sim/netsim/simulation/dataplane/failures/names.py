@@ -47,7 +47,8 @@ class RowNames:
     """Finds the object behind a row ID."""
 
     def __init__(self, builder: TableBuilder) -> None:
-        self._builder, self.topology = builder, builder.topology
+        self._builder = builder
+        self.topology = builder.topology
         self._tasks: dict[int, str] = {}
 
     @cached_property
@@ -72,7 +73,9 @@ class RowNames:
 
     def get_call(self, run: RunState, workload: str, client_id: int, routes_id: int) -> Call:
         """Return the call that a client made for `workload` over the given routes, if any."""
-        servers, server, entry_node = self.topology.servers, None, None
+        servers = self.topology.servers
+        server = None
+        entry_node = None
         client, network = self._builder.client_and_network_by_row[client_id]
         if routes_id != NULL_ROW_INDEX:
             routes = run.connection_routes_table[ConnectionRoutesId(routes_id)]

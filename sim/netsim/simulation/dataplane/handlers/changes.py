@@ -109,7 +109,8 @@ def start_dockerd_work(run: RunState, node_id: NodeId, key: int, cost_ps: Ps) ->
 @entry_point
 def stop_workers(run: RunState, server_id: ServerId) -> None:
     """Drop the requests that an exited task was serving or had queued, and stop its workers."""
-    server, now_ps = run.servers[server_id], run.now_ps
+    server = run.servers[server_id]
+    now_ps = run.now_ps
     worker_id = server.newest_worker_id
     while worker_id != NULL_ROW_INDEX:
         worker = run.workers[worker_id]
@@ -500,7 +501,8 @@ def power_off_node(run: RunState, node_id: NodeId) -> None:
             Event.handle_rx_ring_arrival.opcode,
             Event.deliver_skb.opcode,
         ) and is_skb_inside_node(run, event.subject_id, node_id):
-            event.opcode, event.first_operand = Event.lose_skb.opcode, node_id
+            event.opcode = Event.lose_skb.opcode
+            event.first_operand = node_id
     node = run.nodes[node_id]
     node.is_down = 1
     for ring_id in RingId.range(node.first_ring_id, node.first_ring_id + node.ring_count):

@@ -65,8 +65,10 @@ def run_events_until(
                 return LoopStatus.STALLED
             run.operation_stack_depth -= 1
             top = run.operation_stack[run.operation_stack_depth]
-            op, subject_id = top.opcode, top.subject_id
-            first_operand, second_operand = top.first_operand, top.second_operand
+            op = top.opcode
+            subject_id = top.subject_id
+            first_operand = top.first_operand
+            second_operand = top.second_operand
         else:
             event_id = peek_next_event(run)
             if event_id == NULL_ROW_INDEX or run.events[event_id].time_ps >= run.advance_until_ps:
@@ -92,8 +94,10 @@ def run_events_until(
             run.now_ps = event.time_ps
             if run.now_ps >= run.timeline.slice_end_ps:
                 advance_utilization_time_slice(run)
-            op, subject_id = event.opcode, event.subject_id
-            first_operand, second_operand = event.first_operand, event.second_operand
+            op = event.opcode
+            subject_id = event.subject_id
+            first_operand = event.first_operand
+            second_operand = event.second_operand
             if run.now_ps >= run.prefetch.until_ps:
                 call_unit(run, Event.advance_prefetching())
         if run.request_tracer_callback_address and op & HOLDS_OWNER:

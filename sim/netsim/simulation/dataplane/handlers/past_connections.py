@@ -107,12 +107,14 @@ def replay_connections(
     run: RunState, past: Int64Array, count: int, start_ps: Ps, reserve_rows: int, max_finished: int
 ) -> bool:
     """Replay connections in order of time. Return False if table space or a route is missing."""
-    progress, tables = progress_at(past), conntrack_state_at(run.conntrack_tables_address)
+    progress = progress_at(past)
+    tables = conntrack_state_at(run.conntrack_tables_address)
     while progress.index < count:
         if are_tables_nearly_full(run, reserve_rows, max_finished):
             return False
         row = past_connection_at(progress, progress.index)
-        run.now_ps, tables.entries_per_flow = row.at_ps, row.entry_count
+        run.now_ps = row.at_ps
+        tables.entries_per_flow = row.entry_count
         if progress.attempt_id == NULL_ROW_INDEX:
             progress.attempt_id = begin_attempt(run, row)
         if row.is_open and connection_pool.lacks_keep_alive(run, row.client_id, row.number):
@@ -126,14 +128,17 @@ def replay_connections(
             run.now_ps = start_ps if row.is_open else row.at_ps  # The idle timer of IPVS starts.
             row.server_id = get_connection_routes(run, conn_id).server_id
             create_server_socket(run, conn, row.server_id)
-            conn.app.attempt_id, conn.app.request_count = NULL_ROW_INDEX, row.request_count
-            conn.is_accepted, conn.handshake_rtt_ps = 1, Ps(1)
+            conn.app.attempt_id = NULL_ROW_INDEX
+            conn.app.request_count = row.request_count
+            conn.is_accepted = 1
+            conn.handshake_rtt_ps = Ps(1)
         if is_accepted and row.is_open:
             age_connection(run, progress.attempt_id, row)
         elif conn_id != NULL_ROW_INDEX:
             connection_pool.close_pooled_connection(run, run.pool_slots[row.slot_id])
         release_attempt(run, progress.attempt_id)
-        progress.index, progress.attempt_id = progress.index + 1, NULL_ROW_INDEX
+        progress.index = progress.index + 1
+        progress.attempt_id = NULL_ROW_INDEX
     run.now_ps, tables.entries_per_flow = start_ps, 1
     return True
 
@@ -141,10 +146,12 @@ def replay_connections(
 def begin_attempt(run: RunState, row: PastConnection) -> AttemptId:
     """Create the attempt and the slot for a connection, and resolve its target's name."""
     client = run.clients[row.client_id]
-    seed, number = client.socket.flow_hash_random_seed, client.socket.opened_connection_count
+    seed = client.socket.flow_hash_random_seed
+    number = client.socket.opened_connection_count
     key = derive_key(seed, RandomKeyPurpose.ATTEMPT, number)
     attempt_id = create_internal_attempt(run, row.client_id, key, AttemptKind.CONNECT)
-    attempt, resolver = run.attempts[attempt_id], client.resolver
+    attempt = run.attempts[attempt_id]
+    resolver = client.resolver
     if row.is_open:
         client.pool.connection_pool_size += 1
         row.slot_id = connection_pool.create_connection_pool_slot(run, row.client_id, row.number)
@@ -152,7 +159,8 @@ def begin_attempt(run: RunState, row: PastConnection) -> AttemptId:
         row.slot_id = attempt.abandoned_pool_slot_id = primitives.allocate_row(run, run.pool_slots)
         slot = run.pool_slots[row.slot_id]
         init_row(slot, number=row.number, connection_id=NULL_ROW_INDEX, thread_id=NULL_ROW_INDEX)
-    attempt.slot_id, row.server_id = row.slot_id, NULL_ROW_INDEX
+    attempt.slot_id = row.slot_id
+    row.server_id = NULL_ROW_INDEX
     # The peaks at which a pool has grown are further apart than an answer is cached.
     has_grown = row.is_open != 0 and client.pool.connection_pool_mode == POOL_ON_DEMAND
     if resolver.dns_mode != DNS_MODE_NONE and (
@@ -175,7 +183,8 @@ def try_connect(run: RunState, attempt_id: AttemptId) -> bool:
         return False
     verdict, tries = RESULT_SYN_DELAYED, 0
     while verdict in (RESULT_SYN_DELAYED, RESULT_TABLE_FULL) and tries < MAX_SYNS:
-        verdict, tries = conntrack.admit_packet(run, attempt.connection_id), tries + 1
+        verdict = conntrack.admit_packet(run, attempt.connection_id)
+        tries = tries + 1
     return (
         verdict >= 0
         and nat_gateway.take_port(run, run.connections[attempt.connection_id])
@@ -185,8 +194,10 @@ def try_connect(run: RunState, attempt_id: AttemptId) -> bool:
 
 def age_connection(run: RunState, attempt_id: AttemptId, row: PastConnection) -> None:
     """Give an open connection the timers and the TCP state that its earlier requests have left."""
-    client, conn_id = run.clients[row.client_id], run.attempts[attempt_id].connection_id
-    conn, routes = run.connections[conn_id], get_connection_routes(run, conn_id)
+    client = run.clients[row.client_id]
+    conn_id = run.attempts[attempt_id].connection_id
+    conn = run.connections[conn_id]
+    routes = get_connection_routes(run, conn_id)
     out_ps, request_packet_ps = measure_idle_route(run, routes.request_route_id)
     back_ps, response_packet_ps = measure_idle_route(run, routes.response_route_id)
     record_handshake_rtt(conn, out_ps + back_ps)
@@ -206,7 +217,9 @@ def age_connection(run: RunState, attempt_id: AttemptId, row: PastConnection) ->
 
 def measure_idle_route(run: RunState, route_id: RouteId) -> tuple[Ps, Ps]:
     """Return the delay of an empty packet, and the time of a full one on the slowest link."""
-    route, delay_ps, packet_ps = run.routes[route_id], Ps(1), Ps(1)
+    route = run.routes[route_id]
+    delay_ps = Ps(1)
+    packet_ps = Ps(1)
     for index in range(route.hop_count):
         hop = get_hop(run, route, index)
         if hop.context == StageExecutionContext.LINK:

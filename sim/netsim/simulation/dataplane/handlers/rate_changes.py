@@ -222,7 +222,8 @@ def compute_wire_delay_after_node_or_link_ps(
     This part of its travel time stays the same when that node or link changes speed. The result is
     `UNSET` if the packet did not come directly from there.
     """
-    skb, delay_ps = run.skbs[skb_id], Ps(0)
+    skb = run.skbs[skb_id]
+    delay_ps = Ps(0)
     route = run.routes[skb.route_id]
     for hop_index in range(skb.next_hop_index - 1, -1, -1):
         hop = get_hop(run, route, hop_index)
@@ -247,7 +248,8 @@ def subtract_from_skb_latency_breakdown(run: RunState, skb_id: SkbId, time_ps: P
 
     Time is removed from the CPU wait first. A negative `time_ps` means a later arrival.
     """
-    skb, breakdown = run.skbs[skb_id], run.skb_breakdowns[skb_id]
+    skb = run.skbs[skb_id]
+    breakdown = run.skb_breakdowns[skb_id]
     skb.latency_recorded_until_ps -= time_ps
     if time_ps < 0:
         breakdown[LatencyComponent.QUEUE_CPU] -= time_ps

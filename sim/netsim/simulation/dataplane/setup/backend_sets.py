@@ -55,7 +55,8 @@ def resolve_target(model: Model, source: str, target: Target, network: str | Non
     service = target.host
     if source == OUTSIDE_ENDPOINT and reach.kind == "host" and model.services.get(service) == []:
         # The network of a host-mode port is that of the task, so ask about a task that may come.
-        spec, node = model.scenario.services[service], next(iter(model.nodes.values()))
+        spec = model.scenario.services[service]
+        node = next(iter(model.nodes.values()))
         gateway = find_new_task_networks(model, service, spec)[1]
         task = Task(f"{service}.1", service, 1, node, spec, spec.networks, gateway)
         view = replace(

@@ -99,14 +99,16 @@ def build_target_fields(
 
     They cover its DNS mode, ingress nodes and possible backends.
     """
-    model, reach = builder.topology.model, client.get_reachability(network)
+    model = builder.topology.model
+    reach = client.get_reachability(network)
     fields = builder.store_backend_list_and_get_fields(client.get_backends(network))
     if nodes := reach.entry_nodes:
         start = builder.int_lists.get_length(nodes)
         fields["ingress_node_list_offset"] = builder.int_lists.store(
             nodes, [builder.node_ids[name] for name in nodes[start:]], start
         )
-    balanced, dns_mode = reach.balancer is not None, tables.DNS_MODE_NONE
+    balanced = reach.balancer is not None
+    dns_mode = tables.DNS_MODE_NONE
     if client.discovery_interval_ps is not None and not client.targets[1:]:
         dns_mode = tables.DNS_MODE_API_DISCOVERY
     elif client.dns_lookup:
@@ -133,8 +135,10 @@ def build_source_fields(
 
     They cover its address, and its node's IPVS services and DNS records.
     """
-    reach, backends = client.get_reachability(network), client.get_backends(network)
-    flow_tables, nodes = builder.topology.flow_tables, reach.entry_nodes or (client.node,)
+    reach = client.get_reachability(network)
+    backends = client.get_backends(network)
+    flow_tables = builder.topology.flow_tables
+    nodes = reach.entry_nodes or (client.node,)
     balancers = [flow_tables.get_or_create_ipvs_service_id(x, backends, reach) for x in nodes]
     hashes = [flow_tables.hash_connection_destination(x, client.target, reach, "") for x in nodes]
     return {
@@ -152,7 +156,8 @@ def _get_address_list_id(
     topology: Topology, client: SimulatedClient, backends: BackendSet, reach: Reachability
 ) -> int:
     """Return the ID of the list in which a caller finds its target, or `NULL_ROW_INDEX`."""
-    flow_tables, every_ps = topology.flow_tables, client.discovery_interval_ps
+    flow_tables = topology.flow_tables
+    every_ps = client.discovery_interval_ps
     if client.source == OUTSIDE_ENDPOINT:
         return flow_tables.get_host_port_backend_list_id(backends, reach)
     if every_ps is not None and not client.targets[1:]:

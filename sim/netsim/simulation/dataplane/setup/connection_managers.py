@@ -27,7 +27,8 @@ def add_connection_manager(builder: TableRows, client: SimulatedClient, client_i
     policy = client.spec.connection
     if not policy.needs_connection_manager or client.is_udp or client.pool_owner:
         return NULL_ROW_INDEX
-    keepalive, reconnect = policy.keepalive, policy.reconnect or ReconnectSpec.defaults()
+    keepalive = policy.keepalive
+    reconnect = policy.reconnect or ReconnectSpec.defaults()
     delay_distribution = builder.add_distribution(reconnect.delay)
     builder.floats += [reconnect.multiplier, reconnect.jitter]
     network = client.networks[0]

@@ -168,7 +168,8 @@ class ConntrackAndIpvsRegistry:
     def build_client_kernel_fields(self, source: str) -> dict[str, int]:
         """Return the `Reach` fields for the network namespace of a task or node, `source`."""
         kernel = self.model.get_namespace_settings(source)
-        ports, max_sockets = sysctls.count_ephemeral_ports(kernel), kernel["tcp_max_tw_buckets"]
+        ports = sysctls.count_ephemeral_ports(kernel)
+        max_sockets = kernel["tcp_max_tw_buckets"]
         # A limit above the number of ports protects no port, so such clients need no counter.
         if max_sockets < ports and source not in self._time_wait_counter_ids:
             self._time_wait_counter_ids[source] = self.table.add_time_wait_counter(int(max_sockets))
@@ -224,7 +225,8 @@ class ConntrackAndIpvsRegistry:
             random_key = (
                 self._make_key(name, "scheduler") >> 1 if copies.scheduler else hash_name(name)
             )
-            group, known = self.model.nodes[owner].group, copies.initial_records_by_node_group
+            group = self.model.nodes[owner].group
+            known = copies.initial_records_by_node_group
             if group in known:
                 row = self.table.copy_balancer(known[group], random_key, self.node_ids[owner])
             else:
@@ -249,7 +251,8 @@ class ConntrackAndIpvsRegistry:
         service = self.model.scenario.services.get(endpoint)
         vip = self.model.networks[copies.reach.network].vips.get(endpoint, "")
         kernel = self.model.get_kernel_settings(owner)
-        destinations, order = self._get_initial_destinations(copies), self._draw_order(copies)
+        destinations = self._get_initial_destinations(copies)
+        order = self._draw_order(copies)
         if copies.scheduler:
             order = np.concatenate((order, np.arange(len(order), len(copies.backends.names))))
         return self.table.add_balancer(
@@ -380,7 +383,8 @@ class ConntrackAndIpvsRegistry:
         The result is an array of their addresses and weights. For round-robin IPVS, which needs
         neither, it is only their number.
         """
-        names, reach = copies.backends.names, copies.reach
+        names = copies.backends.names
+        reach = copies.reach
         if copies.backend_addresses_and_weights is None:
             listed = [self._is_initial_backend(name, reach) for name in names]
             rows = copies.backend_addresses_and_weights = np.zeros((len(names), 2), np.int64)
@@ -400,7 +404,8 @@ class ConntrackAndIpvsRegistry:
         `row` is the list's ID, and `owner` is the node or task that keeps it. It joins `copies`,
         the other lists of the same backends, and so receives future changes.
         """
-        tasks, nodes = self.model.tasks, self.model.nodes
+        tasks = self.model.tasks
+        nodes = self.model.nodes
         node = tasks[owner].node if owner in tasks else nodes.get(owner)
         index = 0 if node is None else node.index
         self._balancer_ids[key] = row
@@ -450,7 +455,8 @@ class ConntrackAndIpvsRegistry:
         for copies in self._copies.get(endpoint, {}).values():
             if not self._does_change_apply_to_list(copies, change):
                 continue
-            number, ids = copies.backends.numbers[change.task], copies.list_ids
+            number = copies.backends.numbers[change.task]
+            ids = copies.list_ids
             if copies.kind == BackendListKind.DNS_POLL:
                 ids = [row for row, (node, _, _) in copies.polls.items() if node in nodes]
             elif kind == BackendListKind.NODE:

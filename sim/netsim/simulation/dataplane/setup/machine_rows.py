@@ -27,7 +27,8 @@ MAX_SKB_BYTES = 72_000
 
 def add_links(builder: TableRows) -> None:
     """Add table rows for all NIC transmit queues, switch ports and shared switch buffers."""
-    resources, model = builder.topology.resources, builder.topology.model
+    resources = builder.topology.resources
+    model = builder.topology.model
     # Packet interleaving matters only for GRO, which needs bulk flows and a NIC that polls.
     bulk = any(load.bulk is not None for load in model.scenario.load.values())
     uses_gro = bulk and any(
@@ -133,7 +134,8 @@ def _build_link_features(
 
 def add_nodes(builder: TableRows) -> None:
     """Add table rows for all nodes, their CPU cores and their NIC receive rings."""
-    resources, state = builder.topology.resources, builder.topology.flow_tables
+    resources = builder.topology.resources
+    state = builder.topology.flow_tables
     idle = builder.cores.make_template(
         softirq_until_ps=-tables.NEVER,
         first_waiting_thread_id=NULL_ROW_INDEX,
@@ -149,11 +151,13 @@ def add_nodes(builder: TableRows) -> None:
         entity_key=[hash_name(item.name) for item in cores],
         resource_counters_id=[item.row_id for item in cores],
     )
-    rows, all_rings = {core: row for row, core in enumerate(cores)}, list[ReceiveRingSpec]()
+    rows = {core: row for row, core in enumerate(cores)}
+    all_rings = list[ReceiveRingSpec]()
     for name, node in builder.topology.model.nodes.items():
         node_cores = resources.cores_by_node[name]
         rings = resources.rings_by_node[name]
-        cost, kernel = node.profile.cost, node.profile.kernel
+        cost = node.profile.cost
+        kernel = node.profile.kernel
         send_window_bytes, receive_window_bytes = get_tcp_window_limits(kernel)
         machine = resources.cores_by_machine[node_cores[0].node]
         resolver = builder.topology.scenario.nodes[node.group].resolver

@@ -17,7 +17,8 @@ CHAINS_PER_SOURCE_LIMIT = 256
 
 def build_proxy_fields(builder: TableRows, client: SimulatedClient) -> dict[str, int]:
     """Return the `ClientRow` values that refer to a call's limits and to its backend's state."""
-    spec, fields = client.spec, dict[str, int]()
+    spec = client.spec
+    fields = dict[str, int]()
     if not isinstance(spec, CallSpec):
         return fields
     for limit in spec.limits if client.call else ():
@@ -87,7 +88,8 @@ def _build_passive_fields(check: PassiveCheck) -> dict[str, int]:
 def _build_active_fields(
     builder: TableRows, client: SimulatedClient, check: ActiveCheck
 ) -> dict[str, int]:
-    name, interval_ps = f"{client.source}>{client.target.host}", min(check.interval, MAX_WAIT_PS)
+    name = f"{client.source}>{client.target.host}"
+    interval_ps = min(check.interval, MAX_WAIT_PS)
     timer = f"{client.source}>{client.upstream}" if check.sequential else name
     return {
         "entity_key": hash_name(f"{client.name}/probe"),

@@ -106,10 +106,15 @@ class ResourceInventory:
         The VMs of a hypervisor are pinned to consecutive cores in scenario order.
         `pinned_core_counts` tracks how many cores of each hypervisor are assigned.
         """
-        name, count, first, cores = node.name, node.cores, 0, node.cores
+        name = node.name
+        count = node.cores
+        first = 0
+        cores = node.cores
         if node.is_virtual_machine:
-            name, count = node.machine, node.physical_machine_core_count
-            cores, first = min(node.cores, count), pinned_core_counts[name] % count
+            name = node.machine
+            count = node.physical_machine_core_count
+            cores = min(node.cores, count)
+            first = pinned_core_counts[name] % count
             pinned_core_counts[name] += cores
         if name not in self.cores_by_machine:
             self.cores_by_machine[name] = [

@@ -173,7 +173,8 @@ class PacketRoute:
         self.mss_bytes = path.mss_bytes
         self.tsq_limit_bytes = path.tsq_limit_bytes
         stages = path.stages
-        first, last = 0, len(stages)
+        first = 0
+        last = len(stages)
         while first < last and stages[first].context == StageExecutionContext.THREAD:
             first += 1
         while last > first and stages[last - 1].context == StageExecutionContext.THREAD:

@@ -56,7 +56,8 @@ NODE_ROW_LINK_FIELD_NAMES = (
 
 def _describe_route_ends(model: Model, names: SourceIngressTargetNodes) -> tuple[object, ...]:
     """Return the properties of a connection's nodes that determine its packet routes."""
-    nodes, wan = [model.nodes.get(name or "") for name in names], model.fabric.wan
+    nodes = [model.nodes.get(name or "") for name in names]
+    wan = model.fabric.wan
     racks = [node and model.switch.rack_of(node) for node in nodes]
     sites = [node and model.switch.site_of(node) for node in nodes]
     return tuple(
@@ -118,7 +119,8 @@ class RouteTemplateBuilder:
 
         Compiled code uses them to adapt generic packet routes to this node.
         """
-        model, links = self.topology.model, self.route_tables.link_ids
+        model = self.topology.model
+        links = self.route_tables.link_ids
         place = f"{model.switch.rack_of(node)} {model.switch.site_of(node)}"
         machine = node.machine if node.hypervisor_nic else ""
         fields = {
@@ -176,20 +178,23 @@ class RouteTemplateBuilder:
             The template's ID, and whether it is valid only for these exact nodes. That is the
             case if a route uses a node or link for which there is no placeholder.
         """
-        topology, rows = self.topology, self.route_tables
+        topology = self.topology
+        rows = self.route_tables
         nodes: SourceIngressTargetNodes = (
             client.node,
             entry,
             topology.servers[target].node if target in topology.servers else target,
         )
-        model, is_udp = topology.model, client.is_udp
+        model = topology.model
+        is_udp = client.is_udp
         key = _describe_route_ends(model, nodes), reach.route_kind, is_udp
         # An earlier run may have built the routes for equivalent nodes, which give the same rows.
         nodes, routes = model.packet_routes.get(key) or (
             nodes,
             ConnectionRoutes(model, reach, client.source, target, entry, udp=is_udp),
         )
-        locations, is_node_specific = self._map_names_to_hop_locations(nodes), False
+        locations = self._map_names_to_hop_locations(nodes)
+        is_node_specific = False
         row = self.rows.add(
             nat_port_pool_id=self._encode_snat_port_pool(routes.conntrack_path, reach, nodes),
             are_ports_hidden_by_ipsec=self._are_ports_hidden_by_ipsec(reach),

@@ -59,7 +59,8 @@ class RowBuffer(Generic[IdT]):
 
         The remaining fields are copied from `template`. Without a template they are 0.
         """
-        row, offsets = (self._empty if template is None else template)[:], self._offsets
+        row = (self._empty if template is None else template)[:]
+        offsets = self._offsets
         for name, value in values.items():
             row[offsets[name]] = value
         self.rows.append(row)
@@ -86,7 +87,8 @@ class RowBuffer(Generic[IdT]):
 
     def set(self, row_id: int, /, **values: int) -> None:
         """Set fields of an existing row."""
-        row, offsets = self.rows[row_id], self._offsets
+        row = self.rows[row_id]
+        offsets = self._offsets
         for name, value in values.items():
             row[offsets[name]] = value
 
@@ -126,7 +128,8 @@ class IntLists:
         The list keeps its first `start` items, and `values` replaces the rest. A list that outgrows
         its space moves to a larger one, which changes the returned index.
         """
-        (offset, _, capacity), length = self._blocks.get(key, (0, 0, 0)), start + len(values)
+        (offset, _, capacity) = self._blocks.get(key, (0, 0, 0))
+        length = start + len(values)
         if length > capacity:
             capacity = max(length, 2 * capacity)
             kept = self.cells[offset : offset + start]

@@ -26,13 +26,13 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
 
     Tasks are similar if they belong to the same service and their nodes have the same profile.
     """
-    work, endpoint, profile = server.work, server.task.endpoint, server.task.node.profile
+    work = server.work
+    endpoint = server.task.endpoint
+    profile = server.task.node.profile
     template_key = endpoint, id(server.task.spec), id(profile)
     if template_key not in builder.server_templates:
-        buffer_bytes, kernel = (
-            work.receive_buffer,
-            builder.topology.model.get_namespace_settings(server.name),
-        )
+        buffer_bytes = work.receive_buffer
+        kernel = builder.topology.model.get_namespace_settings(server.name)
         is_tracked = builder.topology.model.tracks_connections(server.task)
         builder.server_templates[template_key] = builder.servers.make_template(
             conntrack_namespace_id=NULL_ROW_INDEX if is_tracked else 0,
@@ -95,7 +95,8 @@ def add_url_route_handler_rows(
             (_build_url_route_template(builder, handler), handler.first_call_index)
             for handler in list_route_handlers(spec)
         ]
-    rows, templates = builder.url_route_handlers, builder.url_route_templates[id(spec)]
+    rows = builder.url_route_handlers
+    templates = builder.url_route_templates[id(spec)]
     works = [
         rows.add(template, first_downstream_call_client_id=first_downstream_call_client_id + index)
         for template, index in templates

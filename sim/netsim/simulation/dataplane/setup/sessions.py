@@ -21,15 +21,14 @@ def add_sessions(builder: ClientRowBuilder) -> None:
     topology = builder.topology
     warmup_ps = topology.scenario.warmup_ps
     for name, load in sorted(topology.scenario.sessions.items()):
-        group_id, count = _add_session_group(builder, name, load), load.sessions or 0
+        group_id = _add_session_group(builder, name, load)
+        count = load.sessions or 0
         template = builder.sessions.make_template(
             group_id=group_id, hops=NULL_ROW_INDEX, lost_at_ps=NEVER
         )
         first_key = topology.make_stream_key(name, "sessions") // 2
-        start_ps, gap_ps = (
-            load.start or -warmup_ps,
-            SESSION_RAMP_UP_FRACTION_OF_WARMUP * warmup_ps / count,
-        )
+        start_ps = load.start or -warmup_ps
+        gap_ps = SESSION_RAMP_UP_FRACTION_OF_WARMUP * warmup_ps / count
         builder.sessions.extend(
             [template] * count,
             entity_key=range(first_key, first_key + count),
@@ -42,7 +41,8 @@ def _add_session_group(builder: ClientRowBuilder, name: str, load: WorkloadSpec)
     spec = load.replace(connection=load.connection.without_reuse())
     client_id = builder.add_client(builder.topology.add_client(name, load.from_, spec))
     builder.clients.set(client_id, opens_or_proxies_sessions=1)
-    keepalive, reconnect = load.connection.keepalive, load.connection.reconnect or ReconnectSpec()
+    keepalive = load.connection.keepalive
+    reconnect = load.connection.reconnect or ReconnectSpec()
     delay = builder.add_distribution(reconnect.delay)
     first = load.session.first_backoff
     first_backoff = UNSET if first is None else builder.add_distribution(first)

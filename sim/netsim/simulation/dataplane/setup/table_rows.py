@@ -144,7 +144,8 @@ class TableRows:
         self.pending_updates: list[tuple[str, int, dict[str, int]]] = []
 
     def _add_external_service(self, name: str, spec: ExternalSpec) -> None:
-        first_id, limit = len(self.external_host_ids), spec.rate_limit
+        first_id = len(self.external_host_ids)
+        limit = spec.rate_limit
         bucket = (
             describe_token_bucket(limit.rate, limit.burst or math.ceil(limit.rate)) if limit else {}
         )
@@ -160,7 +161,8 @@ class TableRows:
 
     def _list_gateway_port_ranges(self) -> list[int]:
         """Create the NAT gateway's ranges of ports; see `OutsideHosts.gateway_ports_offset`."""
-        scenario, table = self.topology.scenario, self.topology.flow_tables.table
+        scenario = self.topology.scenario
+        table = self.topology.flow_tables.table
         if (gateway := scenario.outside.nat_gateway) is None:
             return []
         add_range = partial(
@@ -190,7 +192,8 @@ class TableRows:
         """
         if distribution not in self._distribution_indexes:
             self._distribution_indexes[distribution] = len(self.floats)
-            kind, knots = DistributionKind[distribution.kind.upper()], distribution.knots
+            kind = DistributionKind[distribution.kind.upper()]
+            knots = distribution.knots
             values = kind, distribution.mean, distribution.cv, distribution.low, distribution.high
             self.floats += map(float, (*values, len(knots), *chain.from_iterable(knots)))
         return self._distribution_indexes[distribution]
@@ -224,7 +227,8 @@ class TableRows:
         """
         fields = self._backend_list_fields.setdefault(backends, {})
         if fields.get("backend_count") != len(backends.names):
-            start, fields["backend_count"] = fields.get("backend_count", 0), len(backends.names)
+            start = fields.get("backend_count", 0)
+            fields["backend_count"] = len(backends.names)
             for field, encode in (
                 ("backend_list_offset", self.encode_destination_name_as_int),
                 ("ingress_node_list_offset", self._get_node_id),

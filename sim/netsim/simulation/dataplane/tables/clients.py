@@ -38,7 +38,8 @@ POOL_ORDER_FIFO, POOL_ORDER_LIFO, POOL_ORDER_FIRST_FREE = range(3)
 
 
 #: A message has the mean size, or that of the request for which a proxy sends it.
-FIXED_SIZE, FORWARDED_SIZE = 0, -1
+FIXED_SIZE = 0
+FORWARDED_SIZE = -1
 
 
 class ClientCall(Row, line=False):

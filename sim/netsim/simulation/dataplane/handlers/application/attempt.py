@@ -29,13 +29,16 @@ from netsim.simulation.dataplane.tables.ids import (
 )
 from netsim.simulation.dataplane.tables.in_flight import RequestRow
 
-REQUEST_SIZE_KEY, RESPONSE_SIZE_KEY = hash_name("request size"), hash_name("response size")
+REQUEST_SIZE_KEY = hash_name("request size")
+RESPONSE_SIZE_KEY = hash_name("response size")
 
 
 def draw_sizes(run: RunState, request: RequestRow) -> tuple[int, int]:
     """Return the bytes of a request and of its response, which are the same at each call."""
-    call, key = run.clients[request.client_id].call, request.entity_key
-    sent, received = call.request_bytes, call.response_bytes
+    call = run.clients[request.client_id].call
+    key = request.entity_key
+    sent = call.request_bytes
+    received = call.response_bytes
     has_parent = request.parent_attempt_id != NULL_ROW_INDEX
     if call.request_size_distribution > FIXED_SIZE:
         sent = draw_size_bytes(run, call.request_size_distribution, key, REQUEST_SIZE_KEY)

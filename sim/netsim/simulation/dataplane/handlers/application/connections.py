@@ -37,7 +37,8 @@ def write_message(
         run, attempt.connection_id, attempt_id, size_bytes, key, is_server=is_server
     )
     transfer = run.transfers[transfer_id]
-    transfer.kind, transfer.tracks_latency = kind, not attempt.skips_latency_breakdown
+    transfer.kind = kind
+    transfer.tracks_latency = not attempt.skips_latency_breakdown
     return transfer_id
 
 

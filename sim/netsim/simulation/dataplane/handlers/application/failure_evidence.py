@@ -132,7 +132,8 @@ def find_slowest_link(
 ) -> tuple[int, int]:
     """Return the `Reason` and the link that explain why messages took `spent_ps` on a path."""
     routes = run.connection_routes_table[routes_id]
-    reason, place_id = Reason.SLOW_NETWORK, 0
+    reason = Reason.SLOW_NETWORK
+    place_id = 0
     longest_ps = spent_ps // MAX_TRANSFER_TO_LINK_DELAY_RATIO
     for route_id in (routes.request_route_id, routes.response_route_id):
         for index in range(run.routes[route_id].hop_count):
@@ -143,11 +144,15 @@ def find_slowest_link(
                 if link.loss_probability:
                     return Reason.PACKET_LOSS, link_id
                 if link.fault_delay_ps > longest_ps:
-                    reason, place_id, longest_ps = Reason.LINK_DELAY, link_id, link.fault_delay_ps
+                    reason = Reason.LINK_DELAY
+                    place_id = link_id
+                    longest_ps = link.fault_delay_ps
                 wait_ps = link.busy_until_ps - run.now_ps if link.backlog_skbs else Ps(0)
                 wait_ps += link.qdisc_bytes * link.byte_transmit_ps
                 if wait_ps > longest_ps:
-                    reason, place_id, longest_ps = Reason.LINK_FULL, link_id, wait_ps
+                    reason = Reason.LINK_FULL
+                    place_id = link_id
+                    longest_ps = wait_ps
     return reason, place_id
 
 
@@ -162,7 +167,8 @@ def find_cpu_shortage(run: RunState, server_id: ServerId) -> tuple[int, int]:
             and run.now_ps - quota.last_throttled_ps < 2 * CPU_QUOTA_PERIOD_PS
         ):
             return Reason.CPU_LIMIT, server_id
-    node, runnable_count = run.nodes[server.node_id], 0
+    node = run.nodes[server.node_id]
+    runnable_count = 0
     for index in range(node.core_count):
         position = (node.first_core_index_in_machine + index) % node.machine_core_count
         core = run.cores[CoreId(node.first_core_id + position)]

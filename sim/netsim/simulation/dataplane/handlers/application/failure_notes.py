@@ -8,8 +8,10 @@ from netsim.simulation.dataplane.tables.ids import AttemptId, RequestId
 
 def add_open_call(run: RunState, attempt_id: AttemptId, request_id: RequestId) -> None:
     """Add a call to the list of those that an attempt's server waits for."""
-    attempt, request = run.attempts[attempt_id], run.requests[request_id]
-    request.previous_call_id, request.next_call_id = NULL_ROW_INDEX, attempt.first_call_id
+    attempt = run.attempts[attempt_id]
+    request = run.requests[request_id]
+    request.previous_call_id = NULL_ROW_INDEX
+    request.next_call_id = attempt.first_call_id
     if attempt.first_call_id != NULL_ROW_INDEX:
         run.requests[attempt.first_call_id].previous_call_id = request_id
     attempt.first_call_id = request_id
@@ -31,13 +33,15 @@ def remove_open_call(run: RunState, request: RequestRow) -> None:
 
 def add_pool_holder(run: RunState, attempt: RequestAttempt) -> None:
     """Add an attempt's request to the ring of those that hold a connection of its pool."""
-    pool, request_id = run.clients[attempt.client_id].pool, attempt.request_id
+    pool = run.clients[attempt.client_id].pool
+    request_id = attempt.request_id
     request = run.requests[request_id]
     if pool.holder_id == NULL_ROW_INDEX:
         pool.holder_id = request.previous_holder_id = request.next_holder_id = request_id
         return
     first = run.requests[pool.holder_id]
-    request.previous_holder_id, request.next_holder_id = first.previous_holder_id, pool.holder_id
+    request.previous_holder_id = first.previous_holder_id
+    request.next_holder_id = pool.holder_id
     run.requests[first.previous_holder_id].next_holder_id = request_id
     first.previous_holder_id = request_id
 

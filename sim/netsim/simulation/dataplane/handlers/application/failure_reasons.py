@@ -74,7 +74,8 @@ def explain_attempt(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
 @event(unit="failures")
 def explain_request_without_attempt(run: RunState, request_id: RequestId) -> None:
     """Store why a request failed before its first attempt, as it does at a limit."""
-    request, failure = run.requests[request_id], run.request_failures[request_id]
+    request = run.requests[request_id]
+    failure = run.request_failures[request_id]
     start_failure(run, failure, request_id)
     holder_id = enter_limit(run, failure, request)
     if holder_id != NULL_ROW_INDEX:
@@ -108,8 +109,10 @@ def record_failed_request(run: RunState, request_id: RequestId, outcome: int) ->
     row = run.failed_requests[run.failed_request_count]
     run.failed_request_count += 1
     copy_failure(row, run.request_failures[request_id])
-    row.workload_id, row.outcome = request.workload_id, outcome
-    row.start_ps, row.finish_ps = request.start_ps, run.now_ps
+    row.workload_id = request.workload_id
+    row.outcome = outcome
+    row.start_ps = request.start_ps
+    row.finish_ps = run.now_ps
 
 
 @entry_point
@@ -126,7 +129,8 @@ def explain_connect_failure(run: RunState, attempt_id: AttemptId, outcome: int) 
     reason, place_id = evidence.find_error(run, attempt, outcome, -NEVER)
     if not reason and attempt.connection_id != NULL_ROW_INDEX:
         conn = run.connections[attempt.connection_id]
-        reason, place_id = conn.drop_reason, conn.drop_place_id
+        reason = conn.drop_reason
+        place_id = conn.drop_place_id
     if reason and reason != Reason.DNS:  # The lookup has stored its own reason.
         channel.failure_reason, channel.failure_place_id = reason, place_id
         channel.failure_routes_id = evidence.get_routes_id(run, attempt)
@@ -136,23 +140,21 @@ def share_reason_with_backend(
     run: RunState, failure: FailureRow, attempt: RequestAttempt, outcome: int
 ) -> None:
     """Remember why a proxy's backend failed, for the calls that fail after its ejection."""
-    request, backend_id = (
-        run.requests[attempt.request_id],
-        run.clients[attempt.client_id].proxy.backend_id,
-    )
+    request = run.requests[attempt.request_id]
+    backend_id = run.clients[attempt.client_id].proxy.backend_id
     if request.url_route_index < 0:  # A probe.
         backend_id = BackendId(request.sequence_number)
     if request.ejected_backend_id != NULL_ROW_INDEX:
         backend = run.backends[request.ejected_backend_id]
         if backend.failure_reason:
-            failure.reason, failure.place_id = backend.failure_reason, backend.failure_place_id
-            failure.routes_id, failure.connection_phase = (
-                backend.failure_routes_id,
-                ConnectionPhase.BACKOFF,
-            )
+            failure.reason = backend.failure_reason
+            failure.place_id = backend.failure_place_id
+            failure.routes_id = backend.failure_routes_id
+            failure.connection_phase = ConnectionPhase.BACKOFF
     elif backend_id != NULL_ROW_INDEX and outcome != RequestOutcome.COMPLETED:
         backend = run.backends[backend_id]
-        backend.failure_reason, backend.failure_place_id = failure.reason, failure.place_id
+        backend.failure_reason = failure.reason
+        backend.failure_place_id = failure.place_id
         backend.failure_routes_id = failure.routes_id
 
 
@@ -188,7 +190,8 @@ def append_hop(
 
 def add_hop(run: RunState, failure: FailureRow, attempt: RequestAttempt) -> None:
     """Extend the chain of calls by an unfinished attempt."""
-    request, routes_id = run.requests[attempt.request_id], evidence.get_routes_id(run, attempt)
+    request = run.requests[attempt.request_id]
+    routes_id = evidence.get_routes_id(run, attempt)
     append_hop(failure, request.client_id, routes_id, request.attempt_started_ps, run.now_ps)
 
 
@@ -199,11 +202,15 @@ def adopt_reason(run: RunState, failure: FailureRow, request_id: RequestId) -> N
     for hop in range(source.hop_count):
         at = FIRST_HOP_CELL + CELLS_PER_HOP * hop
         append_hop(failure, cells[at], cells[at + 1], cells[at + 2], cells[at + 3])
-    failure.reason, failure.place_id = source.reason, source.place_id
-    failure.client_id, failure.routes_id = source.client_id, source.routes_id
-    failure.connection_phase, failure.longest_ps = source.connection_phase, NEVER
+    failure.reason = source.reason
+    failure.place_id = source.place_id
+    failure.client_id = source.client_id
+    failure.routes_id = source.routes_id
+    failure.connection_phase = source.connection_phase
+    failure.longest_ps = NEVER
     if source.queue_reason:
-        failure.queue_reason, failure.queue_place_id = source.queue_reason, source.queue_place_id
+        failure.queue_reason = source.queue_reason
+        failure.queue_place_id = source.queue_place_id
 
 
 def blame(
@@ -216,7 +223,8 @@ def blame(
     """Make a `Reason` and its place those of the failure, if no longer wait has been found."""
     if spent_ps >= failure.longest_ps:
         failure.reason, failure.place_id = found
-        failure.client_id, failure.longest_ps = attempt.client_id, spent_ps
+        failure.client_id = attempt.client_id
+        failure.longest_ps = spent_ps
         if not attempt.is_finished:  # Otherwise its request's row may have been reused.
             failure.client_id = run.requests[attempt.request_id].client_id
         failure.routes_id = evidence.get_routes_id(run, attempt)
@@ -232,7 +240,9 @@ def enter_queue(
     run: RunState, failure: FailureRow, attempt: RequestAttempt, reason: int, place_id: int
 ) -> None:
     """Blame a queue, until the search finds out what is wrong with the requests ahead in it."""
-    failure.queue_reason, failure.queue_place_id, failure.longest_ps = reason, place_id, Ps(0)
+    failure.queue_reason = reason
+    failure.queue_place_id = place_id
+    failure.longest_ps = Ps(0)
     failure.is_chain_complete = 1
     blame(run, failure, attempt, (reason, place_id), Ps(0))
 
@@ -240,18 +250,22 @@ def enter_queue(
 def enter_limit(run: RunState, failure: FailureRow, call: RequestRow) -> AttemptId:
     """Blame the limit that held a call back. Return an attempt that has a place in it, if any."""
     append_hop(failure, call.client_id, NULL_ROW_INDEX, call.start_ps, run.now_ps)
-    failure.reason, failure.routes_id = call.limit_reason, NULL_ROW_INDEX
+    failure.reason = call.limit_reason
+    failure.routes_id = NULL_ROW_INDEX
     failure.client_id = failure.place_id = call.client_id
     if call.limit_reason != Reason.CONCURRENCY_LIMIT:
         return NULL_ROW_INDEX
-    failure.queue_reason, failure.queue_place_id = call.limit_reason, call.client_id
-    failure.is_chain_complete, failure.longest_ps = 1, Ps(0)
+    failure.queue_reason = call.limit_reason
+    failure.queue_place_id = call.client_id
+    failure.is_chain_complete = 1
+    failure.longest_ps = Ps(0)
     return pick_pool_holder(run, run.clients[call.client_id].pool_client_id)
 
 
 def trace_attempt(run: RunState, failure: FailureRow, attempt_id: AttemptId, outcome: int) -> None:
     """Follow what an attempt is waiting for, and fill in the reason and the hops of `failure`."""
-    step, first_id = Step.POOL, attempt_id
+    step = Step.POOL
+    first_id = attempt_id
     earlier_id, earlier_hop_count = NULL_ROW_INDEX, 0
     for _ in range(MAX_SEARCH_STEPS):
         attempt = run.attempts[attempt_id]
@@ -260,7 +274,8 @@ def trace_attempt(run: RunState, failure: FailureRow, attempt_id: AttemptId, out
                 adopt_reason(run, failure, attempt.request_id)
                 return
             if run.requests[attempt.request_id].has_failure and not failure.is_chain_complete:
-                earlier_id, earlier_hop_count = attempt.request_id, failure.hop_count
+                earlier_id = attempt.request_id
+                earlier_hop_count = failure.hop_count
             add_hop(run, failure, attempt)
             ending = outcome if attempt_id == first_id else RequestOutcome.TIMEOUT
             attempt_id, step = examine_client(run, failure, attempt_id, step, ending)
@@ -284,7 +299,8 @@ def trace_attempt(run: RunState, failure: FailureRow, attempt_id: AttemptId, out
         or (is_minor and is_healthy)
         or lacks_only_workers(run, failure)
     ):
-        failure.reason, failure.place_id = failure.queue_reason, failure.queue_place_id
+        failure.reason = failure.queue_reason
+        failure.place_id = failure.queue_place_id
 
 
 def lacks_only_workers(run: RunState, failure: FailureRow) -> bool:
@@ -341,12 +357,14 @@ def examine_transport(
 ) -> tuple[AttemptId, int]:
     """Examine the time that an attempt has spent outside its server since `sent_ps`."""
     attempt = run.attempts[attempt_id]
-    conn, spent_ps = run.connections[attempt.connection_id], run.now_ps - sent_ps
+    conn = run.connections[attempt.connection_id]
+    spent_ps = run.now_ps - sent_ps
     if attempt.serving_phase != ServingPhase.NOT_ARRIVED:
         spent_ps = attempt.server_arrived_at_ps - sent_ps
     if attempt.serving_phase == ServingPhase.RESPONDED:
         spent_ps += run.now_ps - run.requests[attempt.request_id].responded_at_ps
-    reason, place_id = evidence.get_recent_drop(run, conn, sent_ps), conn.drop_place_id
+    reason = evidence.get_recent_drop(run, conn, sent_ps)
+    place_id = conn.drop_place_id
     if reason == Reason.BACKLOG:
         enter_queue(run, failure, attempt, reason, place_id)
         return pick_worker_holder(run, place_id, attempt.entity_key), Step.SERVER
@@ -394,7 +412,8 @@ def examine_server(
     run: RunState, failure: FailureRow, attempt_id: AttemptId, step: int
 ) -> tuple[AttemptId, int]:
     """Examine an attempt at its server. Return the next attempt and `Step` of the search."""
-    attempt, server_id = run.attempts[attempt_id], get_server_id(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    server_id = get_server_id(run, attempt_id)
     if attempt.failure_reason and attempt.failure_reason != Reason.FAILED_CALL:
         blame(run, failure, attempt, (attempt.failure_reason, 0), NEVER)
         return attempt_id, Step.DONE
@@ -421,14 +440,16 @@ def examine_server(
 
 def examine_calls(run: RunState, failure: FailureRow, attempt: RequestAttempt) -> AttemptId:
     """Return the attempt of a call that a server waits for, if the search has to follow one."""
-    call_id, client_id = attempt.first_call_id, attempt.slowest_call_client_id
+    call_id = attempt.first_call_id
+    client_id = attempt.slowest_call_client_id
     has_open_call = call_id != NULL_ROW_INDEX
     if attempt.slowest_call_ps > max(failure.longest_ps, failure.waited_ps // 2) and not (
         has_open_call and run.requests[call_id].client_id == client_id
     ):
         # That call is over, but one that is like it shows where the time goes.
         if attempt.is_finished or not run.requests[attempt.request_id].has_failure:
-            failure.reason, failure.client_id = Reason.SLOW_SERVER, client_id
+            failure.reason = Reason.SLOW_SERVER
+            failure.client_id = client_id
             failure.routes_id, failure.is_chain_complete = NULL_ROW_INDEX, 1
             return pick_pool_holder(run, run.clients[client_id].pool_client_id)
         return NULL_ROW_INDEX
@@ -450,7 +471,8 @@ def examine_calls(run: RunState, failure: FailureRow, attempt: RequestAttempt) -
 def examine_channel(run: RunState, failure: FailureRow, attempt: RequestAttempt) -> AttemptId:
     """Find out why a channel has no stream for an attempt. Return one that has a stream, if any."""
     channel = get_connection_manager(run, attempt.client_id)
-    subchannel_id, phase = channel.first_subchannel_id, ConnectionPhase.BACKOFF
+    subchannel_id = channel.first_subchannel_id
+    phase = ConnectionPhase.BACKOFF
     while subchannel_id != NULL_ROW_INDEX:
         subchannel = run.subchannels[subchannel_id]
         if subchannel.connection_id != NULL_ROW_INDEX:
@@ -467,7 +489,8 @@ def examine_channel(run: RunState, failure: FailureRow, attempt: RequestAttempt)
         subchannel_id = subchannel.next_id
     if channel.failure_reason:
         blame(run, failure, attempt, (channel.failure_reason, channel.failure_place_id), NEVER)
-        failure.routes_id, failure.connection_phase = channel.failure_routes_id, phase
+        failure.routes_id = channel.failure_routes_id
+        failure.connection_phase = phase
     else:
         blame(run, failure, attempt, (Reason.SLOW_NETWORK, 0), Ps(0))
     return NULL_ROW_INDEX

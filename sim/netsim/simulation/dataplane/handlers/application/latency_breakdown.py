@@ -88,7 +88,8 @@ def add_cpu_wait_to_latency(run: RunState, attempt_id: AttemptId) -> None:
 
     The wait is the elapsed time minus the CPU time, and becomes part of the request's latency.
     """
-    attempt, now_ps = run.attempts[attempt_id], run.now_ps
+    attempt = run.attempts[attempt_id]
+    now_ps = run.now_ps
     if not attempt.skips_latency_breakdown:
         run.attempt_breakdowns[attempt_id][LatencyComponent.QUEUE_CPU] += (
             now_ps - attempt.latency_recorded_until_ps - attempt.pending_cpu_work_ps
@@ -124,7 +125,8 @@ def compute_and_record_stage_costs_ps(
     The work consists of `stage_count` kernel processing steps from `first_stage_id` on. The time of
     each step is also recorded as part of the request's latency.
     """
-    packets, total_ps = max(1, -(-size_bytes // route.mss_bytes)), Ps(0)
+    packets = max(1, -(-size_bytes // route.mss_bytes))
+    total_ps = Ps(0)
     for stage_id in StageId.range(first_stage_id, first_stage_id + stage_count):
         total_ps += add_cpu_time_to_latency(
             run,
@@ -146,7 +148,8 @@ def compute_and_record_message_cpu_ps(
     route = run.routes[route_id]
     first_stage_id = route.first_send_stage_id if is_sender else route.first_receive_stage_id
     stage_count = route.send_stage_count if is_sender else route.receive_stage_count
-    skb_bytes, mss_bytes = run.settings.max_skb_bytes, route.mss_bytes
+    skb_bytes = run.settings.max_skb_bytes
+    mss_bytes = route.mss_bytes
     if size_bytes < skb_bytes and run.attempts[attempt_id].skips_latency_breakdown:
         packets = 1 if size_bytes <= mss_bytes else -(-size_bytes // mss_bytes)
         sums = sum_stage_costs(run, first_stage_id, stage_count, size_bytes, packets)
@@ -166,11 +169,13 @@ def compute_and_record_cpu_by_stage_ps(
 ) -> Ps:
     """Return the CPU time of consecutive stages for a whole message, and record that of each."""
     skb_bytes = run.settings.max_skb_bytes
-    full_skb_count, last_skb_bytes = size_bytes // skb_bytes, size_bytes % skb_bytes
+    full_skb_count = size_bytes // skb_bytes
+    last_skb_bytes = size_bytes % skb_bytes
     full_skb_packets = max(1, -(-skb_bytes // mss_bytes)) if full_skb_count else 0
     last_skb_packets = 1 if last_skb_bytes <= mss_bytes else (last_skb_bytes - 1) // mss_bytes + 1
     total_ps = Ps(0)
-    attempt, breakdown = run.attempts[attempt_id], run.attempt_breakdowns[attempt_id]
+    attempt = run.attempts[attempt_id]
+    breakdown = run.attempt_breakdowns[attempt_id]
     for stage_id in StageId.range(first_stage_id, first_stage_id + stage_count):
         time_ps = Ps(0)
         if full_skb_count:

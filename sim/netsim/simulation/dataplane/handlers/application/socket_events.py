@@ -44,7 +44,8 @@ from netsim.simulation.dataplane.tables.ids import AttemptId, ConnectionId, SkbI
 @implements(upcalls.connected)
 def handle_connected(run: RunState, attempt_id: AttemptId, skb_id: SkbId) -> None:
     """Start TLS on an attempt's new connection, or use it at once."""
-    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    client = get_sending_client(run, attempt_id)
     merge_into_attempt_latency(
         run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_CPU
     )
@@ -62,7 +63,8 @@ def handle_connected(run: RunState, attempt_id: AttemptId, skb_id: SkbId) -> Non
 @implements(upcalls.failed)
 def handle_failure(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Fail an attempt, and all others that share its established connection."""
-    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    client = get_sending_client(run, attempt_id)
     if (
         client.connection_manager_id == NULL_ROW_INDEX
         or attempt.is_connecting

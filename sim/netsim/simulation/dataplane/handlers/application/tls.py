@@ -29,7 +29,8 @@ from netsim.simulation.dataplane.tables.ids import AttemptId, NodeId, Ps, Thread
 
 def start_tls_handshake(run: RunState, attempt_id: AttemptId) -> None:
     """Let the client's thread prepare its ClientHello. An external client needs no time."""
-    thread_id, cost_ps = get_client_thread_id(run, attempt_id), Ps(0)
+    thread_id = get_client_thread_id(run, attempt_id)
+    cost_ps = Ps(0)
     if thread_id != NULL_ROW_INDEX:
         routes = get_connection_routes(run, run.attempts[attempt_id].connection_id)
         cost_ps = compute_and_record_message_cpu_ps(

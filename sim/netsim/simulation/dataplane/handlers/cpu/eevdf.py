@@ -188,7 +188,8 @@ def insert_by_deadline(run: RunState, core: CpuCore, thread_id: ThreadId, deadli
 
 def dequeue_thread(run: RunState, core: CpuCore, thread_id: ThreadId) -> None:
     """Remove a thread from a core's run queue because it is about to run."""
-    previous_id, current_id = NULL_ROW_INDEX, core.first_waiting_thread_id
+    previous_id = NULL_ROW_INDEX
+    current_id = core.first_waiting_thread_id
     while current_id != thread_id:
         previous_id, current_id = current_id, run.threads[current_id].next_waiting_thread_id
     thread = run.threads[thread_id]

@@ -38,7 +38,8 @@ def count_core_threads_by_work_kind(run: RunState, core: CpuCore, completion_opc
 
     The kind is identified by `completion_opcode`, the operation that runs when the work is done.
     """
-    thread_id, count = core.running_thread_id, 0
+    thread_id = core.running_thread_id
+    count = 0
     if thread_id != NULL_ROW_INDEX:
         count += run.threads[thread_id].completion_opcode == completion_opcode
     thread_id = core.first_waiting_thread_id
@@ -61,7 +62,8 @@ def choose_core(run: RunState, node_id: NodeId, previous_index: int) -> int:
             core.softirq_until_ps <= now_ps or run.nodes[node_id].uses_rfs
         ):
             return previous_index
-    best, best_length = 0, 1 << 30
+    best = 0
+    best_length = 1 << 30
     for core_index in range(run.nodes[node_id].core_count):
         length = compute_core_load_score(run, get_core(run, node_id, core_index))
         if length < best_length:
@@ -96,7 +98,8 @@ def find_thread_to_pull(run: RunState, node_id: NodeId) -> ThreadId:
         thread_id = core.first_waiting_thread_id
         for _ in range(core.waiting_thread_count if core.waiting_thread_count > longest else 0):
             if can_migrate(run, thread_id, node_id):
-                best_id, longest = thread_id, core.waiting_thread_count
+                best_id = thread_id
+                longest = core.waiting_thread_count
                 break
             thread_id = run.threads[thread_id].next_waiting_thread_id
     return best_id
@@ -107,7 +110,9 @@ def choose_core_for_background_thread(run: RunState, node_id: NodeId) -> int:
 
     The core with the fewest background threads is chosen. Ties go to the least loaded core.
     """
-    best, fewest, shortest = 0, int(NEVER), int(NEVER)
+    best = 0
+    fewest = int(NEVER)
+    shortest = int(NEVER)
     for core_index in range(run.nodes[node_id].core_count):
         core = get_core(run, node_id, core_index)
         count = count_core_threads_by_work_kind(run, core, Event.finish_background_work.opcode)
@@ -122,7 +127,8 @@ def compute_mean_threads_per_core(run: RunState, node_id: NodeId, waking_count: 
 
     `waking_count` threads that are about to become runnable are included.
     """
-    core_count, total = run.nodes[node_id].core_count, waking_count
+    core_count = run.nodes[node_id].core_count
+    total = waking_count
     for core_index in range(core_count):
         total += get_core(run, node_id, core_index).runnable_thread_count
     return -(-total // core_count)

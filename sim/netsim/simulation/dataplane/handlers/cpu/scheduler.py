@@ -63,7 +63,8 @@ def try_keep_thread_on_core(run: RunState, thread_id: ThreadId) -> bool:
 
 def enqueue_thread(run: RunState, core_id: CoreId, thread_id: ThreadId) -> None:
     """Add a waking thread to a core's run queue, and let it preempt if EEVDF allows it."""
-    core, thread = run.cores[core_id], run.threads[thread_id]
+    core = run.cores[core_id]
+    thread = run.threads[thread_id]
     ran_ps = eevdf.compute_cpu_time_since_dispatch_ps(run, core)
     eevdf.set_waking_thread_vruntime_and_deadline(core, thread, ran_ps)
     if core.runnable_thread_count == 1:
@@ -88,7 +89,8 @@ def should_preempt(run: RunState, core: CpuCore, thread_id: ThreadId, ran_ps: Ps
     """
     if ran_ps >= core.running_thread_allotted_cpu_ps:  # The running thread's turn ends now anyway.
         return False
-    thread, waking_thread = run.threads[core.running_thread_id], run.threads[thread_id]
+    thread = run.threads[core.running_thread_id]
+    waking_thread = run.threads[thread_id]
     vruntime_ps = thread.vruntime_ps + ran_ps
     if eevdf.is_eligible(core, vruntime_ps, ran_ps) and (
         vruntime_ps < core.no_preempt_until_vruntime_ps
@@ -100,7 +102,8 @@ def should_preempt(run: RunState, core: CpuCore, thread_id: ThreadId, ran_ps: Ps
 
 def preempt_running_thread(run: RunState, core: CpuCore, ran_ps: Ps) -> None:
     """Interrupt a core's running thread after `ran_ps` of CPU time, and put it in the run queue."""
-    thread_id, now_ps = core.running_thread_id, run.now_ps
+    thread_id = core.running_thread_id
+    now_ps = run.now_ps
     primitives.record_busy_time(run, core.resource_counters_id, now_ps - ran_ps, now_ps)
     cpu_quota.refund_unused_cpu_quota(
         run, run.threads[thread_id], core.running_thread_allotted_cpu_ps - ran_ps
@@ -196,7 +199,8 @@ def try_migrate_starved_thread(run: RunState, core_id: CoreId) -> bool:
     After MAX_SOFTIRQ_TIME, Linux hands softirq work to ksoftirqd (kernel/softirq.c). That is an
     ordinary thread, so the load balancer pulls away the threads that wait beside it.
     """
-    core, now_ps = run.cores[core_id], run.now_ps
+    core = run.cores[core_id]
+    now_ps = run.now_ps
     thread_id = core.running_thread_id
     thread = run.threads[thread_id]
     is_starved = (
@@ -223,7 +227,8 @@ def pull_thread_if_idle(run: RunState, node_id: NodeId, core_index: int) -> None
 
     This is `sched_balance_newidle` in kernel/sched/fair.c, without the cost of a migration.
     """
-    node, core = run.nodes[node_id], run_queue.get_core(run, node_id, core_index)
+    node = run.nodes[node_id]
+    core = run_queue.get_core(run, node_id, core_index)
     while node.may_have_waiting_threads and core.running_thread_id == NULL_ROW_INDEX:
         if core.softirq_until_ps > run.now_ps:
             return
@@ -280,10 +285,8 @@ def handle_running_thread_stop(
         pull_thread_if_idle(run, thread.node_id, thread.core_index)
         return
     eevdf.put_to_sleep(core, thread)
-    core.last_finished_thread_id, core.last_thread_finished_at_ps = (
-        NULL_ROW_INDEX if is_slice_used else thread_id,
-        now_ps,
-    )
+    core.last_finished_thread_id = NULL_ROW_INDEX if is_slice_used else thread_id
+    core.last_thread_finished_at_ps = now_ps
     run_next_thread(run, core_id)
     if (
         core.running_thread_id == NULL_ROW_INDEX
@@ -291,11 +294,9 @@ def handle_running_thread_stop(
     ):
         # This runs after the thread's next step, with which it may keep the core.
         primitives.push_operation(run, Event.pull_thread_if_idle(thread.node_id, thread.core_index))
-    cost_ps, started_ps, resource_counters_id = (
-        thread.work_ps,
-        thread.work_started_ps,
-        core.resource_counters_id,
-    )
+    cost_ps = thread.work_ps
+    started_ps = thread.work_started_ps
+    resource_counters_id = core.resource_counters_id
     wait_ps = now_ps - started_ps - cost_ps
     primitives.record_queueing_delay(run, resource_counters_id, started_ps, wait_ps)
     run.resources[resource_counters_id].served_count += 1

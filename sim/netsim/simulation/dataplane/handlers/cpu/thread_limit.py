@@ -33,7 +33,8 @@ def admit_or_enqueue(run: RunState, thread_id: ThreadId) -> bool:
     queue of waiting threads.
     """
     thread = run.threads[thread_id]
-    server, op = run.servers[thread.server_id], thread.completion_opcode
+    server = run.servers[thread.server_id]
+    op = thread.completion_opcode
     primitives.count_arrival_at_resource(run, server.thread_counters_id)
     is_continuation = (
         server.thread_released_at_ps == run.now_ps
@@ -53,7 +54,8 @@ def admit_or_enqueue(run: RunState, thread_id: ThreadId) -> bool:
 
 def admit(run: RunState, thread: CpuThread) -> None:
     """Count a thread toward its task's limit on concurrent CPU work, and record its wait."""
-    server, wait_ps = run.servers[thread.server_id], run.now_ps - thread.work_started_ps
+    server = run.servers[thread.server_id]
+    wait_ps = run.now_ps - thread.work_started_ps
     server.busy_thread_count += 1
     primitives.record_queueing_delay(
         run, server.thread_counters_id, thread.work_started_ps, wait_ps

@@ -144,7 +144,8 @@ def unthrottle_task(run: RunState, server_id: ServerId) -> None:
     the task has exited, the threads' work is discarded.
     """
     server = run.servers[server_id]
-    quota, node_id = run.cpu_quotas[server.quota_id], server.node_id
+    quota = run.cpu_quotas[server.quota_id]
+    node_id = server.node_id
     count, quota.throttled_thread_count = quota.throttled_thread_count, 0
     threads_per_core = run_queue.compute_mean_threads_per_core(run, node_id, count)
     for _ in range(count):  # A thread that is throttled again joins the end of the queue.
@@ -173,7 +174,8 @@ def discard_cpu_work(run: RunState, thread_id: ThreadId) -> None:
     thread.remaining_ps = Ps(0)
     if thread_limit.applies_to(run, thread):
         thread_limit.drop(run, thread)
-    op, subject_id = thread.completion_opcode, thread.completion_object_id
+    op = thread.completion_opcode
+    subject_id = thread.completion_object_id
     if op & Work.ENDS_THREAD:
         primitives.free_row(run, run.threads, thread_id)
     primitives.release_subject(run, op, subject_id)

@@ -95,7 +95,8 @@ def admit_packet(run: RunState, conn_id: ConnectionId) -> int:
         `RESULT_NO_CONNTRACK_ENTRY` if the packet has created its flow's entries, `RESULT_ACCEPTED`
         if it needed none, or a negative code for the reason why it cannot continue.
     """
-    conn, tables = run.connections[conn_id], conntrack_state_at(run.conntrack_tables_address)
+    conn = run.connections[conn_id]
+    tables = conntrack_state_at(run.conntrack_tables_address)
     if conn.is_closed:
         return RESULT_ACCEPTED
     if conn.is_udp:
@@ -118,7 +119,8 @@ def create_entries(run: RunState, conn: ConnectionRow) -> int:
     """Give a flow an entry in each namespace on its route, and a NAT port. Return the verdict."""
     tables = conntrack_state_at(run.conntrack_tables_address)
     routes = run.connection_routes_table[conn.connection_routes_id]
-    list_id, pool_id = routes.conntrack_namespace_list_id, routes.nat_port_pool_id
+    list_id = routes.conntrack_namespace_list_id
+    pool_id = routes.nat_port_pool_id
     if conn.is_udp:
         return create_udp_flow_entries(tables, conn.flow_id, list_id, pool_id, run.now_ps)
     return steps.create_conntrack_entries_for_syn(
@@ -145,7 +147,8 @@ def keep_entry_without_nat(run: RunState, conn: ConnectionRow) -> None:
 
 def admit_or_note_drop(run: RunState, conn_id: ConnectionId) -> int:
     """Return the verdict of `admit_packet`, and remember what has become of the packet."""
-    conn, verdict = run.connections[conn_id], admit_packet(run, conn_id)
+    conn = run.connections[conn_id]
+    verdict = admit_packet(run, conn_id)
     if verdict >= 0:
         conn.was_admitted = 1
     elif verdict == RESULT_TABLE_FULL:

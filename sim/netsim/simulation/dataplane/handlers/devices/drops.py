@@ -9,7 +9,9 @@ def note_connection_drop(
     run: RunState, conn: ConnectionRow, reason: int, place_id: int = 0
 ) -> None:
     """Remember the `Reason` why a connection lost a packet, in case that ends in a timeout."""
-    conn.drop_reason, conn.drop_place_id, conn.dropped_at_ps = reason, place_id, run.now_ps
+    conn.drop_reason = reason
+    conn.drop_place_id = place_id
+    conn.dropped_at_ps = run.now_ps
 
 
 def note_drop(run: RunState, skb_id: SkbId, reason: int, place_id: int) -> None:

@@ -103,7 +103,8 @@ def is_entering_node_without_floating_vip(run: RunState, skb_id: SkbId) -> bool:
 
 def is_external_skb_entering_first_node(run: RunState, skb_id: SkbId) -> bool:
     """Return whether an skb comes from an external client and is entering its first node."""
-    skb, link = run.skbs[skb_id], run.links[get_next_link_id(run, skb_id)]
+    skb = run.skbs[skb_id]
+    link = run.links[get_next_link_id(run, skb_id)]
     if not link.is_switch_port or link.node_id == NULL_ROW_INDEX:
         return False
     for hop_index in range(skb.next_hop_index):
@@ -171,7 +172,8 @@ def is_route_impaired(run: RunState, route_id: RouteId, flow_hash: int) -> bool:
 @event(unit="link_faults")
 def meets_fault(run: RunState, route_id: RouteId, flow_hash: int) -> int:
     """Return 1 if a flow passes a link that is impaired for it."""
-    route, origin = run.routes[route_id], NodeId(NULL_ROW_INDEX)
+    route = run.routes[route_id]
+    origin = NodeId(NULL_ROW_INDEX)
     for index in range(route.hop_count):
         hop = get_hop(run, route, index)
         if hop.context == StageExecutionContext.LINK:
@@ -234,13 +236,16 @@ def transmit_over_impaired_link(
 
     At the edge of the swarm, this includes the link of the external host.
     """
-    skb, hop, link = run.skbs[skb_id], run.hops[hop_id], run.links[link_id]
+    skb = run.skbs[skb_id]
+    hop = run.hops[hop_id]
+    link = run.links[link_id]
     is_inbound = run.outside.has_impaired_links != 0 and is_external_skb_entering_first_node(
         run, skb_id
     )
     if is_inbound:
         maybe_reset_on_late_duplicate_packet(run, skb_id, link.node_id)
-    first_out_ps, loss_probability = enqueue_at_link(run, skb_id, hop_id), link.loss_probability
+    first_out_ps = enqueue_at_link(run, skb_id, hop_id)
+    loss_probability = link.loss_probability
     if first_out_ps == NEVER:
         return DropCause.RESOURCE
     if is_inbound or link_id == run.outside.port_id:
@@ -250,10 +255,12 @@ def transmit_over_impaired_link(
         first_out_ps = cross_client_link(run, skb, hop, first_out_ps, is_inbound=is_inbound)
         if first_out_ps == NEVER:
             return DropCause.RESOURCE
-    delay_ps, wan_id = link.fault_delay_ps, find_impaired_wan_link(run, link)
+    delay_ps = link.fault_delay_ps
+    wan_id = find_impaired_wan_link(run, link)
     origin = NULL_ROW_INDEX if wan_id < 0 else find_origin_node(run, skb_id)
     if origin >= 0 and run.nodes[origin].wan_link_id != wan_id:
-        wan, passing = run.links[wan_id], 1 - loss_probability / PROBABILITY_FIXED_POINT_SCALE
+        wan = run.links[wan_id]
+        passing = 1 - loss_probability / PROBABILITY_FIXED_POINT_SCALE
         delay_ps += wan.inbound_delay_ps
         link_id = link_id if loss_probability else wan_id
         loss_probability += int(wan.inbound_loss_probability * passing)
@@ -301,7 +308,8 @@ def cross_client_link(
 
     Return when that packet has left, or `NEVER` if the queue is full.
     """
-    outside, conn = run.outside, get_skb_connection(run, skb)
+    outside = run.outside
+    conn = get_skb_connection(run, skb)
     if outside.rate_bps == 0 or run.reaches[conn.reach_id].node_id != NULL_ROW_INDEX:
         return arrival_ps
     busy_until_ps = run.client_links[conn.external_host_index % run.client_links.rows]
@@ -361,7 +369,8 @@ def is_skb_inside_node(run: RunState, skb_id: SkbId, node_id: NodeId) -> bool:
     port, it belongs to the node of its previous hop.
     """
     skb = run.skbs[skb_id]
-    route, hop_index = run.routes[skb.route_id], skb.next_hop_index
+    route = run.routes[skb.route_id]
+    hop_index = skb.next_hop_index
     has_arrived = hop_index == route.hop_count
     if not has_arrived:
         hop = get_hop(run, route, hop_index)

@@ -38,10 +38,12 @@ def add_to_backlog(
 @always_inline
 def dequeue_transmitted_skbs(run: RunState, link_id: LinkId) -> None:
     """Remove already transmitted packets from a link's queue, which frees their buffer space."""
-    link, now_ps = run.links[link_id], run.now_ps
+    link = run.links[link_id]
+    now_ps = run.now_ps
     if link.newest_skb_packet_count == 0:
         return
-    served, previous_bytes = 0, link.backlog_bytes
+    served = 0
+    previous_bytes = link.backlog_bytes
     while (
         link.older_queued_skbs.head != NULL_ROW_INDEX
         and run.queue_entries[link.older_queued_skbs.head].first <= now_ps

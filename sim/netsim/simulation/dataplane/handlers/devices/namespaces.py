@@ -18,7 +18,8 @@ HOST_NAMESPACE = 1
 
 def create_namespace(run: RunState, node_id: NodeId, *, has_ipvs: bool) -> int:
     """Create the conntrack state of a network namespace on a node, and return its ID."""
-    tables, node = conntrack_state_at(run.conntrack_tables_address), run.nodes[node_id]
+    tables = conntrack_state_at(run.conntrack_tables_address)
+    node = run.nodes[node_id]
     namespace_id = allocate_record(tables)
     init_row(
         namespace_at(tables, namespace_id),

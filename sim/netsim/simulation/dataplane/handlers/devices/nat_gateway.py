@@ -54,10 +54,8 @@ def take_port(run: RunState, conn: ConnectionRow) -> bool:
 
 def restart_idle_timer(run: RunState, conn: ConnectionRow) -> None:
     """Start a connection's idle timeout anew, unless its client sends TCP keepalives in time."""
-    tables, state = (
-        layout.conntrack_state_at(run.conntrack_tables_address),
-        layout.STATE_GATEWAY_OPEN,
-    )
+    tables = layout.conntrack_state_at(run.conntrack_tables_address)
+    state = layout.STATE_GATEWAY_OPEN
     task_id = run.reaches[conn.reach_id].server_id
     if layout.flow_expiry_queue_at(tables, state).timeout_ps and (
         task_id == NULL_ROW_INDEX or not run.servers[task_id].refreshes_gateway_entries
@@ -83,10 +81,8 @@ def pass_segment(run: RunState, conn: ConnectionRow) -> bool:
 
 def release_port(run: RunState, conn: ConnectionRow) -> None:
     """Free the port of a closing connection once the gateway's reuse delay has passed."""
-    tables, flow_id = (
-        layout.conntrack_state_at(run.conntrack_tables_address),
-        get_flow_id(run, conn),
-    )
+    tables = layout.conntrack_state_at(run.conntrack_tables_address)
+    flow_id = get_flow_id(run, conn)
     is_free = is_forgotten(run, conn)
     layout.tracked_flow_at(tables, flow_id).closed_by = layout.CLOSED_WITHOUT_TIME_WAIT
     if is_free:

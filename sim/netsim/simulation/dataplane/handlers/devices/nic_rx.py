@@ -48,7 +48,8 @@ NAPI_BUDGET_PACKETS = load_napi_poll_budget()
 
 def count_other_softirq_cores(run: RunState, node_id: NodeId, core_index: int) -> int:
     """Count the cores of a node, apart from `core_index`, that are processing packets now."""
-    node, count = run.nodes[node_id], 0
+    node = run.nodes[node_id]
+    count = 0
     first = node.first_ring_id
     rings = (
         node.ring_count
@@ -145,7 +146,8 @@ def compute_unmerged_gro_extra_cost_ps(
     """
     if skb.payload_bytes == 0:
         return (skb.packet_count - 1) * compute_hop_processing_time_ps(run, hop, 0, 1)
-    per_skb_ps, parts = hop.cost_per_extra_skb_ps, count_train_parts(skb)
+    per_skb_ps = hop.cost_per_extra_skb_ps
+    parts = count_train_parts(skb)
     if not hop.rps_mode:
         skb.skb_count_after_gro = parts
         if per_skb_ps > 0 and hop.interrupt_ps > 0 and skb.interleaving > 0:
@@ -198,7 +200,8 @@ def compute_receive_costs(
     run: RunState, skb: Skb, hop: HopRow, ring: ReceiveRing, core_index: int
 ) -> tuple[Ps, Ps, int]:
     """Return an skb's time in a hop's stages, that of interrupts and pieces, and the busy cores."""
-    node_id, payload_bytes = hop.link_or_node_id, skb.payload_bytes
+    node_id = hop.link_or_node_id
+    payload_bytes = skb.payload_bytes
     merged_packets = skb.packet_count if payload_bytes else 1  # Empty ones are separate skbs.
     cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, merged_packets)
     extra_ps = Ps(1 if cost_ps == 0 else 0)
@@ -247,7 +250,9 @@ def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
     MTU.
     """
     skb = run.skbs[skb_id]
-    now_ps, packets, payload_bytes = run.now_ps, skb.packet_count, skb.payload_bytes
+    now_ps = run.now_ps
+    packets = skb.packet_count
+    payload_bytes = skb.payload_bytes
     ring_slots = 1 if hop.rps_mode == 1 else packets
     add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.WIRE, now_ps)
     node_id = hop.link_or_node_id
@@ -271,7 +276,8 @@ def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
         route = run.routes[skb.route_id]
         count = count_unpaid_acks(route, skb.next_hop_index, packets, skb.transmission_id)
         cost_ps = Ps(max(1, count * compute_ack_cost_ps(run, hop, core_index)))
-        extra_ps, other_cores = Ps(0), 0
+        extra_ps = Ps(0)
+        other_cores = 0
     else:
         cost_ps, extra_ps, other_cores = compute_receive_costs(run, skb, hop, ring, core_index)
     cost_ps = compute_duration_with_steal_and_smt_ps(run, node_id, cost_ps + extra_ps)
@@ -300,7 +306,8 @@ def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
 
 def occupy_core(run: RunState, hop: HopRow, flow_hash: int, packets: int) -> Ps:
     """Keep the core of a flow busy with ACKs, and return the delay of one."""
-    node_id, ring = hop.link_or_node_id, select_ring(run, hop, flow_hash)
+    node_id = hop.link_or_node_id
+    ring = select_ring(run, hop, flow_hash)
     cost_ps = packets * compute_ack_cost_ps(run, hop, ring.core_index)
     if cost_ps == 0 or run.nodes[node_id].is_down:
         return Ps(0)

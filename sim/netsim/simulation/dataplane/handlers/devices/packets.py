@@ -86,7 +86,9 @@ def report_full_link(run: RunState, skb_id: SkbId, link_id: LinkId) -> None:
 @event()
 def handle_rx_ring_arrival(run: RunState, skb_id: SkbId, hop_id: HopId) -> None:
     """Receive an skb on a node. If it opens a connection, IPVS may pick its backend here."""
-    skb, hop, verdict = run.skbs[skb_id], run.hops[hop_id], RESULT_ACCEPTED
+    skb = run.skbs[skb_id]
+    hop = run.hops[hop_id]
+    verdict = RESULT_ACCEPTED
     if run.nodes[hop.link_or_node_id].is_down:
         lose_skb(run, skb_id, hop.link_or_node_id)
         return

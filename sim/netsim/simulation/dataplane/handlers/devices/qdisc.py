@@ -58,7 +58,8 @@ def must_wait_in_qdisc(run: RunState, link: LinkTransmitQueue) -> bool:
 
 def enqueue_in_qdisc(run: RunState, link_id: LinkId, skb_id: SkbId, hop: HopRow) -> None:
     """Add an skb to the queue of its flow (fq_codel_enqueue)."""
-    link, skb = run.links[link_id], run.skbs[skb_id]
+    link = run.links[link_id]
+    skb = run.skbs[skb_id]
     # A hypervisor sees only the outer headers of its guests' packets.
     hash_input = hop.hash_input if link.node_id == NULL_ROW_INDEX else HashInput.SOCKET
     bucket = link.first_flow_bucket + select_hash(skb.flow_hash, hash_input) % FLOW_QUEUE_COUNT
@@ -67,7 +68,8 @@ def enqueue_in_qdisc(run: RunState, link_id: LinkId, skb_id: SkbId, hop: HopRow)
         init_row(run.flow_queues[new_id], bucket=bucket, skbs=NULL_ROW_INDEX, may_drop_at_ps=NEVER)
         run.flow_buckets[bucket][0] = 1 + new_id
     flow_id = FlowQueueId(run.flow_buckets[bucket][0] - 1)
-    flow, wire_bytes = run.flow_queues[flow_id], count_wire_bytes(skb, hop.overhead_bytes)
+    flow = run.flow_queues[flow_id]
+    wire_bytes = count_wire_bytes(skb, hop.overhead_bytes)
     append_queue_entry(run, flow.skbs, skb_id, wire_bytes, run.now_ps)
     count_arrival_at_resource(run, link.resource_counters_id)
     flow.backlog_bytes += wire_bytes
@@ -183,7 +185,9 @@ def should_codel_drop(flow: FlowQueue, now_ps: Ps, *, is_late: bool) -> bool:
     else:
         is_recent = now_ps - flow.next_drop_ps < CODEL_MEMORY_PS
         flow.drop_count = max(1, flow.drop_count - flow.first_drop_count) if is_recent else 1
-        flow.is_dropping, flow.first_drop_count, flow.next_drop_ps = 1, flow.drop_count, now_ps
+        flow.is_dropping = 1
+        flow.first_drop_count = flow.drop_count
+        flow.next_drop_ps = now_ps
     flow.next_drop_ps += int(CODEL_INTERVAL_PS / math.sqrt(flow.drop_count))
     return True
 
@@ -197,7 +201,8 @@ def drop_from_longest_queue(run: RunState, link_id: LinkId, longest_id: FlowQueu
         if flow_id != NULL_ROW_INDEX and run.flow_queues[flow_id].backlog_bytes > most_bytes:
             longest_id = flow_id
     flow = run.flow_queues[longest_id]
-    half_bytes, last_count = flow.backlog_bytes // 2, flow.drop_count + DROP_BATCH_SKBS
+    half_bytes = flow.backlog_bytes // 2
+    last_count = flow.drop_count + DROP_BATCH_SKBS
     while flow.backlog_bytes > half_bytes and flow.drop_count < last_count:
         skb_id, _, _ = pop_skb(run, link, flow)
         drop_queued_skb(run, link_id, skb_id)
@@ -207,5 +212,6 @@ def drop_from_longest_queue(run: RunState, link_id: LinkId, longest_id: FlowQueu
 def drop_queued_skb(run: RunState, link_id: LinkId, skb_id: SkbId) -> None:
     """Drop an skb. Its sender learns of it in a separate event, so that the tables can grow."""
     count_drop_at_resource(run, run.links[link_id].resource_counters_id)
-    key, report = run.skbs[skb_id].entity_key, Event.report_full_link(skb_id, link_id)
+    key = run.skbs[skb_id].entity_key
+    report = Event.report_full_link(skb_id, link_id)
     schedule_event(run, run.now_ps + 1, SimultaneousEventPriority.ARRIVAL, key, report)

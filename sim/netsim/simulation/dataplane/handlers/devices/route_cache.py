@@ -156,7 +156,8 @@ def compute_node_colocation_bitmask(
     """
     if first_node_id == NULL_ROW_INDEX or second_node_id == NULL_ROW_INDEX:
         return 0
-    first_node, second_node = run.nodes[first_node_id], run.nodes[second_node_id]
+    first_node = run.nodes[first_node_id]
+    second_node = run.nodes[second_node_id]
     return (
         (first_node_id == second_node_id)
         + 2 * (first_node.rack_and_site_index == second_node.rack_and_site_index)

@@ -175,10 +175,8 @@ def instantiate_connection_routes(
     else:
         template_id = run.connection_routes_table[existing_id].template_id
     connection_routes_id = append_rows(run.connection_routes_table, 1)
-    route_set, template = (
-        run.connection_routes_table[connection_routes_id],
-        run.route_templates[template_id],
-    )
+    route_set = run.connection_routes_table[connection_routes_id]
+    template = run.route_templates[template_id]
     init_row(
         route_set,
         template_id=template_id,
@@ -320,8 +318,10 @@ def store_syn_conntrack_namespaces(
     are filled in here. Return the ID of the stored list.
     """
     tables = conntrack_state_at(run.conntrack_tables_address)
-    set_id, template_cells = allocate_record(tables), view_as_int64_array(template)
-    ids, target_node_id = view_ints_at(tables, set_id), get_target_node(run, target)
+    set_id = allocate_record(tables)
+    template_cells = view_as_int64_array(template)
+    ids = view_ints_at(tables, set_id)
+    target_node_id = get_target_node(run, target)
     for i in range(2 * NAMESPACE_LIST_LENGTH):
         ids[i] = 0
     for i in range(SERVER_NAMESPACE_INDEX):

@@ -213,7 +213,8 @@ def compute_stage_time_with_contention_ps(
     `cost_ps` is the duration without contention. It grows with `other_cores`, the number of other
     cores that are processing packets, and with the number of entries in the node's conntrack table.
     """
-    node, stage = run.nodes[node_id], run.stages[stage_id]
+    node = run.nodes[node_id]
+    stage = run.stages[stage_id]
     entries = tracked_at(
         conntrack_state_at(run.conntrack_tables_address), node.conntrack_node_id
     ).count
@@ -237,7 +238,8 @@ def compute_hop_contention_ps(
     `other_cores` is the number of other cores that are processing packets at the same time.
     `extra_ps` is additional work, such as the interrupt, which is slowed down too.
     """
-    total_ps, first = Ps(0), hop.first_stage_id
+    total_ps = Ps(0)
+    first = hop.first_stage_id
     mask = sum_stage_costs(run, first, hop.stage_count, payload_bytes, packets).contended_stage_mask
     while mask != 0:
         stage_id = first + find_lowest_set_bit(mask)
@@ -297,7 +299,8 @@ def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:
     """
     skb = run.skbs[skb_id]
     route = run.routes[skb.route_id]
-    payload_bytes, packets = skb.payload_bytes, skb.packet_count
+    payload_bytes = skb.payload_bytes
+    packets = skb.packet_count
     if skb.next_hop_index == 0:
         add_skb_to_hop_traffic_counters(run, get_hop(run, route, route.hop_count), skb)
     while skb.next_hop_index < route.hop_count:

@@ -17,7 +17,8 @@ def is_buffer_full(run: RunState, link: LinkTransmitQueue, wire_bytes: int) -> b
 
 def can_switch_buffer_admit(run: RunState, link: LinkTransmitQueue, wire_bytes: int) -> bool:
     """Return whether the buffer that a switch's ports share has space for an skb."""
-    buffer, backlog_bytes = run.switch_buffers[link.switch_buffer_id], link.backlog_bytes
+    buffer = run.switch_buffers[link.switch_buffer_id]
+    backlog_bytes = link.backlog_bytes
     if shaping.can_shared_buffer_admit(
         backlog_bytes,
         wire_bytes,
@@ -62,4 +63,5 @@ def drop_tail_packets(run: RunState, skb: Skb, kept_packets: int) -> None:
     """Lose all but the first packets of a data skb."""
     upcalls.partly_dropped(run, skb, kept_packets, skb.packet_count - kept_packets)
     mss_bytes = run.routes[skb.route_id].mss_bytes
-    skb.packet_count, skb.payload_bytes = kept_packets, kept_packets * mss_bytes
+    skb.packet_count = kept_packets
+    skb.payload_bytes = kept_packets * mss_bytes

@@ -22,7 +22,8 @@ from netsim.simulation.dataplane.tables.ids import Ps
 
 def get_connect_error_delay_ps(run: RunState, conn: ConnectionRow) -> Ps:
     """Return how soon a SYN that reaches no backend fails, or `NEVER` if it is silently lost."""
-    reach, tables = run.reaches[conn.reach_id], conntrack_state_at(run.conntrack_tables_address)
+    reach = run.reaches[conn.reach_id]
+    tables = conntrack_state_at(run.conntrack_tables_address)
     if reach.ipvs_mode != IPVS_MODE_VIP or reach.server_id == NULL_ROW_INDEX:
         return Ps(0)
     if has_vip_record(tables, tracked_flow_at(tables, conn.flow_id).balancer_id, run.now_ps):

@@ -35,7 +35,8 @@ def forward_over_lossy_wire(
     Each packet has `fragments` frames, to which `loss_probability` applies in units of 1 /
     `PROBABILITY_FIXED_POINT_SCALE`.
     """
-    skb, lost_count = run.skbs[skb_id], 0
+    skb = run.skbs[skb_id]
+    lost_count = 0
     key = derive_key(skb.entity_key ^ run.random_key, RandomKeyPurpose.LOSS, skb.next_hop_index - 1)
     for index in range(skb.packet_count if loss_probability else 0):
         lost_count += is_packet_lost(key, index, fragments, loss_probability)
@@ -94,9 +95,12 @@ def forward_part(
     part = run.skbs[part_id]
     gap_ps = (skb.last_packet_arrival_ps - first_packet_at_ps) // (skb.packet_count - 1)
     part.last_packet_arrival_ps = first_packet_at_ps + (end - 1) * gap_ps
-    part.next_hop_index, part.sent_at_ps = skb.next_hop_index, skb.sent_at_ps + first
-    part.accounting, part.interleaving = skb.accounting, skb.interleaving
-    part.packets_per_part, part.part_gap_ps = skb.packets_per_part, skb.part_gap_ps
+    part.next_hop_index = skb.next_hop_index
+    part.sent_at_ps = skb.sent_at_ps + first
+    part.accounting = skb.accounting
+    part.interleaving = skb.interleaving
+    part.packets_per_part = skb.packets_per_part
+    part.part_gap_ps = skb.part_gap_ps
     part.latency_recorded_until_ps = skb.latency_recorded_until_ps
     copy_ints(run.skb_breakdowns[part_id], run.skb_breakdowns[skb_id], COMPONENT_COUNT)
     part.acked_stream_id = skb.acked_stream_id

@@ -60,7 +60,8 @@ def draw_size_bytes(run: RunState, distribution: int, key: int, purpose_key: int
 def interpolate_knots(run: RunState, distribution: int, score: float) -> float:
     """Return the value of an empirical distribution at a normal score; see `Distribution.knots`."""
     floats = float64_view_at(run.float_parameters_array_address + 8 * distribution)
-    at, last = FIRST_KNOT, FIRST_KNOT + 2 * (int(floats[FIRST_KNOT - 1]) - 2)
+    at = FIRST_KNOT
+    last = FIRST_KNOT + 2 * (int(floats[FIRST_KNOT - 1]) - 2)
     while at < last and score > floats[at + 2]:
         at += 2
     part = min(max((score - floats[at]) / (floats[at + 2] - floats[at]), 0.0), 1.0)
@@ -74,7 +75,10 @@ def draw_residual_duration_ps(run: RunState, distribution: int, key: int, purpos
     duration whose probability is weighted by its length. See `draw_duration_ps` for the arguments.
     """
     floats = float64_view_at(run.float_parameters_array_address + 8 * distribution)
-    kind, cv, low, high = int(floats[0]), floats[2], floats[3], floats[4]
+    kind = int(floats[0])
+    cv = floats[2]
+    low = floats[3]
+    high = floats[4]
     if kind == DistributionKind.EXPONENTIAL:  # It has no memory.
         return draw_duration_ps(run, distribution, key, purpose_key)
     length = float(draw_duration_ps(run, distribution, key, purpose_key ^ LENGTH_RANDOM_KEY))
@@ -83,7 +87,8 @@ def draw_residual_duration_ps(run: RunState, distribution: int, key: int, purpos
     elif kind == DistributionKind.UNIFORM:
         length = math.sqrt(low * low + (length - low) * (high + low))
     elif kind == DistributionKind.PERCENTILES:  # Rejection sampling gives the weights.
-        longest, index = interpolate_knots(run, distribution, math.inf), 1
+        longest = interpolate_knots(run, distribution, math.inf)
+        index = 1
         while longest * draw_uniform(run, key, purpose_key, index) > length:
             length = float(
                 draw_duration_ps(run, distribution, key, purpose_key ^ LENGTH_RANDOM_KEY, index)

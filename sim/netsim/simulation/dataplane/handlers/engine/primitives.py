@@ -113,17 +113,17 @@ def free_stream(run: RunState, stream_id: StreamId) -> None:
     clear_queue(run, stream.tsq_pending_skb_departures)
     if stream.reader_thread_id != NULL_ROW_INDEX:
         free_row(run, run.threads, stream.reader_thread_id)
-    conn, window = (
-        run.connections[stream.connection_id],
-        run.congestion_states[stream.congestion_id],
-    )
+    conn = run.connections[stream.connection_id]
+    window = run.congestion_states[stream.congestion_id]
     socket = conn.server_socket if stream.is_server_to_client else conn.client_socket
     socket.stream_id = NULL_ROW_INDEX
     if steps.has_history(window):
         clear_queue(run, window.in_flight_delivery_snapshots)
     else:
-        socket.cwnd, socket.srtt_ps = window.cwnd, Ps(window.srtt_ps)
-        socket.last_sent_ps, socket.congestion_id = Ps(window.last_sent_ps), NULL_ROW_INDEX
+        socket.cwnd = window.cwnd
+        socket.srtt_ps = Ps(window.srtt_ps)
+        socket.last_sent_ps = Ps(window.last_sent_ps)
+        socket.congestion_id = NULL_ROW_INDEX
         free_row(run, run.congestion_states, stream.congestion_id)
     release_connection(run, stream.connection_id)
     free_row(run, run.tcp_streams, stream_id)
@@ -225,11 +225,13 @@ def insert_queue_entry(
     run: RunState, queue: LinkedQueueHeadAndTail, first: int, second: int, third: int = 0
 ) -> None:
     """Add an entry to a linked queue that is sorted by the first value of its entries."""
-    next_id, tail_id = queue.head, queue.tail
+    next_id = queue.head
+    tail_id = queue.tail
     append_queue_entry(run, queue, first, second, third)
     if next_id == NULL_ROW_INDEX or run.queue_entries[tail_id].first <= first:
         return
-    entry_id, previous_id = queue.tail, NULL_ROW_INDEX
+    entry_id = queue.tail
+    previous_id = NULL_ROW_INDEX
     queue.tail, run.queue_entries[tail_id].next_id = tail_id, NULL_ROW_INDEX
     while run.queue_entries[next_id].first <= first:
         previous_id, next_id = next_id, run.queue_entries[next_id].next_id
@@ -308,10 +310,8 @@ def spread_busy_time_over_time_slices(
     instead.
     """
     run.resources[resource_counters_id].busy_ps_already_in_time_series += sign * (end_ps - start_ps)
-    slice_ps, busy_ps = (
-        run.timeline.slice_ps,
-        run.busy_ps_by_time_slice[resource_counters_id * run.timeline.slice_count],
-    )
+    slice_ps = run.timeline.slice_ps
+    busy_ps = run.busy_ps_by_time_slice[resource_counters_id * run.timeline.slice_count]
     for slice_index in range(start_ps // slice_ps, (end_ps - 1) // slice_ps + 1):
         busy_ps[slice_index] += sign * (
             min(end_ps, (slice_index + 1) * slice_ps) - max(start_ps, slice_index * slice_ps)
@@ -326,7 +326,8 @@ def cancel_busy_time(
     This is needed when a change of speed ends its work early. `resource_counters_id` identifies the
     resource.
     """
-    start_ps, end_ps = max(start_ps, Ps(0)), min(end_ps, run.duration_ps)
+    start_ps = max(start_ps, Ps(0))
+    end_ps = min(end_ps, run.duration_ps)
     if end_ps <= start_ps:
         return
     run.resources[resource_counters_id].busy_ps -= end_ps - start_ps

@@ -31,7 +31,8 @@ NO_OP = 0
 #: The low bits of an opcode number its handler.
 HANDLER_MASK = (1 << 10) - 1
 #: The next bits are set if the first argument is a row that a pending call must keep alive.
-HOLDS_OWNER, HOLDS_STREAM = 1 << 10, 1 << 11
+HOLDS_OWNER = 1 << 10
+HOLDS_STREAM = 1 << 11
 #: The bits from here on are 0, or 1 plus the position of the handler's unit in `UnitAddresses`.
 UNIT_SHIFT = 16
 #: The opcodes by name. They are compiled into code that does not import their handlers.

@@ -50,13 +50,15 @@ from netsim.simulation.dataplane.tables.ids import Ps, SkbId
 def handle_arrived_skb(run: RunState, skb_id: SkbId) -> None:
     """Pass an skb that has reached its destination to TCP or UDP, and free it."""
     skb = run.skbs[skb_id]
-    kind, owner_id = skb.kind, skb.owner_id
+    kind = skb.kind
+    owner_id = skb.owner_id
     if kind == PacketKind.DATA:
         is_taken = try_deliver_segment(run, skb)
         if is_taken and run.tcp_streams[owner_id].is_bulk:
             upcalls.readable(run, skb_id)
         elif is_taken:
-            segment_id, parts = skb.transmission_id, count_train_parts(skb)
+            segment_id = skb.transmission_id
+            parts = count_train_parts(skb)
             receive_segment(run, owner_id, segment_id, skb.payload_bytes, skb.sent_at_ps, parts)
             if skb.acked_stream_id != NULL_ROW_INDEX:
                 handle_ack(run, skb.acked_stream_id, skb.sent_at_ps)

@@ -65,7 +65,8 @@ def open_socket(
         The connection, with one reference for the caller, a `RequestOutcome` and a `Reason`. Unless
         the outcome is `COMPLETED`, the connection is `NULL_ROW_INDEX`.
     """
-    reach, ingress_index = run.reaches[reach_id], 0
+    reach = run.reaches[reach_id]
+    ingress_index = 0
     offset = reach.ingress_node_list_offset
     if reach.ingress_node_count > 0:
         ingress_index = choose_ingress_node(run, offset, reach.ingress_node_count, machine_index)
@@ -195,7 +196,8 @@ def close_socket(run: RunState, conn: ConnectionRow, *, is_server_first: bool = 
         )
     stream_id = conn.server_socket.stream_id
     if stream_id != NULL_ROW_INDEX and run.tcp_streams[stream_id].transfers.head != NULL_ROW_INDEX:
-        time_ps, abort = run.now_ps + conn.handshake_rtt_ps // 2 + 1, Event.abort_writes(stream_id)
+        time_ps = run.now_ps + conn.handshake_rtt_ps // 2 + 1
+        abort = Event.abort_writes(stream_id)
         schedule_stream_timer(
             run, run.tcp_streams[stream_id], time_ps, RandomKeyPurpose.ABORT, abort
         )

@@ -59,7 +59,8 @@ def send_reset(run: RunState, conn_id: ConnectionId, key: int) -> None:
 
 def enter_time_wait(run: RunState, conn: ConnectionRow) -> int:
     """Decide which side of a closing connection keeps TIME_WAIT. Return a `CLOSED_*` constant."""
-    reach, tables = run.reaches[conn.reach_id], conntrack_state_at(run.conntrack_tables_address)
+    reach = run.reaches[conn.reach_id]
+    tables = conntrack_state_at(run.conntrack_tables_address)
     if conn.server_socket_state in (ServerSocketState.CLOSING, ServerSocketState.RESET):
         return CLOSED_BY_SERVER
     if (

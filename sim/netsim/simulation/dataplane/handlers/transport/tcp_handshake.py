@@ -116,7 +116,8 @@ def prepare_syn(run: RunState, owner_id: OwnerId, conn_id: ConnectionId) -> None
 def reselect_ingress_node(run: RunState, conn: ConnectionRow) -> None:
     """Send a retransmitted SYN to another ingress node if the first one is no longer used."""
     reach = run.reaches[conn.reach_id]
-    offset, count = reach.ingress_node_list_offset, reach.ingress_node_count
+    offset = reach.ingress_node_list_offset
+    count = reach.ingress_node_count
     if count == 0 or is_node_in_external_lb_rotation(run, offset, conn.ingress_node_index):
         return
     index = choose_ingress_node(run, offset, count, conn.machine_index)
@@ -134,10 +135,13 @@ def reselect_ingress_node(run: RunState, conn: ConnectionRow) -> None:
 
 def create_handshake_skb(run: RunState, conn_id: ConnectionId, kind: int) -> SkbId:
     """Create a connection's SYN, or the reply to it. `kind` is a `PacketKind`."""
-    conn, routes = run.connections[conn_id], get_connection_routes(run, conn_id)
-    route_id, purpose = routes.syn_ack_route_id, RandomKeyPurpose.SYN_ACK
+    conn = run.connections[conn_id]
+    routes = get_connection_routes(run, conn_id)
+    route_id = routes.syn_ack_route_id
+    purpose = RandomKeyPurpose.SYN_ACK
     if kind == PacketKind.SYN:
-        route_id, purpose = routes.syn_route_id, RandomKeyPurpose.SYN
+        route_id = routes.syn_route_id
+        purpose = RandomKeyPurpose.SYN
     key = derive_key(conn.handshake.key, purpose, conn.handshake.retry_count)
     return create_skb(
         run,
@@ -156,7 +160,8 @@ def send_syn(run: RunState, _owner_id: OwnerId, conn_id: ConnectionId, cpu_wait_
     handshake = run.connections[conn_id].handshake
     skb_id = create_handshake_skb(run, conn_id, PacketKind.SYN)
     if handshake.thread_id != NULL_ROW_INDEX:
-        breakdown, route = run.skb_breakdowns[skb_id], run.routes[run.skbs[skb_id].route_id]
+        breakdown = run.skb_breakdowns[skb_id]
+        route = run.routes[run.skbs[skb_id].route_id]
         for stage_id in StageId.range(
             route.first_send_stage_id, route.first_send_stage_id + route.send_stage_count
         ):
@@ -175,7 +180,8 @@ def handle_syn(run: RunState, conn_id: ConnectionId, skb_id: SkbId) -> None:
     The server replies with RST if its port is closed or it is at its connection limit. The SYN is
     lost if the server is unreachable or its accept queue is full.
     """
-    conn, routes = run.connections[conn_id], get_connection_routes(run, conn_id)
+    conn = run.connections[conn_id]
+    routes = get_connection_routes(run, conn_id)
     server_id = routes.server_id
     if conn.is_closed:
         return
@@ -188,7 +194,8 @@ def handle_syn(run: RunState, conn_id: ConnectionId, skb_id: SkbId) -> None:
         return
     is_refused = listener.is_refused_by_fault(run, routes)
     if listener.is_at_connection_limit(run, routes):
-        conn.handshake.refusal_reason, is_refused = Reason.CONNECTION_LIMIT, True
+        conn.handshake.refusal_reason = Reason.CONNECTION_LIMIT
+        is_refused = True
     if server_id != NULL_ROW_INDEX:
         is_refused = is_refused or listener.is_port_closed(run, conn, run.servers[server_id])
     if is_refused:
@@ -247,12 +254,14 @@ def handle_lost_syn(run: RunState, conn_id: ConnectionId, error_delay_ps: Ps = N
 @event()
 def retry_syn(run: RunState, owner_id: OwnerId, conn_id: ConnectionId) -> None:
     """Send a SYN again after its timeout, unless the socket has been closed."""
-    conn, handshake = run.connections[conn_id], run.connections[conn_id].handshake
+    conn = run.connections[conn_id]
+    handshake = run.connections[conn_id].handshake
     if not conn.is_closed:
         # A repeated SYN-ACK gets a new hash too (tcp_rtx_synack).
         conn.flow_hash = rehash_socket(rehash_socket(conn.flow_hash, 0), 1)
         handshake.retry_count += 1
-        handshake.syn_sent_at_ps, handshake.port_search_cpu_ps = run.now_ps, Ps(0)
+        handshake.syn_sent_at_ps = run.now_ps
+        handshake.port_search_cpu_ps = Ps(0)
         upcalls.syn_resent(run, owner_id)
         push_operation(run, Event.prepare_syn(owner_id, conn_id))
 

@@ -65,7 +65,8 @@ def handle_ack(run: RunState, stream_id: StreamId, ack_sent_ps: Ps) -> None:
 
 def acknowledge_arrivals(run: RunState, stream: TcpStream, until_ps: Ps, ack_at_ps: Ps) -> int:
     """Acknowledge at `ack_at_ps` what had arrived by `until_ps`. Return the number of packets."""
-    arrivals, before = stream.unacked_arrivals, stream.in_flight_packets
+    arrivals = stream.unacked_arrivals
+    before = stream.in_flight_packets
     has_more = (
         arrivals.head != NULL_ROW_INDEX and run.queue_entries[arrivals.head].first <= until_ps
     )
@@ -85,7 +86,8 @@ def acknowledge_segment(
     run: RunState, stream: TcpStream, arrival: int, sent_ps: Ps, ack_at_ps: Ps, rtt_ps: Ps
 ) -> None:
     """Update a sender for one segment, as `pack_arrival` describes it. `rtt_ps` can be `UNSET`."""
-    window, size_bytes = run.congestion_states[stream.congestion_id], arrival >> 1
+    window = run.congestion_states[stream.congestion_id]
+    size_bytes = arrival >> 1
     packets = count_packets(size_bytes, stream.mss_bytes)
     if steps.needs_rate_samples(window):
         load_bbr_delivery_rate_snapshot(run, window, sent_ps, rtt_ps)
@@ -100,7 +102,9 @@ def acknowledge_segment(
     )
     stream.in_flight_packets -= packets
     stream.acked_bytes += size_bytes
-    stream.last_ack_at_ps, stream.last_probe_ps, stream.consecutive_rto_count = ack_at_ps, -NEVER, 0
+    stream.last_ack_at_ps = ack_at_ps
+    stream.last_probe_ps = -NEVER
+    stream.consecutive_rto_count = 0
     loss_id = stream.undetected_losses.head
     if loss_id == NULL_ROW_INDEX:
         if sent_ps == stream.repairing_probe_ps:
@@ -166,11 +170,10 @@ def send_loss_probe(run: RunState, stream_id: StreamId) -> None:
         send_segment(run, stream_id, DUPLICATE_SEGMENT, 1)
     else:
         loss = run.queue_entries[stream.undetected_losses.head]
-        segment_id, size_bytes = loss.second, min(loss.third, stream.mss_bytes)
-        loss.second, loss.third = (
-            skip_segment_bytes(segment_id, size_bytes),
-            loss.third - size_bytes,
-        )
+        segment_id = loss.second
+        size_bytes = min(loss.third, stream.mss_bytes)
+        loss.second = skip_segment_bytes(segment_id, size_bytes)
+        loss.third = loss.third - size_bytes
         if loss.third == 0:
             pop_linked_queue_front(run, stream.undetected_losses)
         send_segment(run, stream_id, segment_id, size_bytes)

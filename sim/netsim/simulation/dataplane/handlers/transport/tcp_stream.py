@@ -98,7 +98,8 @@ def fail_stream_after(run: RunState, stream: TcpStream, wait_ps: Ps, outcome: in
 def init_socket(socket: TcpSocket) -> None:
     """Initialize one end of a new connection, whose fields are all 0."""
     socket.stream_id = socket.congestion_id = NULL_ROW_INDEX
-    socket.cwnd, socket.ack_due_ps = TCP.initial_window_packets, NEVER
+    socket.cwnd = TCP.initial_window_packets
+    socket.ack_due_ps = NEVER
     socket.last_sent_ps = socket.last_received_ps = -NEVER
 
 
@@ -111,7 +112,8 @@ def restore_congestion_state(
     init_row(window)
     steps.init_congestion_state(window, conn.options.congestion_algorithm, socket.cwnd, key)
     steps.set_handshake_rtt(window, conn.handshake_rtt_ps)
-    window.srtt_ps, window.last_sent_ps = max(1, socket.srtt_ps), socket.last_sent_ps
+    window.srtt_ps = max(1, socket.srtt_ps)
+    window.last_sent_ps = socket.last_sent_ps
 
 
 def open_stream(run: RunState, conn_id: ConnectionId, key: int, *, is_server: bool) -> StreamId:

@@ -36,10 +36,8 @@ def is_contended(run: RunState, link: LinkTransmitQueue, rtt_ps: Ps) -> bool:
 
 def plan_train(run: RunState, stream: TcpStream, skb_bytes: int) -> tuple[int, Ps]:
     """Return how many of a stream's next skbs may travel together, and the time between them."""
-    window, conn = (
-        run.congestion_states[stream.congestion_id],
-        run.connections[stream.connection_id],
-    )
+    window = run.congestion_states[stream.congestion_id]
+    conn = run.connections[stream.connection_id]
     flow_hash = get_packet_hash(conn.flow_hash, stream.is_server_to_client)
     if (
         stream.is_bulk
@@ -48,7 +46,9 @@ def plan_train(run: RunState, stream: TcpStream, skb_bytes: int) -> tuple[int, P
         or is_route_impaired(run, stream.route_id, flow_hash)
     ):
         return 1, Ps(0)
-    route, max_ps, gap_ps = run.routes[stream.route_id], window.srtt_ps // MIN_TRAINS_PER_RTT, Ps(1)
+    route = run.routes[stream.route_id]
+    max_ps = window.srtt_ps // MIN_TRAINS_PER_RTT
+    gap_ps = Ps(1)
     for index in range(route.hop_count):
         hop = get_hop(run, route, index)
         if hop.context == StageExecutionContext.LINK:

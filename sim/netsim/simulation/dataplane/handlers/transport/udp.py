@@ -53,7 +53,8 @@ def route_datagram(run: RunState, datagram: Datagram, conn_id: ConnectionId) -> 
         if verdict < 0:
             return NULL_ROW_INDEX
         is_first = verdict == RESULT_NO_CONNTRACK_ENTRY
-    datagram.connection_id, datagram.connection_routes_id = conn_id, conn.connection_routes_id
+    datagram.connection_id = conn_id
+    datagram.connection_routes_id = conn.connection_routes_id
     routes = get_connection_routes(run, conn_id)
     return routes.syn_route_id if is_first else routes.request_route_id
 

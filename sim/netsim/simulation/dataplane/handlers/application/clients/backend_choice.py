@@ -51,7 +51,8 @@ def count_backends(run: RunState, pool_id: ClientId) -> int:
 
 def find_backend(run: RunState, pool_id: ClientId, position: int) -> ClientId:
     """Return the pool to a call's backend at `position`, which is below `count_backends`."""
-    proxy, client_id = run.clients[pool_id].proxy, pool_id
+    proxy = run.clients[pool_id].proxy
+    client_id = pool_id
     for index in range(proxy.member_count):
         client_id = run.int_lists[proxy.member_ids_offset + index]
         count = count_service_backends(run, client_id)
@@ -99,7 +100,8 @@ def is_full(run: RunState, request: RequestRow, client_id: ClientId) -> bool:
 def must_wait_for_backend(run: RunState, request: RequestRow) -> bool:
     """Return whether a request has healthy backends, but all of them are full."""
     pool_id = run.clients[request.client_id].pool_client_id
-    count, has_healthy = count_backends(run, pool_id), False
+    count = count_backends(run, pool_id)
+    has_healthy = False
     for position in range(count):
         client_id = find_backend(run, pool_id, position)
         if not is_ejected(run, client_id, count):
@@ -159,7 +161,8 @@ def find_candidate(
 
 def count_visible_load(run: RunState, request: RequestRow, client_id: ClientId) -> int:
     """Return the calls in progress at a backend that the process of a request knows of."""
-    backend, visible = run.backends[run.clients[client_id].proxy.backend_id], 0
+    backend = run.backends[run.clients[client_id].proxy.backend_id]
+    visible = 0
     if backend.process_count <= 1:
         return backend.load
     for _ in range(backend.load):
@@ -170,11 +173,14 @@ def count_visible_load(run: RunState, request: RequestRow, client_id: ClientId) 
 def choose_backend(run: RunState, request: RequestRow) -> ClientId:
     """Return the least loaded of a request's candidates, or the next backend of a round robin."""
     pool_id = run.clients[request.client_id].pool_client_id
-    policy_id, count = run.clients[pool_id].backend_policy_id, count_backends(run, pool_id)
+    policy_id = run.clients[pool_id].backend_policy_id
+    count = count_backends(run, pool_id)
     if policy_id == NULL_ROW_INDEX or run.backend_policies[policy_id].candidate_count == 0:
         return find_candidate(run, request, count, 0, NULL_ROW_INDEX)
     policy = run.backend_policies[policy_id]
-    best_id, best_load, tie_count = ClientId(NULL_ROW_INDEX), int(NEVER), 0
+    best_id = ClientId(NULL_ROW_INDEX)
+    best_load = int(NEVER)
+    tie_count = 0
     for position in range(count if policy.candidate_count < 0 else policy.candidate_count):
         if policy.candidate_count < 0:
             client_id = find_backend(run, pool_id, position)
@@ -200,7 +206,8 @@ def change_load(run: RunState, request: RequestRow, change: int) -> None:
 @event(unit="route_choice")
 def select_backend(run: RunState, request_id: RequestId) -> ClientId:
     """Pick the backend of a request's attempt. Return `NULL_ROW_INDEX` if none is available."""
-    request, may_repeat = run.requests[request_id], False
+    request = run.requests[request_id]
+    may_repeat = False
     client = run.clients[run.clients[request.client_id].pool_client_id]
     if client.backend_policy_id != NULL_ROW_INDEX and request.attempt_count > 1:
         policy = run.backend_policies[client.backend_policy_id]
@@ -236,7 +243,8 @@ def use_as_probe_if_due(run: RunState, request: RequestRow, check: PassiveCheckS
 
 def update_passive_check(run: RunState, request: RequestRow, *, has_response: bool) -> None:
     """Count the end of a request's attempt for or against its backend."""
-    client_id, parent_id = request.last_tried_backend_client_id, request.parent_attempt_id
+    client_id = request.last_tried_backend_client_id
+    parent_id = request.parent_attempt_id
     if client_id == NULL_ROW_INDEX or run.clients[client_id].proxy.backend_id == NULL_ROW_INDEX:
         return
     check = run.backends[run.clients[client_id].proxy.backend_id].passive

@@ -71,7 +71,8 @@ def find_bucket(run: RunState, limit_id: LimitId, request: RequestRow, source_ke
     # A restarted process starts with new buckets.
     key = derive_key(source, RandomKeyPurpose.CALL, request.client_process_epoch)
     chain = run.limit_chains[limit.first_chain_id + key % limit.chain_count]
-    bucket_id, idle_id = BucketId(chain[0]), BucketId(NULL_ROW_INDEX)
+    bucket_id = BucketId(chain[0])
+    idle_id = BucketId(NULL_ROW_INDEX)
     while bucket_id != NULL_ROW_INDEX:
         bucket = run.limit_buckets[bucket_id]
         if bucket.entity_key == key:
@@ -120,7 +121,8 @@ def reject(run: RunState, request_id: RequestId, limit: CallLimitRow, outcome: i
 def enter_rate_limit(run: RunState, attempt_id: AttemptId, request_id: RequestId) -> None:
     """Take a token for a call that a task makes while it serves `attempt_id`, or reject it."""
     request = run.requests[request_id]
-    proxy, wait_ps = run.clients[request.client_id].proxy, Ps(0)
+    proxy = run.clients[request.client_id].proxy
+    wait_ps = Ps(0)
     source_key = get_source_key(run, run.connections[run.attempts[attempt_id].connection_id])
     proxy.waiting_count += 1
     if proxy.rate_limit_id != NULL_ROW_INDEX:
@@ -157,7 +159,8 @@ def enter_concurrency_limit(run: RunState, request_id: RequestId, source_key: in
         start_call(run, request_id)
         return
     bucket_id = find_bucket(run, limit_id, request, source_key)
-    limit, bucket = run.call_limits[limit_id], run.limit_buckets[bucket_id]
+    limit = run.call_limits[limit_id]
+    bucket = run.limit_buckets[bucket_id]
     limit.call_count += primitives.is_in_measured_period(run)
     if try_to_take_place(run, request, bucket_id, is_next=bucket.waiting_count == 0):
         start_call(run, request_id)
@@ -203,7 +206,8 @@ def try_to_take_place(
     run: RunState, request: RequestRow, bucket_id: BucketId, *, is_next: bool
 ) -> bool:
     """Give a call a place if its connection has one, or if one is free and the call `is_next`."""
-    bucket, conn_id = run.limit_buckets[bucket_id], get_holding_connection(run, request)
+    bucket = run.limit_buckets[bucket_id]
+    conn_id = get_holding_connection(run, request)
     limit = run.call_limits[bucket.limit_id]
     if conn_id != NULL_ROW_INDEX and run.connections[conn_id].app.held_bucket_id == bucket_id:
         return True
@@ -242,7 +246,8 @@ def serve_limit_queue(run: RunState, bucket_id: BucketId) -> None:
     if bucket.waiting_count == 0:
         return
     entry = run.queue_entries[bucket.waiting_calls.head]
-    request_id, deadline_ps = entry.first, entry.second
+    request_id = entry.first
+    deadline_ps = entry.second
     if is_obsolete(run, run.requests[request_id]):
         fail_call(run, request_id, RequestOutcome.RESET)
     elif try_to_take_place(run, run.requests[request_id], bucket_id, is_next=True):

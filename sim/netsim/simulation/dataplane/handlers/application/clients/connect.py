@@ -53,8 +53,10 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: AttemptId, slot_id: 
 
     `slot_id` is the request's place in the connection pool, which may hold no connection yet.
     """
-    attempt, now_ps = run.attempts[attempt_id], run.now_ps
-    client, slot = run.clients[attempt.client_id], run.pool_slots[slot_id]
+    attempt = run.attempts[attempt_id]
+    now_ps = run.now_ps
+    client = run.clients[attempt.client_id]
+    slot = run.pool_slots[slot_id]
     is_new_holder = attempt.slot_id == NULL_ROW_INDEX and not attempt.is_finished
     if is_new_holder and attempt.kind == AttemptKind.REQUEST:
         add_pool_holder(run, attempt)
@@ -119,7 +121,8 @@ def try_forward_on_open_connection(run: RunState, attempt_id: AttemptId) -> bool
 def handle_dns_answer(run: RunState, attempt_id: AttemptId) -> None:
     """Connect to the address that DNS returned, or fail the attempt if there is none."""
     add_cpu_wait_to_latency(run, attempt_id)
-    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    client = get_sending_client(run, attempt_id)
     if attempt.is_dns_query_forwarded:
         attempt.is_dns_query_forwarded = 0
         run.task_limits[
@@ -150,8 +153,10 @@ def handle_dns_answer(run: RunState, attempt_id: AttemptId) -> None:
 @event()
 def try_next_address(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Close a connection whose handshake has failed with `outcome`, and open one elsewhere."""
-    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
-    conn, backend_index = run.connections[attempt.connection_id], find_next_address(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    client = get_sending_client(run, attempt_id)
+    conn = run.connections[attempt.connection_id]
+    backend_index = find_next_address(run, attempt_id)
     push_operation(run, Event.connect_to_address(attempt_id, conn.reach_id, backend_index))
     if not attempt.failed_address_count:
         attempt.first_backend_index = conn.backend_index
@@ -159,7 +164,8 @@ def try_next_address(run: RunState, attempt_id: AttemptId, outcome: int) -> None
     conn.app.attempt_id = NULL_ROW_INDEX
     close_pooled_connection(run, run.pool_slots[attempt.slot_id])
     release_connection(run, attempt.connection_id)
-    attempt.connection_id, attempt.failure_reason = NULL_ROW_INDEX, Reason.NONE
+    attempt.connection_id = NULL_ROW_INDEX
+    attempt.failure_reason = Reason.NONE
     # With the old key, a lossy link would drop the new SYN too.
     attempt.entity_key = derive_key(attempt.entity_key, RandomKeyPurpose.ATTEMPT, 0)
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.SYN_RETRY)
@@ -187,7 +193,8 @@ def connect_to_address(
     if outcome != RequestOutcome.COMPLETED:
         fail_attempt_that_cannot_connect(run, attempt_id, outcome)
     elif run.attempts[attempt_id].kind != AttemptKind.DATAGRAM:
-        attempt, thread_id = run.attempts[attempt_id], get_client_thread_id(run, attempt_id)
+        attempt = run.attempts[attempt_id]
+        thread_id = get_client_thread_id(run, attempt_id)
         start_handshake(run, attempt.connection_id, attempt_id, attempt.entity_key, thread_id)
 
 
@@ -199,9 +206,11 @@ def create_client_socket(
     If `is_route_missing` afterward, nothing has changed.
     """
     attempt = run.attempts[attempt_id]
-    settings, slot = run.clients[attempt.client_id].socket, run.pool_slots[attempt.slot_id]
+    settings = run.clients[attempt.client_id].socket
+    slot = run.pool_slots[attempt.slot_id]
     machine_index = (slot.number - 1) % run.reaches[reach_id].external_client_host_count
-    seed, number = settings.flow_hash_random_seed, settings.opened_connection_count + 1
+    seed = settings.flow_hash_random_seed
+    number = settings.opened_connection_count + 1
     conn_id, outcome, reason = sockets.open_socket(
         run, reach_id, backend_index, machine_index, seed, number
     )
@@ -216,7 +225,8 @@ def create_client_socket(
     conn.options.user_timeout_ps = settings.user_timeout_ps
     if settings.connect_timeout_ps >= 0:
         conn.options.connect_deadline_ps = run.now_ps + settings.connect_timeout_ps
-    conn.app.client_id, conn.app.attempt_id = attempt.client_id, attempt_id
+    conn.app.client_id = attempt.client_id
+    conn.app.attempt_id = attempt_id
     conn.app.held_bucket_id = NULL_ROW_INDEX
     if run.units.call_limits:
         conn.app.client_number = call_unit(run, Event.get_client_number(attempt_id))

@@ -45,7 +45,8 @@ def start_connection_timers(run: RunState, conn_id: ConnectionId) -> None:
     conn = run.connections[conn_id]
     manager = get_connection_manager(run, conn.app.client_id)
     sample = draw_uniform(run, make_channel_random_key(run, manager), CHANNEL_RANDOM_KEY)
-    conn.app.opened_at_ps, conn.app.expires_at_ps = run.now_ps, NEVER
+    conn.app.opened_at_ps = run.now_ps
+    conn.app.expires_at_ps = NEVER
     if manager.max_age_ps != NEVER:
         jitter = MAX_CONNECTION_AGE_JITTER_FRACTION * (2 * sample - 1) * manager.is_channel
         conn.app.expires_at_ps = run.now_ps + int(manager.max_age_ps * (1 + jitter))

@@ -47,10 +47,8 @@ def acquire_connection_pool_slot(run: RunState, client_id: ClientId, attempt_id:
     client = run.clients[client_id]
     if client.pool.idle_timeout_ps >= 0 and client.pool.pool_order == POOL_ORDER_FIFO:
         close_expired_connections(run, client_id)
-    connection_pool_mode, is_pool_full = (
-        client.pool.connection_pool_mode,
-        client.pool.connection_pool_size >= client.pool.max_connections,
-    )
+    connection_pool_mode = client.pool.connection_pool_mode
+    is_pool_full = client.pool.connection_pool_size >= client.pool.max_connections
     if client.pool.first_idle_pool_slot_id != NULL_ROW_INDEX and (
         is_pool_full
         or (
@@ -206,7 +204,8 @@ def hand_over_or_free_pool_slot(
     If no request is waiting, the slot becomes free. The slot's connection is closed first if
     `keep_alive` is False or the connection cannot be reused.
     """
-    client, slot = run.clients[client_id], run.pool_slots[slot_id]
+    client = run.clients[client_id]
+    slot = run.pool_slots[slot_id]
     conn_id = slot.connection_id
     if conn_id != NULL_ROW_INDEX:
         conn = run.connections[conn_id]
@@ -245,7 +244,8 @@ def free_pool_slot(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
     Its connection stays open, unless the pool opens connections on demand and already has its
     maximum of idle ones.
     """
-    client, slot = run.clients[client_id], run.pool_slots[slot_id]
+    client = run.clients[client_id]
+    slot = run.pool_slots[slot_id]
     if (
         client.pool.connection_pool_mode == POOL_ON_DEMAND
         and slot.connection_id != NULL_ROW_INDEX
@@ -258,7 +258,8 @@ def free_pool_slot(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
 
 def add_free_slot(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
     """Put a slot in its pool's list of idle or of empty ones."""
-    client, slot = run.clients[client_id], run.pool_slots[slot_id]
+    client = run.clients[client_id]
+    slot = run.pool_slots[slot_id]
     if client.pool.connection_pool_mode == POOL_ON_DEMAND:
         if slot.connection_id == NULL_ROW_INDEX:
             slot.next_free_id, client.pool.first_empty_slot_id = (
@@ -268,7 +269,8 @@ def add_free_slot(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
             return
         client.pool.idle_connection_count += 1
         if client.pool.pool_order != POOL_ORDER_FIFO:
-            before_id, after_id = SlotId(NULL_ROW_INDEX), client.pool.first_idle_pool_slot_id
+            before_id = SlotId(NULL_ROW_INDEX)
+            after_id = client.pool.first_idle_pool_slot_id
             while (
                 client.pool.pool_order == POOL_ORDER_FIRST_FREE
                 and after_id != NULL_ROW_INDEX

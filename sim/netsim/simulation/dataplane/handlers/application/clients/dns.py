@@ -113,7 +113,8 @@ def draw_lost_dns_queries(run: RunState, attempt_id: AttemptId) -> int:
     resolver_race_loss_probability_ppb = run.dns_costs[
         get_sending_client(run, attempt_id).resolver.dns_cost_id
     ].resolver_race_loss_probability_ppb
-    key, lost_count = run.attempts[attempt_id].entity_key, 0
+    key = run.attempts[attempt_id].entity_key
+    lost_count = 0
     while (
         resolver_race_loss_probability_ppb
         and lost_count < run.settings.max_dns_attempts
@@ -128,7 +129,8 @@ def draw_lost_dns_queries(run: RunState, attempt_id: AttemptId) -> int:
 def start_dns_server_cpu_work(run: RunState, attempt_id: AttemptId) -> None:
     """Start the CPU work with which dockerd's embedded DNS server answers a request's lookup."""
     add_cpu_wait_to_latency(run, attempt_id)
-    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    client = get_sending_client(run, attempt_id)
     dns_cost = run.dns_costs[client.resolver.dns_cost_id]
     thread_id = create_thread(
         run, derive_key(attempt.entity_key, RandomKeyPurpose.DNS_LOOKUP, 1), client.node_id
@@ -247,7 +249,8 @@ def pick_service_with_shared_name(run: RunState, client: ClientRow, key: int) ->
     The choice is random, and weighted by each service's number of DNS records: one for a VIP, or
     one for each task. It is stored in `client`. `key` seeds the draws.
     """
-    chosen_id, total = client.resolver.next_reach_id, 0
+    chosen_id = client.resolver.next_reach_id
+    total = 0
     for index in range(client.resolver.same_dns_name_service_count):
         reach_id = run.int_lists[client.resolver.same_dns_name_reaches_offset + index]
         client.resolver.next_reach_id = reach_id
@@ -272,7 +275,8 @@ def pick_dns_address(run: RunState, attempt_id: AttemptId) -> bool:
 
     Return False if the answer contains no addresses.
     """
-    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    client = get_sending_client(run, attempt_id)
     if client.resolver.same_dns_name_service_count:
         pick_service_with_shared_name(run, client, attempt.entity_key)
     use_next_reach(run, client)

@@ -76,7 +76,8 @@ def finish_request_write(run: RunState, attempt_id: AttemptId) -> None:
 
 def read_response(run: RunState, attempt_id: AttemptId) -> None:
     """Let the client's thread read a response that has arrived."""
-    attempt, client = run.attempts[attempt_id], get_sending_client(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    client = get_sending_client(run, attempt_id)
     conn = run.connections[attempt.connection_id]
     conn.last_used_ps = run.now_ps
     if not conn.is_closed:

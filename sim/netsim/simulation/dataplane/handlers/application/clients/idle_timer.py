@@ -29,7 +29,8 @@ def has_idled_out(run: RunState, client_id: ClientId, conn_id: ConnectionId) -> 
 
 def start_idle_timer(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:
     """Watch the new connection of a slot until it closes, if it needs a timer."""
-    pool, slot = run.clients[client_id].pool, run.pool_slots[slot_id]
+    pool = run.clients[client_id].pool
+    slot = run.pool_slots[slot_id]
     conn_id = slot.connection_id
     # A pool replaces the connections that it keeps as a minimum, so their places stay taken.
     if pool.idle_timeout_ps < 0 or slot.number <= pool.min_connections or conn_id == NULL_ROW_INDEX:
@@ -40,7 +41,8 @@ def start_idle_timer(run: RunState, client_id: ClientId, slot_id: SlotId) -> Non
 
 def set_idle_timer(run: RunState, conn_id: ConnectionId, after_ps: Ps) -> None:
     """Look at a connection again just after a given time, if the run lasts that long."""
-    conn, at_ps = run.connections[conn_id], max(run.now_ps, after_ps) + 1
+    conn = run.connections[conn_id]
+    at_ps = max(run.now_ps, after_ps) + 1
     if at_ps < run.duration_ps:
         conn.reference_count += 1
         operation = Event.handle_idle_timer(conn_id)

@@ -30,15 +30,19 @@ def find_next_address(run: RunState, attempt_id: AttemptId) -> int:
         or attempt.connection_id == NULL_ROW_INDEX
     ):
         return NULL_ROW_INDEX
-    conn, key = run.connections[attempt.connection_id], run.requests[attempt.request_id].entity_key
+    conn = run.connections[attempt.connection_id]
+    key = run.requests[attempt.request_id].entity_key
     reach = run.reaches[conn.reach_id]
     if conn.is_closed or reach.dns_mode != DNS_MODE_ROUND_ROBIN:
         return NULL_ROW_INDEX
-    first, last_rank = conn.backend_index, -1.0
+    first = conn.backend_index
+    last_rank = -1.0
     if attempt.failed_address_count:
         first = attempt.first_backend_index
         last_rank = draw_uniform(run, key, ORDER_RANDOM_KEY, conn.backend_index)
-    best, best_rank, list_id = NULL_ROW_INDEX, 1.0, reach.dns_address_list_id
+    best = NULL_ROW_INDEX
+    best_rank = 1.0
+    list_id = reach.dns_address_list_id
     for position in range(count_listed_addresses(run, reach)):
         backend = position
         if list_id != NULL_ROW_INDEX:

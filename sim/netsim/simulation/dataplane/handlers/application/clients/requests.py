@@ -82,7 +82,8 @@ def create_request(
     call between services has `NULL_ROW_INDEX` as its `workload_id`.
     """
     request_id = primitives.allocate_row(run, run.requests)
-    request, client = run.requests[request_id], run.clients[client_id]
+    request = run.requests[request_id]
+    client = run.clients[client_id]
     client.started_count += 1
     init_row(
         request,
@@ -168,11 +169,9 @@ def start_downstream_call(
     if request.skips_latency_breakdown and not attempt.skips_latency_breakdown:
         request.skips_latency_breakdown = 0
         primitives.clear_latency_breakdown(run.request_breakdowns[request_id])
-    request.call_index, request.call_repetition_index, request.call_depth = (
-        call_index,
-        call_repetition_index,
-        attempt.call_depth + 1,
-    )
+    request.call_index = call_index
+    request.call_repetition_index = call_repetition_index
+    request.call_depth = attempt.call_depth + 1
     if waits_for_response:
         request.parent_attempt_id = attempt_id
         add_open_call(run, attempt_id, request_id)
@@ -349,9 +348,11 @@ def finish_or_retry_request(run: RunState, attempt_id: AttemptId, outcome: int) 
 def draw_retry_wait_ps(run: RunState, request: RequestRow, spent_ps: Ps) -> Ps:
     """Draw the wait before a request's next attempt, after one that failed in `spent_ps`."""
     client = run.clients[request.client_id]
-    first_ps, exponent = client.retry.backoff_ps, request.attempt_count - 1
+    first_ps = client.retry.backoff_ps
+    exponent = request.attempt_count - 1
     if client.retry.has_fixed_retry_interval:
-        first_ps, exponent = max(Ps(0), first_ps - spent_ps), 0
+        first_ps = max(Ps(0), first_ps - spent_ps)
+        exponent = 0
     floats = float64_view_at(run.float_parameters_array_address)
     draw = draw_uniform(run, request.entity_key, BACKOFF_RANDOM_KEY, request.attempt_count)
     factor = 1 - floats[client.retry.retry_jitter_parameter_offset] * draw
@@ -412,7 +413,8 @@ def resume_caller_after_downstream_call(run: RunState, request_id: RequestId, ou
     parallel calls are still in progress.
     """
     request = run.requests[request_id]
-    attempt_id, attempt = request.parent_attempt_id, run.attempts[request.parent_attempt_id]
+    attempt_id = request.parent_attempt_id
+    attempt = run.attempts[request.parent_attempt_id]
     if has_server_exited(run, attempt_id):
         return
     client = run.clients[request.client_id]

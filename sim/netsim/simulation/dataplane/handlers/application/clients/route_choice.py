@@ -35,7 +35,8 @@ def draw_url_route_index(run: RunState, client_id: ClientId, key: int) -> int:
 
     Routes are weighted by their share of the traffic. `key` is the request's random seed.
     """
-    client, steps = run.clients[client_id], draw_uniform_int(run, key, URL_ROUTE_CHOICE_RANDOM_KEY)
+    client = run.clients[client_id]
+    steps = draw_uniform_int(run, key, URL_ROUTE_CHOICE_RANDOM_KEY)
     for number in range(client.call.url_route_count):
         if steps < run.int_lists[client.call.url_route_weights_offset + number]:
             return client.call.url_route_index + number
@@ -59,7 +60,8 @@ def select_nearest_address(run: RunState, attempt_id: AttemptId, default_index: 
     ):
         return default_index
     records = balancer_at(tables, reach.dns_address_list_id)
-    best_suffix_bits, nearest_count = int(NEVER), 0
+    best_suffix_bits = int(NEVER)
+    nearest_count = 0
     for position in range(records.dest_count):
         address, _, state = read_entry(tables, records, position)
         bits = (address ^ reach.source_address).bit_length()
@@ -67,7 +69,8 @@ def select_nearest_address(run: RunState, attempt_id: AttemptId, default_index: 
             nearest_count = nearest_count + 1 if bits == best_suffix_bits else 1
             best_suffix_bits = bits
     draw = draw_uniform_int(run, attempt.entity_key, NEAREST_ADDRESS_RANDOM_KEY)
-    to_skip, answer_index = draw * nearest_count // PROBABILITY_FIXED_POINT_SCALE, 0
+    to_skip = draw * nearest_count // PROBABILITY_FIXED_POINT_SCALE
+    answer_index = 0
     for position in range(records.dest_count):
         address, _, state = read_entry(tables, records, position)
         if state == LISTED:

@@ -31,10 +31,8 @@ from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, ConnectionId, Ps
 
 #: The results of `pick_connection` other than a connection.
-REQUEST_MUST_WAIT_FOR_CONNECTION, REQUEST_MUST_FAIL_NO_CONNECTION = (
-    ConnectionId(-1),
-    ConnectionId(-2),
-)
+REQUEST_MUST_WAIT_FOR_CONNECTION = ConnectionId(-1)
+REQUEST_MUST_FAIL_NO_CONNECTION = ConnectionId(-2)
 
 
 def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: AttemptId) -> None:

@@ -69,7 +69,8 @@ def schedule_channel_event(
     run: RunState, channel: ConnectionManager, wait_ps: Ps, operation: Operation
 ) -> None:
     """Schedule an operation of a gRPC-style channel for `wait_ps` from now, or at least 1 ps."""
-    time_ps, key = run.now_ps + max(1, wait_ps), make_channel_random_key(run, channel)
+    time_ps = run.now_ps + max(1, wait_ps)
+    key = make_channel_random_key(run, channel)
     primitives.schedule_event(run, time_ps, SimultaneousEventPriority.TIMEOUT, key, operation)
 
 
@@ -79,10 +80,8 @@ def draw_backoff_ps(run: RunState, channel: ConnectionManager, failure_count: in
     The wait grows exponentially with `failure_count`, the number of consecutive failures. It has
     random jitter, and is capped at the maximum backoff.
     """
-    floats, offset = (
-        float64_view_at(run.float_parameters_array_address),
-        channel.backoff_parameters_offset,
-    )
+    floats = float64_view_at(run.float_parameters_array_address)
+    offset = channel.backoff_parameters_offset
     sample = draw_uniform(run, make_channel_random_key(run, channel), CHANNEL_RANDOM_KEY)
     factor = 1 + floats[offset + 1] * (2 * sample - 1)
     return Ps(
@@ -187,10 +186,8 @@ def match_subchannels_to_addresses(run: RunState, channel: ConnectionManager) ->
         add_subchannel_if_pool_has_room(run, channel)
         return
     for _ in range(channel.address_count):
-        backend_index, other_id = (
-            next_address_round_robin(run, channel),
-            channel.first_subchannel_id,
-        )
+        backend_index = next_address_round_robin(run, channel)
+        other_id = channel.first_subchannel_id
         while (
             other_id != NULL_ROW_INDEX and run.subchannels[other_id].backend_index != backend_index
         ):
@@ -204,7 +201,8 @@ def remove_subchannels_not_in_dns(run: RunState, channel: ConnectionManager) -> 
 
     Established connections are kept unless the channel connects to every address (round-robin).
     """
-    previous_id, subchannel_id = NULL_ROW_INDEX, channel.first_subchannel_id
+    previous_id = NULL_ROW_INDEX
+    subchannel_id = channel.first_subchannel_id
     while subchannel_id != NULL_ROW_INDEX:
         subchannel = run.subchannels[subchannel_id]
         next_id = subchannel.next_id
@@ -302,7 +300,8 @@ def start_connect(run: RunState, attempt_id: AttemptId, is_first: int) -> None:
     `is_first` is False for a reconnect, before which a client without a DNS cache repeats its
     lookup.
     """
-    attempt, client = run.attempts[attempt_id], run.clients[run.attempts[attempt_id].client_id]
+    attempt = run.attempts[attempt_id]
+    client = run.clients[run.attempts[attempt_id].client_id]
     channel = get_connection_manager(run, attempt.client_id)
     if attempt.subchannel_id == NULL_ROW_INDEX:
         return
@@ -351,7 +350,8 @@ def handle_connect_failure(run: RunState, attempt_id: AttemptId, outcome: int) -
     the `RequestOutcome` that says why the attempt failed.
     """
     attempt = run.attempts[attempt_id]
-    channel, subchannel_id = get_connection_manager(run, attempt.client_id), attempt.subchannel_id
+    channel = get_connection_manager(run, attempt.client_id)
+    subchannel_id = attempt.subchannel_id
     if subchannel_id == NULL_ROW_INDEX:
         return
     subchannel = run.subchannels[subchannel_id]
@@ -359,7 +359,8 @@ def handle_connect_failure(run: RunState, attempt_id: AttemptId, outcome: int) -
     abandon_connect_attempt(run, attempt_id)
     rounds = count_failed_connect_rounds(channel, subchannel)
     subchannel.failure_count += 1
-    channel.last_failure_outcome, wait_ps = outcome, Ps(0)
+    channel.last_failure_outcome = outcome
+    wait_ps = Ps(0)
     if count_failed_connect_rounds(channel, subchannel) > rounds:
         wait_ps = draw_backoff_ps(run, channel, rounds + 1)
     schedule_reconnect(run, channel, subchannel_id, wait_ps)
@@ -370,12 +371,12 @@ def handle_connect_success(run: RunState, attempt_id: AttemptId) -> None:
     attempt = run.attempts[attempt_id]
     if attempt.subchannel_id == NULL_ROW_INDEX:
         return
-    subchannel, conn = (
-        run.subchannels[attempt.subchannel_id],
-        run.connections[attempt.connection_id],
-    )
-    subchannel.connection_id, subchannel.failure_count = attempt.connection_id, 0
-    conn.is_shared, conn.app.subchannel_id = 1, attempt.subchannel_id
+    subchannel = run.subchannels[attempt.subchannel_id]
+    conn = run.connections[attempt.connection_id]
+    subchannel.connection_id = attempt.connection_id
+    subchannel.failure_count = 0
+    conn.is_shared = 1
+    conn.app.subchannel_id = attempt.subchannel_id
     conn.app.attempt_id = conn.app.streams.head = attempt.subchannel_id = NULL_ROW_INDEX
     conn.reference_count += 1
     release_attempt(run, attempt_id)
@@ -407,7 +408,8 @@ def replace_connection(
     If `has_failed` is True, the reconnect waits for a random delay. After a graceful shutdown, such
     as an HTTP/2 GOAWAY, it starts at once.
     """
-    subchannel, wait_ps = run.subchannels[subchannel_id], Ps(0)
+    subchannel = run.subchannels[subchannel_id]
+    wait_ps = Ps(0)
     detach_connection(run, subchannel)
     if has_failed:
         wait_ps = draw_duration_ps(

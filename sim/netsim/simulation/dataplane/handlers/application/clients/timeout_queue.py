@@ -21,9 +21,12 @@ def add_attempt_to_timeout_queue(
     run: RunState, queue_id: TimeoutQueueId, attempt_id: AttemptId
 ) -> None:
     """Add a request attempt to a queue of pending timeouts, which is sorted by deadline."""
-    timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
-    deadline_ps, key = attempt.deadline_ps, attempt.timeout_tiebreak_key
-    previous_id, next_id = timeouts.last_attempt_id, NULL_ROW_INDEX
+    timeouts = run.timeout_queues[queue_id]
+    attempt = run.attempts[attempt_id]
+    deadline_ps = attempt.deadline_ps
+    key = attempt.timeout_tiebreak_key
+    previous_id = timeouts.last_attempt_id
+    next_id = NULL_ROW_INDEX
     while previous_id != NULL_ROW_INDEX:
         other = run.attempts[previous_id]
         if other.deadline_ps < deadline_ps or other.timeout_tiebreak_key <= key:
@@ -66,7 +69,8 @@ def arm_timeout_timer(run: RunState, queue_id: TimeoutQueueId) -> None:
 
 def cancel_timeout(run: RunState, queue_id: TimeoutQueueId, attempt_id: AttemptId) -> None:
     """Cancel the timeout of a request attempt, by removing it from the queue of deadlines."""
-    timeouts, attempt = run.timeout_queues[queue_id], run.attempts[attempt_id]
+    timeouts = run.timeout_queues[queue_id]
+    attempt = run.attempts[attempt_id]
     previous_id = attempt.previous_attempt_in_timeout_queue_id
     next_id = attempt.next_attempt_in_timeout_queue_id
     if previous_id != NULL_ROW_INDEX:

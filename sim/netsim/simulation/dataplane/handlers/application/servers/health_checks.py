@@ -52,7 +52,9 @@ def start_timer(run: RunState, check_id: HealthCheckId, step: int, delay_ps: Ps)
     The timer starts the next check or times out the current one. It replaces any earlier timer.
     """
     check = run.health_checks[check_id]
-    check.step, check.timer_at_ps, check.worker_id = step, run.now_ps + delay_ps, NULL_ROW_INDEX
+    check.step = step
+    check.timer_at_ps = run.now_ps + delay_ps
+    check.worker_id = NULL_ROW_INDEX
     primitives.schedule_event(
         run,
         check.timer_at_ps,
@@ -131,7 +133,8 @@ def start_health_check_exec(run: RunState, check_id: HealthCheckId) -> None:
         check.command_thread_id = create_thread(
             run, check.entity_key, server.node_id, server.quota_id, check.server_id
         )
-    check.step, check.timer_at_ps = HealthCheckStep.EXEC, NEVER
+    check.step = HealthCheckStep.EXEC
+    check.timer_at_ps = NEVER
     done = Event.start_check_command(check_id)
     start_check_cpu_work_if_idle(run, check.exec_thread_id, check.exec_cpu_ps, done)
 

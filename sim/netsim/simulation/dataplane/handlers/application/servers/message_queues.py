@@ -133,7 +133,8 @@ def deliver_message(run: RunState, queue_id: QueueId, client_id: ClientId) -> No
     The consumer processes it at once if it has a free worker, and otherwise keeps it in its
     prefetch buffer. `client_id` is the broker's connection pool to that consumer.
     """
-    queue, client = run.message_queues[queue_id], run.clients[client_id]
+    queue = run.message_queues[queue_id]
+    client = run.clients[client_id]
     published_at_ps, number, redelivery_count = primitives.pop_linked_queue_front(
         run, queue.messages
     )

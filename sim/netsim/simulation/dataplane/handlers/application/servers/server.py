@@ -90,7 +90,8 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
     if server.error_probability:
         fail_at_random(run, attempt_id, server.error_probability)
     work = get_url_route_handler(run, attempt_id)
-    attempt.serving_phase, attempt.work_started_ps = ServingPhase.COMPUTING, run.now_ps
+    attempt.serving_phase = ServingPhase.COMPUTING
+    attempt.work_started_ps = run.now_ps
     record_worker_wait(run, attempt_id)
     server.active_request_count += 1
     if server.active_request_count == server.request_count_alarm:
@@ -185,7 +186,8 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: AttemptId) -> None:
         attempt.entity_key,
         server.wait_time_random_key,
     )
-    attempt.serving_phase, attempt.io_wait_ps = ServingPhase.WAITING, wait_ps
+    attempt.serving_phase = ServingPhase.WAITING
+    attempt.io_wait_ps = wait_ps
     attempt.computing_ps = run.now_ps - attempt.work_started_ps
     if server.cancels_on_disconnect:
         wait_ps = shorten_wait_to_client_timeout_ps(run, attempt_id, wait_ps)
@@ -234,8 +236,10 @@ def start_next_downstream_calls(run: RunState, attempt_id: AttemptId) -> None:
 
     If no calls are left or one has failed, the server goes on to send its response.
     """
-    attempt, work = run.attempts[attempt_id], get_url_route_handler(run, attempt_id)
-    first, count = attempt.next_call_index, work.downstream_call_count
+    attempt = run.attempts[attempt_id]
+    work = get_url_route_handler(run, attempt_id)
+    first = attempt.next_call_index
+    count = work.downstream_call_count
     if cancel_if_client_left(run, attempt_id):
         primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
         return

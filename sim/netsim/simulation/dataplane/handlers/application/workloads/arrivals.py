@@ -64,8 +64,10 @@ def draw_arrival_time_ps(run: RunState, workload_id: WorkloadId, index: int) -> 
         workload.interarrival_random_key,
         index,
     )
-    first, points = profile_index + RATE_PROFILE_HEADER_LENGTH, int(floats[profile_index])
-    times, rates = floats[first : first + points], floats[first + points : first + 2 * points]
+    first = profile_index + RATE_PROFILE_HEADER_LENGTH
+    points = int(floats[profile_index])
+    times = floats[first : first + points]
+    rates = floats[first + points : first + 2 * points]
     previous_s = floats[profile_index + RATE_PROFILE_NEXT_ARRIVAL_OFFSET]
     segment, at_s, is_reached = invert_rate_integral(
         times,

@@ -116,11 +116,13 @@ def send_bulk_data(run: RunState, attempt_id: AttemptId) -> None:
     if not is_connection_open(run, attempt_id):
         return
     attempt = run.attempts[attempt_id]
-    conn, server_id = run.connections[attempt.connection_id], get_server_id(run, attempt_id)
+    conn = run.connections[attempt.connection_id]
+    server_id = get_server_id(run, attempt_id)
     transfer_id = write_message(
         run, attempt_id, attempt.bulk_bytes, RandomKeyPurpose.REQUEST, MessageKind.BULK
     )
-    transfer, stream = run.transfers[transfer_id], run.tcp_streams[conn.client_socket.stream_id]
+    transfer = run.transfers[transfer_id]
+    stream = run.tcp_streams[conn.client_socket.stream_id]
     stream.is_bulk = 1
     transfer.writer_thread_id = get_client_thread_id(run, attempt_id)
     if transfer.writer_thread_id != NULL_ROW_INDEX:
@@ -232,7 +234,8 @@ def finish_bulk_flow(run: RunState, attempt_id: AttemptId, outcome: int) -> None
     if outcome != RequestOutcome.COMPLETED:
         primitives.call_unit(run, Event.explain_attempt(attempt_id, outcome))
     mark_attempt_finished(run, attempt)
-    request_id, workload = attempt.request_id, run.workloads[attempt.workload_id]
+    request_id = attempt.request_id
+    workload = run.workloads[attempt.workload_id]
     if outcome == RequestOutcome.COMPLETED and primitives.is_in_measured_period(run):
         workload.completed_count += 1
     if run.requests[request_id].is_measured:

@@ -77,7 +77,8 @@ def create_datagram(run: RunState, workload_id: WorkloadId, index: int) -> Reque
         run, socket.client_id, key, workload_id, index, AttemptKind.DATAGRAM
     )
     attempt = run.attempts[attempt_id]
-    attempt.socket_id, attempt.datagram_id = socket_id, allocate_row(run, run.datagrams)
+    attempt.socket_id = socket_id
+    attempt.datagram_id = allocate_row(run, run.datagrams)
     init_row(
         run.datagrams[attempt.datagram_id],
         owner_id=attempt_id,
@@ -102,8 +103,10 @@ def send_next_datagram(run: RunState, socket: UdpSocket) -> None:
 
 def open_udp_flow(run: RunState, attempt_id: AttemptId) -> None:
     """Resolve a UDP socket's target, and allocate its source port and conntrack flow."""
-    attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
-    client, slot = run.clients[socket.client_id], run.pool_slots[socket.slot_id]
+    attempt = run.attempts[attempt_id]
+    socket = get_socket(run, attempt_id)
+    client = run.clients[socket.client_id]
+    slot = run.pool_slots[socket.slot_id]
     if client.resolver.dns_mode != DNS_MODE_NONE:
         disconnect_flags = run.reaches[client.resolver.next_reach_id].disconnect_flags
         if disconnect_flags & DisconnectFlag.DNS_BLOCKING_MASK or not pick_dns_address(
@@ -123,7 +126,8 @@ def open_udp_flow(run: RunState, attempt_id: AttemptId) -> None:
 @event(unit="udp")
 def start_datagram_send(run: RunState, attempt_id: AttemptId) -> None:
     """Start to send the oldest unsent datagram of a socket."""
-    attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    socket = get_socket(run, attempt_id)
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.QUEUE_CONNECTION)
     if socket.slot_id == NULL_ROW_INDEX:
         socket.slot_id = create_connection_pool_slot(run, socket.client_id, socket.number)
@@ -157,7 +161,8 @@ def start_send_syscall(
     if thread_id == NULL_ROW_INDEX:
         send_datagram_into_network(run, attempt_id, route_id)
         return
-    route, size_bytes = run.routes[route_id], get_socket(run, attempt_id).payload_bytes
+    route = run.routes[route_id]
+    size_bytes = get_socket(run, attempt_id).payload_bytes
     cost_ps = compute_and_record_stage_costs_ps(
         run, attempt_id, route, route.first_send_stage_id, route.send_stage_count, size_bytes
     )
@@ -167,7 +172,8 @@ def start_send_syscall(
 @event(unit="udp", work=Work.STARTS_CALLBACK)
 def send_datagram_into_network(run: RunState, attempt_id: AttemptId, route_id: RouteId) -> None:
     """Send a UDP datagram into the network, and start to send its socket's next queued datagram."""
-    attempt, socket = run.attempts[attempt_id], get_socket(run, attempt_id)
+    attempt = run.attempts[attempt_id]
+    socket = get_socket(run, attempt_id)
     add_cpu_wait_to_latency(run, attempt_id)
     key = derive_key(attempt.entity_key, RandomKeyPurpose.SKB, 0)
     udp.send_datagram(run, attempt.datagram_id, route_id, socket.payload_bytes, key)
@@ -190,7 +196,8 @@ def read_datagram(run: RunState, skb_id: SkbId) -> None:
 def finish_datagram(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Finish a datagram that its receiver has processed, and update the jitter statistics."""
     attempt = run.attempts[attempt_id]
-    request, socket = run.requests[attempt.request_id], run.udp_sockets[attempt.socket_id]
+    request = run.requests[attempt.request_id]
+    socket = run.udp_sockets[attempt.socket_id]
     if outcome == RequestOutcome.COMPLETED and request.is_measured:
         latency_ps = run.now_ps - request.start_ps
         if socket.last_latency_ps >= 0:

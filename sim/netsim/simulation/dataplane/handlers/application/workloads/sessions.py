@@ -154,13 +154,15 @@ def move_connection_to_session(run: RunState, attempt_id: AttemptId, outcome: in
     session_id = find_session_of_request(run, attempt.request_id)
     if session_id == NULL_ROW_INDEX:
         return
-    session, slot = run.sessions[session_id], run.pool_slots[attempt.slot_id]
+    session = run.sessions[session_id]
+    slot = run.pool_slots[attempt.slot_id]
     is_from_client = run.clients[attempt.client_id].server_id == NULL_ROW_INDEX
     if outcome != RequestOutcome.COMPLETED:
         session.got_error_status = is_from_client
         return
     conn = run.connections[slot.connection_id]
-    conn.app.attempt_id, conn.app.server_request_phase = NULL_ROW_INDEX, ServerRequestPhase.IDLE
+    conn.app.attempt_id = NULL_ROW_INDEX
+    conn.app.server_request_phase = ServerRequestPhase.IDLE
     conn.app.carries_session = 1
     primitives.append_queue_entry(run, session.hops, slot.connection_id)
     slot.connection_id = NULL_ROW_INDEX  # The session takes over the slot's reference.
@@ -189,7 +191,8 @@ def finish_session_connect_attempt(run: RunState, request_id: RequestId, outcome
     if group.stop_condition == STOP_ON_DISCONNECT or (
         group.stop_condition != STOP_NEVER and session.got_error_status
     ):
-        session.state, session.timer_at_ps = SessionState.STOPPED, NEVER
+        session.state = SessionState.STOPPED
+        session.timer_at_ps = NEVER
         session.detected_at_ps = run.now_ps
     else:
         set_timer(run, session_id, run.now_ps + draw_backoff_ps(run, session))
@@ -201,7 +204,8 @@ def draw_backoff_ps(run: RunState, session: SessionRow) -> Ps:
     The wait has random jitter, grows exponentially with each consecutive failure, and is then
     capped at the maximum backoff. The first wait can have a distribution of its own.
     """
-    group, key = run.session_groups[session.group_id], session.entity_key
+    group = run.session_groups[session.group_id]
+    key = session.entity_key
     exponent = session.failure_count - 1
     if group.first_backoff_distribution != UNSET:
         if exponent == 0:
@@ -213,10 +217,8 @@ def draw_backoff_ps(run: RunState, session: SessionRow) -> Ps:
                 session.attempt_count,
             )
         exponent -= 1
-    floats, offset = (
-        float64_view_at(run.float_parameters_array_address),
-        group.backoff_parameters_offset,
-    )
+    floats = float64_view_at(run.float_parameters_array_address)
+    offset = group.backoff_parameters_offset
     draw = draw_uniform(run, key, RECONNECT_RANDOM_KEY, session.attempt_count)
     factor = 1 + floats[offset + 1] * (2 * draw - 1)
     return Ps(
@@ -236,7 +238,8 @@ def mark_session_open(run: RunState, session_id: SessionId) -> None:
         primitives.append_queue_entry(
             run, group.outages, session.lost_at_ps, session.detected_at_ps, run.now_ps
         )
-    session.state, session.lost_at_ps = SessionState.OPEN, NEVER
+    session.state = SessionState.OPEN
+    session.lost_at_ps = NEVER
     timeout_ps = find_proxy_read_timeout_ps(run, session)
     is_idle = not group.uses_tcp_keepalive and group.ping_interval_ps > timeout_ps
     set_timer(run, session_id, run.now_ps + timeout_ps if is_idle else NEVER)
@@ -248,7 +251,8 @@ def find_proxy_read_timeout_ps(run: RunState, session: SessionRow) -> Ps:
     A proxy closes the session if its backend sends no data for that long. Return `NEVER` if no
     proxy has a timeout.
     """
-    timeout_ps, entry_id = NEVER, session.hops.head
+    timeout_ps = NEVER
+    entry_id = session.hops.head
     while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]
         client = run.clients[run.connections[entry.first].app.client_id]
@@ -274,9 +278,11 @@ def disconnect(run: RunState, session_id: SessionId) -> None:
     session = run.sessions[session_id]
     group = run.session_groups[session.group_id]
     close_session_connections(run, session)
-    session.lost_at_ps, session.detected_at_ps = min(session.lost_at_ps, run.now_ps), run.now_ps
+    session.lost_at_ps = min(session.lost_at_ps, run.now_ps)
+    session.detected_at_ps = run.now_ps
     if group.stop_condition == STOP_ON_DISCONNECT:
-        session.state, session.timer_at_ps = SessionState.STOPPED, NEVER
+        session.state = SessionState.STOPPED
+        session.timer_at_ps = NEVER
         return
     session.state = SessionState.CONNECTING
     delay_ps = draw_duration_ps(
@@ -312,7 +318,8 @@ def are_nodes_separated(
     """Return whether a partition or a firewall drops a connection's packets between two nodes."""
     if first_id in (NULL_ROW_INDEX, second_id):
         return False
-    side, other_side = run.nodes[first_id].partition_index, run.nodes[second_id].partition_index
+    side = run.nodes[first_id].partition_index
+    other_side = run.nodes[second_id].partition_index
     template_id = run.connection_routes_table[conn.connection_routes_id].template_id
     is_encrypted = run.route_templates[template_id].are_ports_hidden_by_ipsec
     kind = TrafficKind.ESP if is_encrypted else TrafficKind.VXLAN
@@ -353,7 +360,8 @@ def find_failed_session_connection(run: RunState, session: SessionRow) -> Connec
     A session that passes through proxies has several connections. If more than one has failed, the
     one nearest to the client is returned.
     """
-    conn_id, entry_id = NULL_ROW_INDEX, session.hops.head
+    conn_id = NULL_ROW_INDEX
+    entry_id = session.hops.head
     while entry_id != NULL_ROW_INDEX:
         entry = run.queue_entries[entry_id]
         if (
@@ -407,10 +415,12 @@ def mark_session_broken(run: RunState, session_id: SessionId, conn_id: Connectio
     A timer is set for the client's next ping, or for the timeout at which the client or a proxy
     notices the failure. Without pings, timeouts are counted from now.
     """
-    session, client = run.sessions[session_id], run.clients[run.connections[conn_id].app.client_id]
+    session = run.sessions[session_id]
+    client = run.clients[run.connections[conn_id].app.client_id]
     group = run.session_groups[session.group_id]
     is_behind_proxy = client.server_id != NULL_ROW_INDEX
-    session.state, session.lost_at_ps = SessionState.BROKEN, run.now_ps
+    session.state = SessionState.BROKEN
+    session.lost_at_ps = run.now_ps
     session.deadline_ps = session.next_ping_at_ps = NEVER
     last_data_ps = run.now_ps
     if not group.uses_tcp_keepalive:

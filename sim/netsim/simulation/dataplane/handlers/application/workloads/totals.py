@@ -44,7 +44,8 @@ def record_finished_request(
     Python later adds that buffer to the statistics. `size_bytes` is the payload delivered, and
     counts only if the request succeeded.
     """
-    request, row = run.requests[request_id], run.finished_requests[run.finished_request_count]
+    request = run.requests[request_id]
+    row = run.finished_requests[run.finished_request_count]
     run.finished_request_count += 1
     run.spare_rows -= 1
     if needs_reason(run, request, outcome) and workload_id == request.workload_id:
