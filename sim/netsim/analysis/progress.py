@@ -62,9 +62,9 @@ class ProgressTracker:
         runs: int,
         steps: Sequence[str],
     ) -> None:
-        written_ps = first.scenario.warmup_ps + first.scenario.duration
-        per_ps = cost.simulation_time_s / written_ps
-        self.run_time_s = cost.setup_time_s + per_ps * sum(first.period or [written_ps])
+        original_ps = first.scenario.warmup_ps + first.scenario.duration
+        per_ps = cost.simulation_time_s / original_ps
+        self.run_time_s = cost.setup_time_s + per_ps * sum(first.period or [original_ps])
         runs_s = runs * self.run_time_s or 1.0
         advice_s = max(MIN_ANALYSIS_TIME_S, TRIALS_TO_RUNS_TIME_RATIO * runs_s)
         later = {"advice": advice_s, "matrix": max(advice_s, MIN_MATRIX_PS * per_ps)}

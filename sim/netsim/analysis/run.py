@@ -171,28 +171,28 @@ class _Report:
         )
 
     def build(self, interruption: Message | None = None) -> ResultData:
-        written = self.verdict[0]
+        original = self.verdict[0]
         summary = self.sections.summary
         result = self._result
-        assert written.metrics is not None
+        assert original.metrics is not None
         warnings = [
             *filter(None, [interruption]),
             *list_placement_warnings(summary),
             *result.warnings,
         ]
-        if written.longer:
-            duration_s = written.longer.scenario.duration / PS_PER_S
+        if original.longer:
+            duration_s = original.longer.scenario.duration / PS_PER_S
             warnings.append(message("run_warning.followed_up", duration_s=duration_s))
-        precision = self.rule.describe_precision(written) if written.batches else None
-        is_cut_short = self.rule.early_precision and (precision or not written.batches)
-        runs = None if is_cut_short else max(written.runs, self.rule.runs)
+        precision = self.rule.describe_precision(original) if original.batches else None
+        is_cut_short = self.rule.early_precision and (precision or not original.batches)
+        runs = None if is_cut_short else max(original.runs, self.rule.runs)
         manifest = {
             "interrupted": interruption is not None,
             "command": self.command.model_copy(update={"runs": runs}),
             "precision": precision,
         }
         update = {
-            "findings": collect_findings(written.metrics.measured_model, warnings),
+            "findings": collect_findings(original.metrics.measured_model, warnings),
             "summary": summary.model_copy(update={"trials": self.runner.runs - self._own_runs}),
             "thresholds": list_reported_checks(self.verdict, summary),
             "manifest": result.manifest.model_copy(update=manifest),

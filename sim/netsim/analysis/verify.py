@@ -289,8 +289,10 @@ def _compare_throughput_and_latency(
         latency = workloads[0].latency_s[name]
         if latency.value is not None and name in traffic.latency_s:
             measured_s = traffic.latency_s[name]
-            is_coarse = is_rounded and measured_s < 10 * LOG_RESOLUTION_S
-            is_resolved = not is_coarse or abs(latency.value - measured_s) > MAX_ROUNDING_ERROR_S
+            is_low_precision = is_rounded and measured_s < 10 * LOG_RESOLUTION_S
+            is_resolved = (
+                not is_low_precision or abs(latency.value - measured_s) > MAX_ROUNDING_ERROR_S
+            )
             yield VerifiedMetric(
                 metric=f"latency {name}",
                 unit="s",

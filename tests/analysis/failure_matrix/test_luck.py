@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.cases import list_cases
-from netsim.analysis.experiment.luck import count_runs_to_rule_out_luck
+from netsim.analysis.experiment.zero_failure import count_zero_failure_runs
 from netsim.analysis.failure_matrix.rows import build_failure_matrix_row
 from netsim.network.build import build_model
 from netsim.results.impact.outcome import Circumstances
@@ -34,7 +34,7 @@ def test_runs_miss_a_failure_in_at_most_5_percent(
     (baseline,) = decide(scenario).records
     case = next(each for each in list_cases(model, baseline) if each.subject == subject)
 
-    runs = count_runs_to_rule_out_luck(model, case)
+    runs = count_zero_failure_runs(model, case)
 
     assert (1 - chance) ** runs <= 0.05 < (1 - chance) ** (runs - 1)
 

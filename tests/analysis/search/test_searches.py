@@ -81,7 +81,7 @@ def test_fewest_nodes_that_pass_are_found(needed: int) -> None:
     runner = FakeRunner(lambda each: (needed - 0.5) / each.system.nodes["worker"].count)
     planner = CapacityPlanner(runner, NPlus(), netsim.SearchOptions())
     assert planner.find_min_nodes(BASE, "worker").value == needed
-    assert {each.event for each in runner.asked} == {"as written"}
+    assert {each.event for each in runner.asked} == {"planned"}
 
 
 def test_fix_is_verified_with_a_seed_that_its_search_has_not_seen(tmp_path: Path) -> None:

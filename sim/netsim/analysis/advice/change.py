@@ -150,12 +150,12 @@ class ScenarioChange(NamedTuple):
         sections = dict[str, dict[str, Any]]()
         for name, text in self.cli_overrides.items():
             parent, _, key = name.rpartition(".")
-            written = scenario.get_input_at(path := parse_key_path(parent))
-            if written is None or isinstance(written, dict | list):
+            original = scenario.get_input_at(path := parse_key_path(parent))
+            if original is None or isinstance(original, dict | list):
                 overrides[name] = text
                 continue
             *_, spec = iter_values_along_key_path(scenario, path)
-            section = sections.setdefault(parent, dict(spec.expand_short_form(written)))
+            section = sections.setdefault(parent, dict(spec.expand_short_form(original)))
             section[key] = yaml.safe_load(text)
             overrides[parent] = format_flow_yaml(
                 {k: x for k, x in section.items() if x is not None}

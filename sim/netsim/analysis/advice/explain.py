@@ -83,7 +83,7 @@ def predict_capacity(evidence: Evidence) -> float | None:
         return None
     utilization = trial.max_utilization
     is_queueing = utilization > QUEUEING_ONSET_UTILIZATION
-    if evidence.leaning == "fail":
+    if evidence.point_status == "fail":
         served = trial.lowest_throughput_to_offered_load_ratio
         return factor * min(1.0, served) if is_queueing else None
     margins = (each.margin for each in evidence.checks if each.margin and each.unit == "s")

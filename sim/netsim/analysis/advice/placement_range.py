@@ -58,7 +58,7 @@ def list_placement_warnings(summary: Summary) -> list[Message]:
     return [message("run_warning.placement_overloaded", share=share, low_rps=low_rps)]
 
 
-def find_unlucky_placement(model: Model) -> Placement | None:
+def find_worst_likely_placement(model: Model) -> Placement | None:
     """Return the worst placement that is still likely, if it makes a node busy and busier."""
     load = CpuLoad(model.scenario, model.nodes, compute_demand(model).cpus)
     samples = sorted(_sample(model), key=load.compute_peak, reverse=True)

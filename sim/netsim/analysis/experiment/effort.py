@@ -31,7 +31,7 @@ class Effort:
     change: StoppingRule = StoppingRule(1, 4, may_extend=True, trusts_one_pass=True)
     patch: StoppingRule = StoppingRule(1, 24, may_extend=True, may_shorten=True)
     #: A crash or update that must do no harm. Harm in a third of all runs is seen 96% of the time.
-    event: StoppingRule = StoppingRule(1, 8, rules_out_luck=True)
+    event: StoppingRule = StoppingRule(1, 8, is_zero_failure_test=True)
     #: The hot spot that an update leaves.
     hot_spot: StoppingRule = StoppingRule(1, 3, trusts_one_pass=True)
     #: If the runs of an update would have more events, each of its batches counts as a run.
@@ -40,7 +40,9 @@ class Effort:
     min_runs_to_average: int = 3
     #: The short runs of a large scenario, and a load in the search for its max load.
     short: StoppingRule = StoppingRule(1, 5, 16, batch_runs=2)
-    coarse_load: StoppingRule = StoppingRule(2, 3, 5, may_extend=True, trusts_mean_saturation=True)
+    low_precision_load: StoppingRule = StoppingRule(
+        2, 3, 5, may_extend=True, trusts_mean_saturation=True
+    )
     #: The most runs for a load whose runs take a second.
     expensive_runs: int = 3
 
@@ -59,8 +61,8 @@ class Effort:
     tolerance: float = 0.12
     change_tolerance: float = 0.2
     #: After a change, single runs of a large swarm bracket its max load this closely.
-    coarse_change_tolerance: float = 0.3
-    may_search_coarsely: bool = True
+    single_run_tolerance: float = 0.3
+    allows_low_precision: bool = True
 
     #: The recommendations get this multiple of the events of the scenario's own runs.
     advice_ratio: float = 3
@@ -106,7 +108,7 @@ EFFORTS: dict[str, Effort] = {
     "full": Effort(
         level="full",
         total_events=1e10,
-        may_search_coarsely=False,
+        allows_low_precision=False,
         advice_ratio=30,
         min_advice_events=90e6,
         max_advice_events=2e9,

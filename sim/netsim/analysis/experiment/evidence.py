@@ -69,20 +69,20 @@ class Evidence:
         return combine_statuses(each.status for each in self.checks)
 
     @property
-    def leaning(self) -> Status:
+    def point_status(self) -> Status:
         """The status that guides a search. In a single run, values count instead of intervals."""
-        return combine_statuses(map(self._lean, self.checks))
+        return combine_statuses(map(self._get_point_status, self.checks))
 
     @property
     def missed(self) -> list[ThresholdResult]:
-        """The checks that fail, in the sense of `leaning`."""
-        return [each for each in self.checks if self._lean(each) == "fail"]
+        """The checks that fail, in the sense of `point_status`."""
+        return [each for each in self.checks if self._get_point_status(each) == "fail"]
 
     @cached_property
     def worst_check(self) -> ThresholdResult | None:
         """The check that is closest to its limit, or furthest beyond it."""
-        leaning = self.leaning
-        decisive = (each for each in self.checks if self._lean(each) == leaning)
+        point_status = self.point_status
+        decisive = (each for each in self.checks if self._get_point_status(each) == point_status)
         return min(decisive, key=lambda c: 1.0 if c.margin is None else c.margin, default=None)
 
     @property
@@ -104,13 +104,13 @@ class Evidence:
     @property
     def severity(self) -> tuple[int, float]:
         """A key that sorts from the clearest pass to the clearest failure."""
-        return ("pass", "inconclusive", "fail").index(self.leaning), -self.margin
+        return ("pass", "inconclusive", "fail").index(self.point_status), -self.margin
 
     @property
     def reason(self) -> Message | None:
         """Why it does not pass, unless the value of `worst_check` explains that."""
         worst = self.worst_check
-        return explain_check(worst) if worst and self.leaning != "pass" else None
+        return explain_check(worst) if worst and self.point_status != "pass" else None
 
     @cached_property
     def for_users(self) -> Evidence:
@@ -120,7 +120,7 @@ class Evidence:
         checks = [each for each in self.checks if each.implicit or each.text in texts]
         return replace(self, experiment=experiment, checks=checks)
 
-    def _lean(self, check: ThresholdResult) -> Status:
+    def _get_point_status(self, check: ThresholdResult) -> Status:
         if self.runs > 1 or check.status != "inconclusive" or check.margin is None:
             return check.status
         return "pass" if check.margin >= 0 else "fail"
@@ -144,6 +144,6 @@ def take_until_failure(evidence: Iterable[Evidence]) -> list[Evidence]:
     taken = []
     for each in evidence:
         taken.append(each)
-        if each.leaning == "fail":
+        if each.point_status == "fail":
             break
     return taken

@@ -25,7 +25,7 @@ from netsim.scenario.thresholds import parse_thresholds
 
 #: The steps, as fractions of the expected max load.
 RAMP_FRACTIONS = (0.25, 0.5, 0.65, 0.76, 0.85, 0.93, 1.01, 1.1, 1.2, 1.32)
-COARSE_RAMP_FRACTIONS = (0.3, 0.55, 0.75, 0.88, 1.0, 1.12, 1.25)
+SHORT_RAMP_FRACTIONS = (0.3, 0.55, 0.75, 0.88, 1.0, 1.12, 1.25)
 #: Utilization is measured over this many steps, because in one the busiest node is the unluckiest.
 UTILIZATION_STEPS = 3
 

@@ -232,14 +232,14 @@ class RunLength:
         longest_ps = max(scenario.warmup_ps + scenario.duration, MAX_EVENTS / events_per_ps)
         if not has_constant_load(scenario) or self.min_duration_ps > longest_ps:
             return RunPeriod(scenario.warmup_ps, scenario.duration)
-        written_ps = min(scenario.duration, MAX_EVENTS / events_per_ps)
+        original_ps = min(scenario.duration, MAX_EVENTS / events_per_ps)
         duration_ps = self.duration_ps / max(factor, self.min_factor)
         if any(map(_is_highest_utilization, thresholds)):
             per_ps = factor * max(1, count_requests(self.pilot)) / self.pilot.duration_ps
             needed_ps = MIN_REQUESTS_PER_NODE * len(scenario.node_names()) / per_ps
-            duration_ps = max(duration_ps, min(needed_ps, written_ps))
+            duration_ps = max(duration_ps, min(needed_ps, original_ps))
         if scenario.start == "cold":  # A plain run measures its transient, in this proportion.
-            duration_ps = max(duration_ps, written_ps)
+            duration_ps = max(duration_ps, original_ps)
         if any((each.metric, each.detail) == ("latency", "max") for each in thresholds):
             # A maximum grows with the run, so its limit refers to the scenario's own duration.
             duration_ps = min(scenario.duration, EXPENSIVE_EVENTS / events_per_ps)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.luck import may_differ_in_other_runs
+from netsim.analysis.experiment.zero_failure import may_differ_in_other_runs
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL, t_quantile
@@ -78,7 +78,8 @@ class StoppingRule(NamedTuple):
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
         trusts_mean_saturation: Whether a resource that is saturated on average over `runs` rules
             out a pass. As few other runs would hardly get their whole interval below that.
-        rules_out_luck: Whether an event that must lose nothing gets as many runs as that needs.
+        is_zero_failure_test: Whether an event that must lose nothing gets as many runs as that
+            needs.
         max_events: The work that one run of a crash or update may be expected to take.
     """
 
@@ -93,7 +94,7 @@ class StoppingRule(NamedTuple):
     may_extend: bool = False
     trusts_one_pass: bool = False
     trusts_mean_saturation: bool = False
-    rules_out_luck: bool = False
+    is_zero_failure_test: bool = False
     max_events: float = math.inf
 
     @classmethod

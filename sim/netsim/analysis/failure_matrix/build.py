@@ -67,7 +67,7 @@ class FailureMatrix:
     Args:
         runner: Decides the experiments.
         base: The scenario. Its own faults and operations are left out.
-        written: The evidence for the scenario as written.
+        original: The evidence for the scenario as written.
         only_thresholds: Whether to leave out the cases that no threshold covers.
 
     Attributes:
@@ -75,7 +75,7 @@ class FailureMatrix:
     """
 
     def __init__(
-        self, runner: Runner, base: Experiment, written: Evidence, *, only_thresholds: bool = False
+        self, runner: Runner, base: Experiment, original: Evidence, *, only_thresholds: bool = False
     ) -> None:
         self.runner, self._scenario, effort = runner, base.system, runner.effort
         self._thresholds = [x for x in parse_thresholds(base.system) if x.kind == "failure_matrix"]
@@ -83,15 +83,15 @@ class FailureMatrix:
         self._judged_kinds = list(base.system.availability.rates) if is_wanted else []
         self._is_thorough = effort.level == "full" or has_matrix_thresholds(base.system)
         self._factor = effort.thorough_factor if self._is_thorough else 1
-        self._max_runs = max(effort.min_runs_to_average, written.runs)
-        events = sum(record.events for record in written.records)
+        self._max_runs = max(effort.min_runs_to_average, original.runs)
+        events = sum(record.events for record in original.records)
         first = max(
             effort.matrix_events, self._is_thorough * FIRST_RUNS_TO_ORIGINAL_EVENTS_RATIO * events
         )
         further = max(effort.matrix_repeat_events, FURTHER_RUNS_TO_ORIGINAL_EVENTS_RATIO * events)
         self.budget = min(self._factor * first, effort.total_events - runner.events)
         self._repeat_budget = min(self._factor * further, self.budget)
-        found = screen_cases(runner, base, written)
+        found = screen_cases(runner, base, original)
         self._note = found if isinstance(found, Message) else None
         cases = self._merge(found) if isinstance(found, list) else []
         by_case = {

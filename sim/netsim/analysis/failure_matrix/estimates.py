@@ -9,7 +9,6 @@ from itertools import islice
 from typing import NamedTuple
 
 from netsim.analysis.experiment.cases import Case, group_nodes_by_role
-from netsim.analysis.experiment.luck import count_runs_to_rule_out_luck
 from netsim.analysis.experiment.maintenance import estimate_replacement_s, estimate_start_s
 from netsim.analysis.experiment.observation import (
     MIN_TIME_BEFORE_FAULT_S,
@@ -22,6 +21,7 @@ from netsim.analysis.experiment.run_length import (
     estimate_longest_pool_cycle_s,
 )
 from netsim.analysis.experiment.sampling import Sample, Wave
+from netsim.analysis.experiment.zero_failure import count_zero_failure_runs
 from netsim.analysis.failure_matrix.classes import split_by_traffic
 from netsim.analysis.failure_matrix.series import CaseSeries
 from netsim.core.time_units import PS_PER_S
@@ -198,7 +198,7 @@ def _sample_update(
         name not in traffic.retried and "replacement" not in series.prediction.screening.doubts
     )
     widest = max(size, int(MAX_BATCH_SHARE * tasks / lag)) if may_widen else size
-    is_exposed = count_runs_to_rule_out_luck(model, series.case) > 1
+    is_exposed = count_zero_failure_runs(model, series.case) > 1
     is_affordable = tasks * _estimate_task_work(model) <= work * (
         MAX_WHOLE_UPDATE_FACTOR if is_exposed else 1
     )

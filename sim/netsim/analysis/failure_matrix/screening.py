@@ -45,7 +45,7 @@ from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.services import estimate_startup_ps
 
 #: Above this expected utilization, queueing and uneven balancing can decide the outcome.
-MAX_UNDOUBTED_UTILIZATION = 0.7
+MAX_SAFE_UTILIZATION = 0.7
 #: On a busy node, a startup may take this many times as long as on an idle one.
 MAX_STARTUP_SLOWDOWN = 2
 #: The resources of a task that the other replicas must make up for when it is lost.
@@ -390,7 +390,7 @@ class Screener:
     ) -> Screening:
         doubts: dict[ScreeningDoubt, bool] = {
             "outage": bool(down),
-            "utilization": peak.utilization > MAX_UNDOUBTED_UTILIZATION,
+            "utilization": peak.utilization > MAX_SAFE_UTILIZATION,
             "clients": is_fragile or not self.traffic.fragile.isdisjoint(services),
             "replacement": not self._may_not_return.isdisjoint(services),
         }

@@ -24,7 +24,6 @@ from netsim.analysis.experiment.experiment import (
     override_duration,
     select_held_peaks,
 )
-from netsim.analysis.experiment.luck import count_runs_to_rule_out_luck
 from netsim.analysis.experiment.maintenance import estimate_replacement_s
 from netsim.analysis.experiment.observation import (
     RECOVERY_CONFIRMATION_PERIOD_S,
@@ -34,6 +33,7 @@ from netsim.analysis.experiment.observation import (
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.experiment.replay import describe_case, list_overrides
 from netsim.analysis.experiment.runner import Runner, judge_as
+from netsim.analysis.experiment.zero_failure import count_zero_failure_runs
 from netsim.analysis.failure_matrix.classes import NEARLY_FULL
 from netsim.analysis.failure_matrix.rows import build_failure_matrix_row, build_screened_row
 from netsim.analysis.failure_matrix.screening import Prediction, Screener
@@ -251,7 +251,7 @@ class CaseSeries:
             self.during = evidence
             self.work = evidence.records[-1].events + estimate_setup_events(model)
             if evidence.runs == 1:
-                self.required_runs = count_runs_to_rule_out_luck(model, self.case)
+                self.required_runs = count_zero_failure_runs(model, self.case)
         vars(self).pop("row", None)
 
     def describe_typical_run(self) -> TypicalRun:
@@ -287,15 +287,17 @@ class CaseSeries:
 Rows = Sequence[tuple[FailureImpact, CaseSeries]]
 
 
-def screen_cases(runner: Runner, base: Experiment, written: Evidence) -> list[CaseSeries] | Message:
+def screen_cases(
+    runner: Runner, base: Experiment, original: Evidence
+) -> list[CaseSeries] | Message:
     """Return all cases of a scenario with their predictions, or why none can be simulated."""
     if reason := explain_unsupported(replace(base, event="none").loaded):
         return reason
-    if not written.runs:
+    if not original.runs:
         return message("matrix.already_failing")
     worst: dict[tuple[str, bool], CaseSeries] = {}
-    for peak in select_held_peaks(runner.list_peaks(base, written)):
-        calm = judge_as(peak, written) if peak.length and base.is_steady else runner.decide(peak)
+    for peak in select_held_peaks(runner.list_peaks(base, original)):
+        calm = judge_as(peak, original) if peak.length and base.is_steady else runner.decide(peak)
         errors = (each.error_rate.value or 0 for each in calm.workloads.values())
         is_overloaded = any(x.status == "fail" and x.kind in BASELINE_CHECKS for x in calm.checks)
         if not calm.metrics or is_overloaded or max(errors, default=0) > MAX_BASELINE_ERROR_RATE:

@@ -9,7 +9,7 @@ from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange, add_change, join_changes
 from netsim.analysis.advice.patch import Patcher
-from netsim.analysis.advice.placement_range import find_unlucky_placement
+from netsim.analysis.advice.placement_range import find_worst_likely_placement
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
@@ -23,8 +23,8 @@ from netsim.analysis.fix.goals import (
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
 from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
 from netsim.analysis.search.goals import iter_thresholds
-from netsim.analysis.search.harm import Harm
-from netsim.analysis.search.shortfall import Shortfall
+from netsim.analysis.search.harm import EventImpact
+from netsim.analysis.search.violations import Violations
 from netsim.core.messages import Message, message
 from netsim.network.model.deployments import LIKELY_SHARE
 from netsim.results.impact.outcome import is_missed
@@ -95,7 +95,7 @@ class Fixer:
         self._texts = tuple(each.text for each in parse_thresholds(original) if not each.relative)
         stopped = None if original.has_task_changes else ()
         self._thresholds = Goal(
-            partial(iter_thresholds, runner), Shortfall, runner.effort.patch, stopped
+            partial(iter_thresholds, runner), Violations, runner.effort.patch, stopped
         )
         self._changes_for_thresholds: Changes = ()
         self._stricter: dict[tuple[object, ...], Goal[Any]] = {}
@@ -141,7 +141,7 @@ class Fixer:
         if aim.goal is None:
             return aim.before
         searched = self._search.recall(aim.goal, self.changes)
-        has_lost = isinstance(searched, Harm) and not searched.is_met
+        has_lost = isinstance(searched, EventImpact) and not searched.is_met
         if has_lost and aim.alternative:
             return describe_assessment(searched)
         found = self._search.assess(self._make_strict(aim, self.seed_offset), self.changes)
@@ -149,9 +149,9 @@ class Fixer:
         return describe_assessment(searched if has_lost and found and found.is_met else found)
 
     @cached_property
-    def written(self) -> Evidence:
+    def original(self) -> Evidence:
         """The verified runs of the patched files. Read it only after `find_patch`."""
-        found = self._assess_written(
+        found = self._assess_original(
             self._make_strict(self.aims[0], self.seed_offset), self.changes
         )
         # That evidence may lack the changes that cannot affect it.
@@ -164,16 +164,16 @@ class Fixer:
             else found
         )
 
-    def check_unlucky_placement(self) -> Message | None:
+    def check_worst_likely_placement(self) -> Message | None:
         """Return a caveat if the thresholds fail with another placement that Swarm may choose."""
-        metrics = self.written.metrics if self.verify(self.aims[0]).status == "pass" else None
-        if not (metrics and (placement := find_unlucky_placement(metrics.model))):
+        metrics = self.original.metrics if self.verify(self.aims[0]).status == "pass" else None
+        if not (metrics and (placement := find_worst_likely_placement(metrics.model))):
             return None
         tasks: dict[str, tuple[str, ...]] = dict.fromkeys(metrics.model.nodes, ())
         for name, nodes in placement.items():
             for slot, node in enumerate(nodes, 1):
                 tasks[node] += (f"{name}.{slot}",)
-        unlucky = self.written.experiment.with_values({("swarm", "tasks"): tasks})
+        unlucky = self.original.experiment.with_values({("swarm", "tasks"): tasks})
         worst = find_worst(self.runner.iter_verdict(unlucky, self.runner.effort.change)).worst_check
         if not (worst and is_missed(worst)):
             return None
@@ -270,7 +270,7 @@ class Fixer:
 
     def _is_expensive(self, aim: Aim) -> bool:
         found = self._search.recall(aim.goal, self.changes) if aim.goal else None
-        events = found.evidence.records[0].events if isinstance(found, Harm) else 0
+        events = found.evidence.records[0].events if isinstance(found, EventImpact) else 0
         return events > self.runner.effort.lossless_events
 
     def _list_reachable_aims(self) -> list[Aim]:
@@ -338,7 +338,7 @@ class Fixer:
         strict = replace(aim.goal, rule=rule, seed_offset=seed_offset)
         return self._stricter.setdefault((aim.name, aim.alternative, seed_offset), strict)
 
-    def _assess_written(self, goal: Goal[Shortfall], changes: Changes) -> Evidence:
+    def _assess_original(self, goal: Goal[Violations], changes: Changes) -> Evidence:
         found = self._search.assess(goal, changes)
         assert found is not None
         return found.evidence[0]
@@ -347,5 +347,5 @@ class Fixer:
         self, changes: Changes
     ) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
         return iter_event_goals(
-            self.runner, self.options, self._assess_written(self._thresholds, changes)
+            self.runner, self.options, self._assess_original(self._thresholds, changes)
         )

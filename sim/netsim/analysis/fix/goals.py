@@ -13,9 +13,9 @@ from netsim.analysis.advice.explain import explain_failure
 from netsim.analysis.experiment.cases import Case
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.luck import count_lossless_runs
 from netsim.analysis.experiment.runner import Runner, reject
 from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.zero_failure import count_lossless_runs
 from netsim.analysis.failure_matrix.build import has_matrix_thresholds
 from netsim.analysis.failure_matrix.series import screen_cases
 from netsim.analysis.fix.result import GoalFigures, GoalName
@@ -28,8 +28,8 @@ from netsim.analysis.search.goals import (
     list_nodes_down,
     must_survive_spine,
 )
-from netsim.analysis.search.harm import Harm, follow_tasks
-from netsim.analysis.search.shortfall import Shortfall, list_causes_to_fix
+from netsim.analysis.search.harm import EventImpact, follow_tasks
+from netsim.analysis.search.violations import Violations, list_causes_to_fix
 from netsim.core.messages import message
 from netsim.network.limits.restart_policies import (
     can_drains_use_up_restarts,
@@ -51,18 +51,18 @@ class FixGoals(NamedTuple):
 
 
 def iter_event_goals(
-    runner: Runner, options: FixGoals, written: Evidence
+    runner: Runner, options: FixGoals, original: Evidence
 ) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
     """Yield the name of each goal on crashes and updates, the goal, and whether it is required.
 
     A goal is None if the swarm fails even without the event.
     """
-    base = written.experiment
+    base = original.experiment
     for name, spec in base.system.services.items():
         if can_drains_use_up_restarts(spec) and name not in options.accept:
-            check = Goal(partial(_check_restarts, runner, name), Shortfall, runner.effort.probe)
+            check = Goal(partial(_check_restarts, runner, name), Violations, runner.effort.probe)
             yield GoalName(kind="restarts", target=name), check, False
-    cases = screen_cases(runner, base, written)
+    cases = screen_cases(runner, base, original)
     spine_down = must_survive_spine(base.system, is_requested=options.spine_down)
     for goal_name, spares in (
         (
@@ -72,7 +72,7 @@ def iter_event_goals(
         (GoalName(kind="spine"), NPlus(spine_down=spine_down)),
     ):
         if spares.has_events:
-            goal = Goal(partial(iter_n_plus, runner, spares), Shortfall, runner.effort.probe, ())
+            goal = Goal(partial(iter_n_plus, runner, spares), Violations, runner.effort.probe, ())
             yield goal_name, goal if isinstance(cases, list) else None, True
     if not isinstance(cases, list):
         yield from [(GoalName(kind="update"), None, True)] * options.zero_downtime
@@ -116,15 +116,15 @@ def _check_restarts(runner: Runner, name: str, base: Experiment, _: StoppingRule
     return [reject(base, x.detail, [("restart_policy", name)]) for x in limits if x.where == name]
 
 
-def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[Harm]:
+def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[EventImpact]:
     def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
         experiment = follow_tasks(runner, peak.on(base).during(case, is_lossless=True))
         if rule.runs > 1 and not case.nodes and (first := runner.decide(experiment)).runs:
             rule = _limit_runs(runner, first, case, rule)
         return [runner.decide(experiment, rule)]
 
-    def read(found: Sequence[Evidence]) -> Harm | None:
-        return Harm(runner, found[0]) if found[0].runs else None
+    def read(found: Sequence[Evidence]) -> EventImpact | None:
+        return EventImpact(runner, found[0]) if found[0].runs else None
 
     return Goal(gather, read, runner.effort.probe, () if case.nodes else (case.subject,))
 
@@ -137,12 +137,12 @@ def _limit_runs(runner: Runner, first: Evidence, case: Case, rule: StoppingRule)
     trials = max(rule.runs, count_lossless_runs(model, case))
     affordable = int(runner.effort.lossless_events / first.records[0].events)
     runs = min(trials, max(affordable, math.ceil(trials / batches)))
-    return rule._replace(runs=runs, rules_out_luck=False).at_most(runs)
+    return rule._replace(runs=runs, is_zero_failure_test=False).at_most(runs)
 
 
 def describe_assessment(assessment: Assessment | None) -> GoalFigures:
     """Return the figures of any goal's experiments. None stands for one that was not simulated."""
-    if isinstance(assessment, Harm):
+    if isinstance(assessment, EventImpact):
         causes = [] if assessment.is_met else assessment.list_causes()
         return GoalFigures(
             status=assessment.evidence.status,
@@ -152,15 +152,17 @@ def describe_assessment(assessment: Assessment | None) -> GoalFigures:
             services=tuple(each.where for each in causes),
             runs=assessment.evidence.runs,
         )
-    if not isinstance(assessment, Shortfall):
+    if not isinstance(assessment, Violations):
         return GoalFigures(status="inconclusive", reason=message("fix.not_simulated"))
     if not assessment.evidence:  # All crashes were accepted.
         return GoalFigures(status="pass")
     unmet = assessment.unmet
     worst = find_worst(
-        [x for x in unmet if x.metrics and x.leaning == "fail"] or assessment.evidence
+        [x for x in unmet if x.metrics and x.point_status == "fail"] or assessment.evidence
     )
-    reason = explain_outcome(worst) or (explain_failure(worst) if worst.leaning == "fail" else None)
+    reason = explain_outcome(worst) or (
+        explain_failure(worst) if worst.point_status == "fail" else None
+    )
     places = (
         where
         for each in unmet
@@ -168,7 +170,7 @@ def describe_assessment(assessment: Assessment | None) -> GoalFigures:
         if code == "no_suitable_node" or not each.experiment.case
     )
     return GoalFigures(
-        status=worst.leaning,
+        status=worst.point_status,
         checks=list_measured_checks(worst),
         nodes_down=list_nodes_down(worst),
         reason=reason,

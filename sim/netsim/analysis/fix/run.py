@@ -82,13 +82,16 @@ def fix(
         results += (
             _describe_goal(fixer, x) for x in fixer.aims if x.is_required or x.name in changed
         )
-        base = fixer.written.experiment
-        matrix = FailureMatrix(runner, base, fixer.written).simulate().add_to(matrix)
+        base = fixer.original.experiment
+        matrix = FailureMatrix(runner, base, fixer.original).simulate().add_to(matrix)
         results[0] = _add_checks(results[0], judge_matrix(base, matrix))
         results = [check_against_matrix(each, matrix.failure_matrix) for each in results]
         notes.append(_warn_of_few_runs(results, runner.effort.event.runs))
-        notes += warn_of_unchecked_starts(results, base.scenario), fixer.check_unlucky_placement()
-        notes += matrix.failure_matrix_note, _warn_of_next_limit(fixer.written)
+        notes += (
+            warn_of_unchecked_starts(results, base.scenario),
+            fixer.check_worst_likely_placement(),
+        )
+        notes += matrix.failure_matrix_note, _warn_of_next_limit(fixer.original)
         manual_steps += fixer.find_manual_steps()
         is_interrupted = False
     changes, patched = (

@@ -31,7 +31,7 @@ from netsim.analysis.search.root_cause import (
     explain_limit,
     find_root_cause,
 )
-from netsim.analysis.search.shortfall import Shortfall
+from netsim.analysis.search.violations import Violations
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
@@ -45,13 +45,13 @@ DEFAULT_MONTHS, MAX_MONTHS = 12, 120
 MIN_MARGIN_GAIN = 0.01
 
 
-class _Purchase(Shortfall):
+class _Purchase(Violations):
     """A shortfall that is made up with capacity, preferably at a known price."""
 
     @property
     def is_met(self) -> bool:
         # Plain runs verify the step later, so a wide interval alone is no reason to buy more.
-        return all(x.leaning != "fail" and x.margin > 0 for x in self.unmet)
+        return all(x.point_status != "fail" and x.margin > 0 for x in self.unmet)
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         system = self.evidence[0].experiment.system
@@ -81,7 +81,7 @@ class _Doubt(_Purchase):
     def is_met(self) -> bool:
         return self.evidence[0].status == "pass"
 
-    def improves_on(self, before: Shortfall) -> bool:
+    def improves_on(self, before: Violations) -> bool:
         return self.evidence[0].margin > before.evidence[0].margin + MIN_MARGIN_GAIN
 
 
@@ -183,7 +183,7 @@ class Forecaster:
         return (
             found
             or LoadSearch(
-                runner, runner.list_peaks(base), rule, tolerance, may_be_coarse=True
+                runner, runner.list_peaks(base), rule, tolerance, allows_low_precision=True
             ).run()
         )
 

@@ -305,9 +305,9 @@ class CapacityPlanner:
                 cause=damage.message,
             )
             for each in found
-            if each.leaning == "pass" and (damage := find_damage(each))
+            if each.point_status == "pass" and (damage := find_damage(each))
         ]
-        if worst.leaning == "fail" and (damage := find_damage(worst)):
+        if worst.point_status == "fail" and (damage := find_damage(worst)):
             notes += _list_next_steps(system, damage)
         trial = get_trial(worst)
         resource = find_resource_behind_worst_check(worst)
@@ -319,7 +319,7 @@ class CapacityPlanner:
             reason = message("overload.saturated", resource=trial.busiest_resource.description)
         point = PlanPoint(
             at=at,
-            status=worst.leaning,
+            status=worst.point_status,
             nodes_down=tuple(original_names.get(name, name) for name in list_nodes_down(worst)),
             runs=worst.runs or found[0].runs * bool(checks),
             reason=reason,

@@ -13,7 +13,7 @@ from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.variants import add_nodes
 from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
 from netsim.analysis.search.goals import iter_thresholds
-from netsim.analysis.search.shortfall import Shortfall
+from netsim.analysis.search.violations import Violations
 
 #: The services are sized on nodes with this many times the CPUs that their work needs.
 AMPLE_CPU_FACTOR = 3
@@ -52,7 +52,7 @@ def size_services(
         can_grow = all(each and not each.is_global for each in services)
         return new.cost == "resources" and not new.is_manual and can_grow
 
-    goal = Goal(partial(iter_thresholds, runner), Shortfall, effort.patch)
+    goal = Goal(partial(iter_thresholds, runner), Violations, effort.patch)
     search = ChangeSearch(base.with_system(ample).with_changes, effort.max_tries, admits=admits)
     changes = search.prune([], search.improve(goal, (), effort.max_steps))
     return join_changes(changes) if changes else None

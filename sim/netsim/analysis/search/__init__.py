@@ -3,7 +3,7 @@
 - `goals` lists the experiments that an answer must pass.
 - `bisection` finds where a noisy verdict changes. `capacity` uses it for the max load, `root_cause`
   finds the bottleneck at that load, and `assumption_ranges` varies the inputs that were assumed.
-- `changes` searches for changes that meet a goal. It reads evidence as a `shortfall` against the
+- `changes` searches for changes that meet a goal. It reads evidence as `violations` of the
   checks, or as the `harm` of an event.
 - `summary` calls these for `netsim run`, with `recommendations`, `retry_storm` and `matrix_fixes`.
 """

@@ -264,7 +264,7 @@ def _simulate_to_refine_max_load(
         variant = peak.with_system(scenario)
         if not (evidence := runner.decide(variant.at_load(factor))).runs:
             break
-        if evidence.leaning != "fail":
+        if evidence.point_status != "fail":
             measured = min(predict_capacity(evidence) or predicted, _predict_exhaustion(evidence))
             return min(measured, MAX_LOAD_EXTRAPOLATION_FACTOR * max(factor, predicted), failing)
         factor, failing = factor / 2, factor

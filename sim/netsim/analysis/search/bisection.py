@@ -203,4 +203,4 @@ class _Search:
 def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:
     """Return the status and the margins that guide a search."""
     margins = {each.text: each.margin for each in evidence.checks if each.margin is not None}
-    return SearchPointVerdict(evidence.leaning, margins)
+    return SearchPointVerdict(evidence.point_status, margins)

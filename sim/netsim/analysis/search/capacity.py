@@ -23,8 +23,8 @@ from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.ramp import (
-    COARSE_RAMP_FRACTIONS,
     RAMP_FRACTIONS,
+    SHORT_RAMP_FRACTIONS,
     Step,
     can_ramp,
     find_crossing,
@@ -98,7 +98,8 @@ class MaxLoad:
         peaks: The experiments that each load had to pass.
         evidence: The worst evidence at each load that was tested.
         exhausted: The bottleneck, if it takes minutes to run out, so that a formula found it.
-        is_coarse: Whether the search tested fewer loads, because each run took several seconds.
+        is_low_precision: Whether the search tested fewer loads, because each run took several
+            seconds.
         steps: The run with a rising load, if there was one.
     """
 
@@ -107,7 +108,7 @@ class MaxLoad:
     peaks: Sequence[Experiment]
     evidence: dict[float, Evidence]
     exhausted: BottleneckCandidate | None = None
-    is_coarse: bool = False
+    is_low_precision: bool = False
     steps: Sequence[Step] = ()
 
     @property
@@ -135,7 +136,7 @@ class MaxLoad:
     def list_failing_loads(self) -> list[float]:
         """Return the loads that were simulated and failed, the lowest first."""
         return sorted(
-            x for x, each in self.evidence.items() if each.runs and each.leaning == "fail"
+            x for x, each in self.evidence.items() if each.runs and each.point_status == "fail"
         )
 
     def compute_rps(self, load_rps: float) -> Estimate:
@@ -162,7 +163,7 @@ class LoadSearch:
         peaks: The result of `Runner.list_peaks`. All of them must have a length.
         rule: The stopping rule for the loads that set the interval.
         tolerance: The relative width of the interval that is narrow enough.
-        may_be_coarse: Whether a wider interval is enough if each run takes several seconds.
+        allows_low_precision: Whether a wider interval is enough if each run takes several seconds.
         events: Yields the further evidence that a peak must pass, such as that after crashes.
         on_load: Receives each load, with all of its evidence.
     """
@@ -171,7 +172,7 @@ class LoadSearch:
     peaks: Sequence[Experiment]
     rule: StoppingRule
     tolerance: float
-    may_be_coarse: bool = False
+    allows_low_precision: bool = False
     events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] | None = None
     on_load: Callable[[float, Sequence[Evidence]], None] = lambda factor, evidence: None
     _evidence: dict[float, Evidence] = field(default_factory=dict)
@@ -186,20 +187,28 @@ class LoadSearch:
         self._min_factor = min(1.0, self._bound) / MAX_RUN_STRETCH
         guess = min(self._bound, *(predict_capacity(each) or math.inf for each in current))
         guess = guess if guess < math.inf else 1.0
-        is_coarse = self.may_be_coarse and any(self._is_large(x, guess) for x in self.peaks)
+        is_low_precision = self.allows_low_precision and any(
+            self._is_large(x, guess) for x in self.peaks
+        )
         for index, (length, each) in enumerate(zip(self._lengths, current, strict=True)):
-            length = length.fit_warmup(each.metrics) if is_coarse and each.metrics else length
+            length = (
+                length.fit_warmup(each.metrics) if is_low_precision and each.metrics else length
+            )
             length = replace(length, min_factor=self._min_factor)
             self.peaks[index] = replace(self.peaks[index], length=length)
-        guess = self._discount_chance(guess) if is_coarse else guess
+        guess = self._discount_chance(guess) if is_low_precision else guess
         space = self._build_space(guess)
-        steps = self._climb(space, guess, COARSE_RAMP_FRACTIONS if is_coarse else RAMP_FRACTIONS)
-        search = self._search_coarsely if is_coarse else self._search_finely
+        steps = self._climb(
+            space, guess, SHORT_RAMP_FRACTIONS if is_low_precision else RAMP_FRACTIONS
+        )
+        search = self._search_with_few_runs if is_low_precision else self._search_with_full_runs
         bracket, guess = search(space, guess, steps)
-        estimate = self._estimate(bracket, guess, is_coarse=is_coarse)
+        estimate = self._estimate(bracket, guess, is_low_precision=is_low_precision)
         is_at_bound = (estimate.value or 0) * (1 + self.tolerance) >= self._bound
         exhausted = self._exhausted if is_at_bound else None
-        return MaxLoad(estimate, bracket, self.peaks, self._evidence, exhausted, is_coarse, steps)
+        return MaxLoad(
+            estimate, bracket, self.peaks, self._evidence, exhausted, is_low_precision, steps
+        )
 
     def locate(self, start: float, floor: float) -> MaxLoad:
         """Locate the max load with single runs, which give it no confidence interval.
@@ -224,7 +233,7 @@ class LoadSearch:
             guess = self._bound if is_calculated else math.sqrt(low * high)
             # A load stops passing in all runs before it fails in a given one.
             factor = Estimate(min(bracket.crossing or guess, guess), None, None)
-        return MaxLoad(factor, bracket, self.peaks, self._evidence, is_coarse=True)
+        return MaxLoad(factor, bracket, self.peaks, self._evidence, is_low_precision=True)
 
     @property
     def _lengths(self) -> list[RunLength]:
@@ -263,7 +272,7 @@ class LoadSearch:
             return []
         # Without a load that passes, there is neither a useful guess nor a curve.
         if guess > space.hardest or (
-            guess >= 1 and self._evidence[1.0].for_users.leaning == "fail"
+            guess >= 1 and self._evidence[1.0].for_users.point_status == "fail"
         ):
             return []
         count = 1 + sum(guess * each < self._bound for each in fractions)
@@ -280,7 +289,7 @@ class LoadSearch:
         ends = [x for x in (rough.passing_bound, rough.failing_bound) if x] or [guess]
         return rough.crossing or math.sqrt(ends[0] * ends[-1]), bool(ends[1:])
 
-    def _search_finely(
+    def _search_with_full_runs(
         self, space: SearchSpace, guess: float, steps: Sequence[Step]
     ) -> tuple[SearchResult, float]:
         """Return the bracket from repeated runs, and the best guess before them."""
@@ -295,19 +304,23 @@ class LoadSearch:
             rule = rule.at_most(self.runner.effort.expensive_runs)
         known = [1.0] if self._is_reliable(1.0, self.rule) else []
         bracket = self._bisect(space, [*known, *start], rule)
-        if not known and self._evidence[1.0].leaning == "pass" and (bracket.passing_bound or 0) < 1:
+        if (
+            not known
+            and self._evidence[1.0].point_status == "pass"
+            and (bracket.passing_bound or 0) < 1
+        ):
             # Only short runs say that the current load passes, and the summary depends on that.
             ends = [x for x in (bracket.passing_bound, bracket.failing_bound) if x]
             bracket = self._bisect(space, [1.0, *ends], rule)
         return bracket, guess
 
-    def _search_coarsely(
+    def _search_with_few_runs(
         self, space: SearchSpace, guess: float, steps: Sequence[Step]
     ) -> tuple[SearchResult, float]:
         """Return a bracket of twice the width from fewer runs, and the best guess before them."""
         away = MAX_TOLERANCES_AWAY * self.tolerance
         space = space._replace(tolerance=2 * away / (1 - away))
-        rule = self.runner.effort.coarse_load
+        rule = self.runner.effort.low_precision_load
         rule = rule._replace(max_runs=min(rule.max_runs, self.rule.runs))
         if crossing := find_crossing(steps):
             unserved = (x.factor for x in steps if x.factor > crossing and not x.is_served)
@@ -385,7 +398,7 @@ class LoadSearch:
         """
         current = self._evidence[1.0]
         resources = compute_demand(current.metrics.model).resources if current.metrics else ()
-        if not resources or current.leaning == "fail":
+        if not resources or current.point_status == "fail":
             return guess
         even = min(self._bound, SATURATED_UTILIZATION / resources[0].utilization)
         return guess * min(max(1.0, even / guess) ** CHANCE_SHARE, MAX_CHANCE_FACTOR)
@@ -459,7 +472,7 @@ class LoadSearch:
             return False
         usual = found.experiment.at_load(factor)
         needed = usual.extend(found.metrics, found.checks) or usual
-        return found.leaning == "fail" or 2 * found.scenario.duration > needed.build().duration
+        return found.point_status == "fail" or 2 * found.scenario.duration > needed.build().duration
 
     def _test(self, rule: StoppingRule, factor: float) -> SearchPointVerdict:
         peaks = [each.at_load(factor) for each in self.peaks]
@@ -474,7 +487,7 @@ class LoadSearch:
 
     def _record(self, factor: float, calm: Iterable[Evidence], rule: StoppingRule) -> None:
         found = take_until_failure(calm)
-        if self.events and found[-1].leaning != "fail" and all(each.runs for each in found):
+        if self.events and found[-1].point_status != "fail" and all(each.runs for each in found):
             peaks = (each.at_load(factor) for each in select_held_peaks(self.peaks))
             found += take_until_failure(x for each in peaks for x in self.events(each, rule))
         self._evidence[factor] = find_worst(found)
@@ -511,14 +524,14 @@ class LoadSearch:
             find_feedback_period_ps(found.scenario, x) for x in found.records
         )
 
-    def _estimate(self, bracket: SearchResult, guess: float, *, is_coarse: bool) -> Estimate:
+    def _estimate(self, bracket: SearchResult, guess: float, *, is_low_precision: bool) -> Estimate:
         low = bracket.passing_bound
         high = bracket.failing_bound
-        if high and self._evidence[high].leaning != "fail":  # It only saturates a resource.
+        if high and self._evidence[high].point_status != "fail":  # It only saturates a resource.
             high = min(self._bound, high / SATURATED_UTILIZATION)
         if low and bracket.failing_bound and self._may_collapse(low, bracket.failing_bound):
             # A wide bracket may have that distance already, unless it ends at a cliff.
-            is_smooth = is_coarse and not self._has_collapsed(bracket.failing_bound)
+            is_smooth = is_low_precision and not self._has_collapsed(bracket.failing_bound)
             low = min(low, COLLAPSE_SAFETY_FACTOR * ((is_smooth and bracket.crossing) or low))
         if low and high and self._lacks_requests(low, bracket.failing_bound or high):
             return Estimate(bracket.crossing or min(max(guess, low), high), 0.0, high)

@@ -18,7 +18,7 @@ def choose_higher_load(before: MaxLoad) -> float:
     """Return the load that a change should reach. One that was already simulated is preferred."""
     if (capacity := before.sustained) < 1:
         return 1.0
-    if before.is_coarse:  # A smaller gain would be lost in the difference between two runs.
+    if before.is_low_precision:  # A smaller gain would be lost in the difference between two runs.
         return MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
     target = BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
     return max((x for x in before.list_failing_loads() if capacity < x <= target), default=target)
@@ -38,10 +38,10 @@ def find_higher_max_load(
     """
     effort = runner.effort
     needed = min_gain * before.sustained
-    tolerance = effort.coarse_change_tolerance if before.is_coarse else effort.change_tolerance
+    tolerance = effort.single_run_tolerance if before.is_low_precision else effort.change_tolerance
     rule = effort.load.at_most(effort.change.runs)
-    search = LoadSearch(runner, peaks, rule, tolerance, may_be_coarse=True)
-    if before.is_coarse:
+    search = LoadSearch(runner, peaks, rule, tolerance, allows_low_precision=True)
+    if before.is_low_precision:
         # Within the old interval, one run can pass by luck.
         needed = max(needed, before.factor.high or 0)
         start = max(needed, choose_higher_load(before))

@@ -85,10 +85,10 @@ def must_survive_spine(scenario: Scenario, *, is_requested: bool) -> bool:
 def verify(runner: Runner, base: Experiment, rule: StoppingRule, goal: NPlus) -> list[Evidence]:
     """Return the evidence on a scenario and a goal, up to the first that fails."""
     found = take_until_failure(iter_thresholds(runner, base, rule))
-    if found[-1].leaning != "fail" and has_matrix_thresholds(base.system):
+    if found[-1].point_status != "fail" and has_matrix_thresholds(base.system):
         matrix = FailureMatrix(runner, base, found[0], only_thresholds=True)
         found.append(judge_matrix(base, matrix.simulate().add_to(Summary())))
-    if found[-1].leaning != "fail":
+    if found[-1].point_status != "fail":
         found += take_until_failure(iter_n_plus(runner, goal, base, rule))
     return found
 
@@ -163,7 +163,7 @@ def explain_outcome(evidence: Evidence) -> Message | None:
     """Return why an experiment did not pass, unless the value of its worst check explains that."""
     run = _get_decisive_run(evidence)
     damage = find_damage(evidence)
-    is_fatal = run and run.impact.problem and evidence.leaning == "fail"
+    is_fatal = run and run.impact.problem and evidence.point_status == "fail"
     return damage.message if damage and is_fatal else evidence.reason
 
 

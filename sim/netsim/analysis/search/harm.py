@@ -79,7 +79,7 @@ def find_harmful_faults_and_operations(evidence: Evidence) -> dict[Cause, int]:
 
 
 @dataclass
-class Harm(Assessment):
+class EventImpact(Assessment):
     """The harm that one fault or operation does.
 
     Attributes:
@@ -114,17 +114,17 @@ class Harm(Assessment):
         outcomes = ("recovered", "degraded") if self.max_harm else ("recovered",)
         return self.impact.outcome in outcomes and self.harm <= self.max_harm
 
-    def improves_on(self, before: Harm) -> bool:
+    def improves_on(self, before: EventImpact) -> bool:
         """Return whether the outcome is better, or the harm is clearly smaller."""
         old = replace(before, evidence=match_length(self.runner, before.evidence, self.evidence))
         return _has_less_harm(self.impact, old.impact, self.cause, self.evidence.runs)
 
-    def has_other_cause(self, before: Harm) -> bool:
+    def has_other_cause(self, before: EventImpact) -> bool:
         """Return whether requests still fail, but no longer for the main reason of `before`."""
         old, new = ([(c.code, c.where) for c in each.list_causes()] for each in (before, self))
         return bool(old and new) and old[0] not in new
 
-    def is_like(self, other: Harm) -> bool:
+    def is_like(self, other: EventImpact) -> bool:
         """Return whether both have each other's main cause, and this harm is not clearly larger."""
         differs = self.has_other_cause(other) or other.has_other_cause(self)
         return not (differs or other.improves_on(self))
@@ -226,7 +226,7 @@ def find_remedy(
     effort = runner.effort
     # The age of a polled task list at the time of the event is random, so one run is too few.
     runs = min(effort.min_runs_to_average, guide.runs) if cause.code == "stale_backends" else 1
-    before = Harm(runner, repeat(runner, guide, runs), event_index, cause)
+    before = EventImpact(runner, repeat(runner, guide, runs), event_index, cause)
     max_harm = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * before.harm
 
     # More hardware hardly shortens any other outage that ends by itself.
@@ -237,8 +237,10 @@ def find_remedy(
         found = runner.decide(follow_tasks(runner, experiment, cause.where), rule)
         return [follow_recovery(runner, found, event_index)]
 
-    def read(found: Sequence[Evidence]) -> Harm | None:
-        return Harm(runner, found[0], event_index, cause, max_harm) if found[0].runs else None
+    def read(found: Sequence[Evidence]) -> EventImpact | None:
+        return (
+            EventImpact(runner, found[0], event_index, cause, max_harm) if found[0].runs else None
+        )
 
     def admits(earlier: Changes, new: ScenarioChange) -> bool:
         left = search.assess(goal, earlier) or before

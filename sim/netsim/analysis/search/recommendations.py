@@ -72,33 +72,33 @@ class Advisor:
 
     def iter_verdict_fixes(self, limit: CapacityLimit | None) -> Iterator[Recommendation]:
         """Yield alternative ways to pass at the current load, the cheapest first."""
-        runner, effort, written = self.runner, self.runner.effort, self.verdict[0]
+        runner, effort, original = self.runner, self.runner.effort, self.verdict[0]
         limit = limit if limit and limit.is_exceeded else None
-        is_large = written.records[0].events > effort.cheap_events
+        is_large = original.records[0].events > effort.cheap_events
         rule = effort.change.at_most(1) if is_large else effort.change
         goals = self._aim_at(limit, 1.0, rule) if limit else {}
-        experiments = [written.experiment, *(x.experiment for x in self.verdict[1:] if not limit)]
+        experiments = [original.experiment, *(x.experiment for x in self.verdict[1:] if not limit)]
         goals[
             create_goal(
-                runner, experiments, effort.change.at_most(min(written.runs, 1 + rule.runs))
+                runner, experiments, effort.change.at_most(min(original.runs, 1 + rule.runs))
             )
         ] = None
         if self._can_repeat:  # The failure may be too rare for the first run.
-            rule = StoppingRule.exactly(written.runs)._replace(may_extend=bool(written.longer))
+            rule = StoppingRule.exactly(original.runs)._replace(may_extend=bool(original.longer))
             goals[create_goal(runner, experiments, rule)] = None
         budget = max(self.budget, effort.min_cure_events)
-        for change, result in iter_cures(runner, written.experiment, goals, budget):
+        for change, result in iter_cures(runner, original.experiment, goals, budget):
             notes = () if result.is_met else (message("change.not_enough"),)
             change = change._replace(notes=change.notes + notes)
             after = result.evidence[0]
-            event_index = None if limit else _find_worst_event(written)
-            if event_index is not None and written.records[0].outcomes[event_index].state:
+            event_index = None if limit else _find_worst_event(original)
+            if event_index is not None and original.records[0].outcomes[event_index].state:
                 after = follow_recovery(runner, after, event_index)
-            fix = recommend(runner, written, change, after, self.workload, event_index)
+            fix = recommend(runner, original, change, after, self.workload, event_index)
             if event_index is None:
                 fix = fix.model_copy(update={"goal": "thresholds"})
             # On a large swarm, the thresholds say enough.
-            if limit and not (limit.found.is_coarse and fix.before.thresholds):
+            if limit and not (limit.found.is_low_precision and fix.before.thresholds):
                 fix = self._add_max_load(fix, limit, change) or fix
             if fix.goal != "thresholds" or Misses(self.verdict).unmet:
                 yield fix
@@ -106,7 +106,7 @@ class Advisor:
     def iter_headroom_fixes(self, limit: CapacityLimit) -> Iterator[Recommendation]:
         """Yield alternative ways to relieve the confirmed bottlenecks, the cheapest first."""
         runner = self.runner
-        written = self.verdict[0]
+        original = self.verdict[0]
         if (
             not limit.suspects
             or limit.is_outdated
@@ -117,16 +117,16 @@ class Advisor:
         goals = self._aim_at(
             limit, choose_higher_load(limit.found), runner.effort.change.at_most(1)
         )
-        for change, result in iter_cures(runner, written.experiment, goals, self.budget):
+        for change, result in iter_cures(runner, original.experiment, goals, self.budget):
             if pool := result.find_full_client_pool():
                 note = message("change.next_limit", resource=pool.description)
                 change = change._replace(notes=(*change.notes, note))
             figures = [Performance()] * 2
             for after in self._repeat_with(change):
                 figures = compare_performance(
-                    written, repeat(runner, after, written.runs), limit.summary.workload
+                    original, repeat(runner, after, original.runs), limit.summary.workload
                 )
-            fix = build_recommendation("capacity", written.experiment.system, change, *figures)
+            fix = build_recommendation("capacity", original.experiment.system, change, *figures)
             if with_gain := self._add_max_load(fix, limit, change):
                 yield with_gain
 
@@ -136,9 +136,9 @@ class Advisor:
 
     def _repeat_with(self, change: ScenarioChange) -> list[Evidence]:
         """Return a run of the scenario with a change, if it is cheap and shows the steady state."""
-        written = self.verdict[0].experiment
-        is_useful = self._can_repeat and not written.system.has_task_changes
-        return [self.runner.decide(written.with_changes([change]))] if is_useful else []
+        original = self.verdict[0].experiment
+        is_useful = self._can_repeat and not original.system.has_task_changes
+        return [self.runner.decide(original.with_changes([change]))] if is_useful else []
 
     def _aim_at(
         self, limit: CapacityLimit, load: float, rule: StoppingRule
@@ -172,9 +172,9 @@ class Advisor:
         return fix.model_copy(update={"goal": "capacity", "before": old, "after": new})
 
 
-def _find_worst_event(written: Evidence) -> int | None:
+def _find_worst_event(original: Evidence) -> int | None:
     """Return the index of the fault or operation that did the most harm, if any did."""
-    events = written.metrics.failovers if written.metrics else ()
+    events = original.metrics.failovers if original.metrics else ()
     failing = (index for index, each in enumerate(events) if each.failed_requests)
-    harmful = [*find_harmful_faults_and_operations(written).values(), *failing]
+    harmful = [*find_harmful_faults_and_operations(original).values(), *failing]
     return max(harmful, key=lambda index: events[index].failed_requests, default=None)

@@ -98,7 +98,7 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
         return RootCause(search.exhausted)
     if not (capacity := search.factor.value):
         return None if capacity is None else find_cause_of_failure(runner, search.evidence[1.0])
-    if (failure := search.lowest_failure) and failure.for_users.leaning == "pass":
+    if (failure := search.lowest_failure) and failure.for_users.point_status == "pass":
         # A full pool usually waits for hardware that is about as busy.
         suspects = _list_equally_busy_candidates(get_trial(failure))
         suspects.sort(key=lambda each: not each.is_hardware_resource)
@@ -106,7 +106,7 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
         return RootCause(suspects[0], affects_users=False) if suspects else None
     rivals = _list_equally_busy_candidates(get_trial(search.highest_pass))
     saturated = _find_saturated_hardware(search, rivals)
-    if saturated and search.is_coarse:
+    if saturated and search.is_low_precision:
         return saturated
     # With less overload, removing only one of two equal limits could pass.
     least = BOTTLENECK_TEST_OVERLOAD_FACTOR if rivals[1:] else MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR
@@ -119,7 +119,9 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
     if factor not in search.evidence:
         search.evidence[factor] = runner.decide(search.limiting_peak.at_load(factor))
     before = _find_failure_in_one_run(runner, search.evidence[factor].for_users)
-    if failure and before.leaning == "pass":  # The failure is rare, and only its runs show why.
+    if (
+        failure and before.point_status == "pass"
+    ):  # The failure is rare, and only its runs show why.
         before = failure.for_users
     cause = find_cause_of_failure(runner, before)
     if rivals[1:] and not (cause and cause.is_sufficient):
@@ -153,7 +155,7 @@ def _find_failure_in_one_run(runner: Runner, known: Evidence) -> Evidence:
     steps = range(MAX_CONTROL_RUNS if known.runs > 1 or experiment.feedback_ps else 0)
     loads = (experiment.load_factor * CONTROL_LOAD_STEP_FACTOR**step for step in steps)
     controls = (runner.decide(experiment.at_load(load)) for load in loads)
-    return next((each for each in controls if each.leaning == "fail"), known)
+    return next((each for each in controls if each.point_status == "fail"), known)
 
 
 def _relieve(runner: Runner, before: Evidence, suspect: BottleneckCandidate) -> Evidence:
@@ -270,7 +272,7 @@ def _find_joint_bottleneck(
     """
 
     def passes_without(parts: list[BottleneckCandidate]) -> bool:
-        return _relieve(runner, before, BottleneckCandidate.join(parts)).leaning == "pass"
+        return _relieve(runner, before, BottleneckCandidate.join(parts)).point_status == "pass"
 
     if not passes_without(candidates):
         return None
@@ -294,13 +296,15 @@ def find_cause_of_failure(runner: Runner, before: Evidence) -> RootCause | None:
     ):
         if (after := _relieve(runner, before, candidate)).runs:
             tested.append((after, candidate))
-        if after.leaning == "pass" and after.margin >= MIN_MARGIN_FOR_CLEAR_PASS:
+        if after.point_status == "pass" and after.margin >= MIN_MARGIN_FOR_CLEAR_PASS:
             break
     if not tested:
         return None
     after, candidate = min(tested, key=lambda pair: pair[0].severity)
-    has_improved = after.leaning == "pass" or 1 + after.margin > MIN_GAIN * (1 + before.margin)
-    return RootCause(candidate, is_sufficient=after.leaning == "pass") if has_improved else None
+    has_improved = after.point_status == "pass" or 1 + after.margin > MIN_GAIN * (1 + before.margin)
+    return (
+        RootCause(candidate, is_sufficient=after.point_status == "pass") if has_improved else None
+    )
 
 
 def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:

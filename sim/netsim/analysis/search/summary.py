@@ -81,11 +81,11 @@ MIN_CURVE_GAP = 0.12
 
 def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
     """Return what the evidence of `Runner.iter_verdict` shows, without simulating."""
-    written = verdict[0]
+    original = verdict[0]
     trial = get_trial(verdict[0])
     assert trial is not None
-    scenario = written.experiment.system
-    records = written.records
+    scenario = original.experiment.system
+    records = original.records
     unhealthy = ((name, scenario.services[name]) for name in list_unhealthy_services(records))
     summary = Summary(
         is_load_assumed=scenario.is_load_assumed,
@@ -118,8 +118,8 @@ def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
         )
         update = {"load_status": "ok", "notes": (note,)}
     elif not (scenario.has_task_changes or list_unhealthy_services(records)):
-        calm = replace(written.experiment, event="none")
-        worst = find_worst([judge_as(replace(calm, scope="load"), written), *verdict[1:]])
+        calm = replace(original.experiment, event="none")
+        worst = find_worst([judge_as(replace(calm, scope="load"), original), *verdict[1:]])
         is_failing = any(each.text != SATURATION_THRESHOLD for each in worst.missed)
         failing = (
             {"load_status": "failing", "overload_reason": explain_failure(worst)}
@@ -145,16 +145,16 @@ class Summarizer:
 
     def add_max_load(self) -> None:
         """Add the max load and its bottleneck, without any workloads that fail at every load."""
-        written = self.verdict[0]
+        original = self.verdict[0]
         effort = self.runner.effort
-        base = written.experiment
+        base = original.experiment
         summary = self.summary
         while summary.workload and not has_only_users_without_think_time(base.system):
-            peaks = self.runner.list_peaks(base, written)
+            peaks = self.runner.list_peaks(base, original)
             if not all(each.length for each in peaks):
                 break
             search = LoadSearch(
-                self.runner, peaks, effort.load, effort.tolerance, effort.may_search_coarsely
+                self.runner, peaks, effort.load, effort.tolerance, effort.allows_low_precision
             )
             self._limits.append(limit := self._explain(search.run(self.verdict), summary))
             first = self._limits[0].summary
@@ -217,7 +217,7 @@ class Summarizer:
 
     def _cure(self, limit: CapacityLimit | None) -> None:
         # An overload often has two cures, such as more replicas or more processes.
-        has_choice = bool(limit and limit.is_exceeded and not limit.found.is_coarse)
+        has_choice = bool(limit and limit.is_exceeded and not limit.found.is_low_precision)
         count = self.runner.effort.max_recommendations + has_choice
         self._add_fixes(islice(self._advisor.iter_verdict_fixes(limit), count))
         self._cures = self.summary.recommendations
@@ -292,10 +292,12 @@ class Summarizer:
         (renewed, limit) = runner.executor.map(operator.call, searches)
         now = None
         # Users can suffer from something other than the resource that determines the max load.
-        if current.for_users.leaning == "fail":
+        if current.for_users.point_status == "fail":
             now = limit if limit and limit.affects_users else find_cause_of_failure(runner, current)
         notes = [*list_capacity_caveats(scenario, found)]
-        notes += [message("summary.coarse_search")] * bool(found.is_coarse and found.factor.value)
+        notes += [message("summary.coarse_search")] * bool(
+            found.is_low_precision and found.factor.value
+        )
         reason = (
             message("overload.after_minutes") if found.exhausted and found.sustained < 1 else None
         )
@@ -316,7 +318,9 @@ class Summarizer:
         update = {
             "load_rps": load_rps,
             "load_status": _classify_load_status(found, limit),
-            "overload_reason": explain_failure(current) if current.leaning == "fail" else reason,
+            "overload_reason": explain_failure(current)
+            if current.point_status == "fail"
+            else reason,
             "capacity": _describe_capacity(runner, found, limit, load_rps).model_copy(
                 update={"renewed": renewed}
             ),
@@ -334,11 +338,11 @@ class Summarizer:
 
     def _find_remedies(self) -> dict[Cause, Recommendation | None]:
         runner = self.runner
-        written = self.verdict[0]
+        original = self.verdict[0]
         workload = self.summary.workload
-        storm = find_retry_storm(runner, written, workload)
+        storm = find_retry_storm(runner, original, workload)
         remedies: dict[Cause, Recommendation | None] = dict([storm] if storm else [])
-        for cause, index in find_harmful_faults_and_operations(written).items():
+        for cause, index in find_harmful_faults_and_operations(original).items():
             if storm and cause.code in OVERLOAD_CAUSES:
                 continue
             is_cured = any(x.failover_index in (index, None) for x in self._cures)
@@ -346,7 +350,7 @@ class Summarizer:
             remedies[cause] = (
                 None
                 if is_cured
-                else find_remedy(runner, written, cause, index, self._budget, workload)
+                else find_remedy(runner, original, cause, index, self._budget, workload)
             )
         return remedies
 
@@ -483,7 +487,7 @@ def _choose_main_workload(scenario: Scenario, verdict: Sequence[Evidence]) -> st
 def _classify_load_status(search: MaxLoad, bottleneck: RootCause | None) -> LoadStatus:
     factor = search.factor.value
     if factor is None:
-        return "failing" if search.evidence[1.0].leaning == "fail" else "ok"
+        return "failing" if search.evidence[1.0].point_status == "fail" else "ok"
     if factor < 1:
         return "overloaded" if factor and bottleneck is not None else "failing"
     return "ok" if factor >= 1 / TARGET_UTILIZATION else "near_capacity"

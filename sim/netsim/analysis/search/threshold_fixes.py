@@ -13,14 +13,14 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner, check_deployment
 from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
 from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
-from netsim.analysis.search.shortfall import Shortfall, list_exhausted
+from netsim.analysis.search.violations import Violations, list_exhausted
 from netsim.results.impact.outcome import is_missed
 
 #: Half a cure is of little use, so completing one may take this multiple of the budget.
 COMPLETION_BUDGET_FACTOR = 2
 
 
-class Misses(Shortfall):
+class Misses(Violations):
     """A shortfall in which a wide interval alone is no reason for a further change."""
 
     @cached_property

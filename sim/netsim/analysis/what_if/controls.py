@@ -246,8 +246,8 @@ def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]
         if control.kind == "encrypted" and scenario.get_input_at(option) is not None:
             texts[".".join(option)] = "null"
         if control.kind == "machine":
-            written = scenario.to_input_data()["nodes"][control.subject] or {}
-            for key in filter(written.__contains__, _KEYS_SET_BY_MACHINE):
+            original = scenario.to_input_data()["nodes"][control.subject] or {}
+            for key in filter(original.__contains__, _KEYS_SET_BY_MACHINE):
                 texts.setdefault(f"nodes.{control.subject}.{key}", "null")
     for nic in (f"nodes.{name}.nic" for name in scenario.nodes):
         if nic in texts and f"{nic}.rate" in texts:  # A new machine type has removed the old NIC.

@@ -164,9 +164,9 @@ def propose_spare_replicas(scenario: Scenario, where: str) -> Iterator[ScenarioC
 
 def propose_standby(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a standby on another node for the database `where`, with automatic failover."""
-    written = scenario.get_input_at(("services", where))
+    original = scenario.get_input_at(("services", where))
     if not (
-        written
+        original
         and scenario.faults
         and is_data_store(scenario, where)
         and scenario.services[where].replicas == 1
@@ -179,7 +179,7 @@ def propose_standby(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     placement = {
         "constraints": [f"node.hostname != {node.hostname or node.name}" for node in nodes]
     }
-    copy = {key: value for key, value in written.items() if key != "ports"}
+    copy = {key: value for key, value in original.items() if key != "ports"}
     copy |= {"placement": placement, "networks": list(scenario.services[where].networks)}
     failover = {"members": [where, standby], "voters": [], "failover": f"{ASSUMED_FAILOVER_S}s"}
     yield ScenarioChange(

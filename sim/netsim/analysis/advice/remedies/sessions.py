@@ -72,8 +72,8 @@ def _propose_client_options(scenario: Scenario, name: str, cause: str) -> Iterat
     options = load_client_preset(load.client).get("fixes", {}).get(cause) if load.client else None
     if not options:
         return
-    written = scenario.to_input_data()["load"][name]
-    new = WorkloadSpec.model_validate({**written, "client_options": load.client_options | options})
+    original = scenario.to_input_data()["load"][name]
+    new = WorkloadSpec.model_validate({**original, "client_options": load.client_options | options})
     settings = [f"{key} = {value}" for key, value in options.items()]
     yield ScenarioChange(
         {("load", name, "connection"): new.connection},

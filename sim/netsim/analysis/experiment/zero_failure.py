@@ -32,7 +32,7 @@ BUSY_CONSUMER_SHARE = 0.1
 LATE_NOTICE_SHARE = 0.12
 
 
-def count_runs_to_rule_out_luck(model: Model, case: Case) -> int:
+def count_zero_failure_runs(model: Model, case: Case) -> int:
     """Return how many runs of a case must fail no request before it counts as harmless."""
     if case.description.kind == "update":
         chances = _iter_timer_chances(model.scenario, case.subject)
@@ -55,7 +55,7 @@ def count_lossless_runs(model: Model, case: Case) -> int:
     at its next poll, lookup or health check, which may be too late in only a few of the updates.
     """
     scenario = model.scenario
-    runs = count_runs_to_rule_out_luck(model, case)
+    runs = count_zero_failure_runs(model, case)
     spec = scenario.services.get(case.subject)
     bypasses_vip = spec and (
         spec.endpoint_mode == "dnsrr"

@@ -39,7 +39,7 @@ CAUSES_WITHOUT_RESOURCE = ("round_trips", "timeout", "connection_reset", "dns")
 
 
 @dataclass
-class Shortfall(Assessment):
+class Violations(Assessment):
     """The evidence of a goal whose checks must all pass.
 
     Attributes:
@@ -53,7 +53,7 @@ class Shortfall(Assessment):
     @cached_property
     def unmet(self) -> list[Evidence]:
         """The evidence that does not pass, the worst first."""
-        missed = (x for x in self.evidence if x.leaning != "pass")
+        missed = (x for x in self.evidence if x.point_status != "pass")
         return sorted(missed, key=lambda each: each.severity, reverse=True)
 
     @property
@@ -61,7 +61,7 @@ class Shortfall(Assessment):
         """Whether all checks pass."""
         return not self.unmet
 
-    def improves_on(self, before: Shortfall) -> bool:
+    def improves_on(self, before: Violations) -> bool:
         """Return whether less is blocked or damaged, checks are missed by less, or demand is lower.
 
         With two overloaded resources, relieving one may not show in any check.
@@ -73,7 +73,7 @@ class Shortfall(Assessment):
             self._miss_factor * MIN_CHECK_GAIN < before._miss_factor or new * MIN_DEMAND_GAIN < old
         )
 
-    def has_other_cause(self, before: Shortfall) -> bool:
+    def has_other_cause(self, before: Violations) -> bool:
         """Return whether requests still fail, but no longer for the main reason of `before`."""
         old, new = (
             [x for each in one.unmet for x in _list_error_causes(each)] for one in (before, self)
